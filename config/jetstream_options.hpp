@@ -8,6 +8,18 @@
 
 namespace troupe::config {
 
+enum class store_cipher : std::uint8_t { chacha, aes };
+
+/// Limits of atomic batches: the block `limits.batch`. 0: the default.
+struct batch_options {
+  std::int64_t max_inflight_per_stream = 0;
+  std::int64_t max_inflight_total = 0;
+  std::int64_t max_msgs = 0;
+  std::chrono::nanoseconds timeout{};
+
+  bool operator==(const batch_options&) const = default;
+};
+
 /// The switch is server_options::jetstream, the directory server_options::store_dir.
 struct jetstream_options {
   std::string domain;
@@ -21,8 +33,15 @@ struct jetstream_options {
   std::int64_t max_buffered_size = 0;
   std::int64_t max_request_batch = 0;          // 0: no limit
   std::int64_t max_ack_pending = 0;            // 0: no limit
-  std::int64_t default_max_consumers = 0;      // 0: no limit
+  std::int64_t default_max_consumers = 1000;   // per stream, below 0: no limit
   std::chrono::nanoseconds duplicate_window{}; // the longest, 0: no limit
+  batch_options batch;
+  std::string key, prev_key; // of encryption at rest; empty: none
+  store_cipher cipher = store_cipher::chacha;
+  std::int64_t request_queue_limit = 10'000; // API requests that wait
+  std::int64_t info_queue_limit = 10'000;    // ... of those that only read
+  std::int64_t max_concurrent_io = 0;        // 0: the default
+  std::string unique_tag;
 
   bool operator==(const jetstream_options&) const = default;
 };

@@ -42,6 +42,11 @@ std::int64_t count_in(const block_view& block, std::string_view option, std::int
   return block.has(option) ? block.integer(option) : otherwise;
 }
 
+/// For options where 0 and less ask for the default.
+std::int64_t positive_in(const block_view& block, std::string_view option, std::int64_t otherwise) {
+  return block.integer(option) > 0 ? block.integer(option) : otherwise;
+}
+
 /// What is said of options that have no effect yet.
 void tell_unbuilt(load_context& ctx, const value& v, std::string_view block) {
   const auto* fields = v.get<map>();
@@ -80,8 +85,20 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   o.max_buffered_size = bytes_in(block, "max_buffered_size", 0);
   o.max_request_batch = limits.integer("max_request_batch");
   o.max_ack_pending = limits.integer("max_ack_pending");
-  o.default_max_consumers = limits.integer("default_max_consumers");
+  if (const auto most = limits.integer("default_max_consumers")) o.default_max_consumers = most;
   o.duplicate_window = limits.duration("duplicate_window");
+  const block_view batch = limits.block("batch", "jetstream_batch");
+  o.batch.max_inflight_per_stream = positive_in(batch, "max_inflight_per_stream", 0);
+  o.batch.max_inflight_total = positive_in(batch, "max_inflight_total", 0);
+  o.batch.max_msgs = positive_in(batch, "max_msgs", 0);
+  o.batch.timeout = batch.duration("timeout");
+  o.key = block.text("key");
+  o.prev_key = block.text("prev_key");
+  if (lower_case(block.text("cipher")) == "aes") o.cipher = store_cipher::aes;
+  o.request_queue_limit = positive_in(block, "request_queue_limit", o.request_queue_limit);
+  o.info_queue_limit = positive_in(block, "info_queue_limit", o.request_queue_limit);
+  o.max_concurrent_io = block.integer("max_concurrent_io");
+  o.unique_tag = block.text("unique_tag");
   tell_unbuilt(ctx, v, "jetstream");
 }
 

@@ -67,3 +67,16 @@ TEST_CASE("jetstream block: an account has a share, or none", "[config]") {
   CHECK(accounts[2].jetstream->max_bytes_required);
   CHECK_FALSE(accounts[3].jetstream);
 }
+
+TEST_CASE("jetstream block: gives keys, queue limits and the limits of batches", "[config]") {
+  const jetstream_options js = loaded(R"(jetstream {
+    key: new, prev_key: old, cipher: AES, request_queue_limit: 9
+    limits { batch { max_inflight_per_stream: 1, max_inflight_total: 2, max_msgs: 3, timeout: "4s" } }
+  })").options.js;
+  CHECK(js.key == "new");
+  CHECK(js.prev_key == "old");
+  CHECK(js.cipher == store_cipher::aes);
+  CHECK(js.request_queue_limit == 9);
+  CHECK(js.info_queue_limit == 9);
+  CHECK(js.batch == batch_options{1, 2, 3, 4s});
+}
