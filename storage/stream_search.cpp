@@ -103,13 +103,20 @@ search_result stream_store::next(std::string_view filter, stream_seq from, size_
   const stream_marks& marks = index_.marks;
   from = std::max(from, marks.live);
   if (!has_wildcard(filter)) return next_literal(filter, from, at_most);
+  if (filter != any_tail)
+    return next_if([&](std::string_view s) { return matches_filter(s, filter); }, from, at_most);
+  from = index_.next_live(from);
+  return from < marks.next ? search_result{outcome::found, from} : search_result{};
+}
+
+search_result stream_store::next_if(const std::function<bool(std::string_view subject)>& matches,
+                                    stream_seq from, size_t at_most) const {
   for (; at_most > 0; --at_most) {
     from = index_.next_live(from);
-    if (from >= marks.next) return {};
-    if (filter == any_tail) return {outcome::found, from};
+    if (from >= index_.marks.next) return {};
     const auto message = reader_->read(from);
     if (!message && message.error().code != errc::malformed) return {outcome::needs_read, from};
-    if (message && matches_filter(message->subject, filter)) return {outcome::found, from};
+    if (message && matches(message->subject)) return {outcome::found, from};
     ++from;
   }
   return {outcome::more, from};
@@ -134,14 +141,7 @@ search_result stream_store::next_literal(std::string_view subject, stream_seq fr
       at = index_.next_of_subject(at);
     return at == stream_seq{} ? search_result{} : search_result{outcome::found, at};
   }
-  for (; at_most > 0; --at_most) {
-    from = index_.next_live(from);
-    const auto message = reader_->read(from);
-    if (!message && message.error().code != errc::malformed) return {outcome::needs_read, from};
-    if (message && message->subject == subject) return {outcome::found, from};
-    ++from;
-  }
-  return {outcome::more, from};
+  return next_if([&](std::string_view s) { return s == subject; }, from, at_most);
 }
 
 search_result stream_store::first_at(int64_t time) const {

@@ -78,6 +78,7 @@ stream_seq stream_store::append(std::string_view subject, std::string_view heade
   const message_view message{index_.marks.next, time, subject, headers, body};
   const uint64_t offset = writer_->append(format::record_kind::message, message);
   index_.add(message, offset, format::record_bytes + subject.size() + headers.size() + body.size());
+  if (observer_) observer_->on_append(message.sequence, subject);
   return message.sequence;
 }
 
@@ -102,7 +103,9 @@ removed stream_store::remove_known(stream_seq sequence, std::string_view subject
     writer_->erase(*at.in, at.slot);
   }
   if (sequence != index_.marks.live) writer_->removed(sequence);
-  return index_.remove(sequence, subject);
+  const removed gone = index_.remove(sequence, subject);
+  if (observer_) observer_->on_remove(sequence, removed_subject_.assign(subject));
+  return gone;
 }
 
 result<removed> stream_store::remove(stream_seq sequence, std::string_view subject, bool erase) {
@@ -120,12 +123,14 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
   index_.recount();
   index_.begin_at(index_.marks.live);
   writer_->removed(sequence);
+  if (observer_) observer_->on_remove(sequence, {});
   return removed{before.messages - index_.messages(), before.bytes - index_.bytes()};
 }
 
 removed stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
+  if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
   for (size_t i = 0; i < few_messages && marks.live < sequence && sequence < marks.next; ++i) {
     const auto message = reader_->read(marks.live);
     if (!message) break;

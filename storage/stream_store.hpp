@@ -102,6 +102,17 @@ struct count_request {
   bool is_counted(std::string_view subject) const { return done || subject < next_subject; }
 };
 
+/// Follows the staged state of a store. It may read the store, but must not change it.
+class store_observer {
+public:
+  virtual ~store_observer() = default;
+  virtual void on_append(stream_seq sequence, std::string_view subject) = 0;
+  /// After each single removal, also within purge(). The subject of a damaged record is empty.
+  virtual void on_remove(stream_seq sequence, std::string_view subject) = 0;
+  /// The messages before `sequence` are still there; no on_remove() follows for them.
+  virtual void before_remove_before(stream_seq sequence) = 0;
+};
+
 class stream_store {
 public:
   /// Opens what is in the directory, or begins a stream if nothing is. Waits for the disk: call it
@@ -114,6 +125,8 @@ public:
   stream_store& operator=(const stream_store&) = delete;
 
   const recovery_report& recovery() const { return recovery_; }
+  /// One at a time; null ends it.
+  void observe(store_observer* observer) { observer_ = observer; }
 
   // Appending. Subjects and headers have at most 65,535 bytes each, a message 64 MiB and a little.
 
@@ -148,6 +161,9 @@ public:
   /// The first message at or after `from` whose subject matches; looks at up to `at_most` messages.
   /// At once if the message before `from` has the same literal subject, as when reading on.
   search_result next(std::string_view filter, stream_seq from, size_t at_most) const;
+  /// The same for any test of the subject, which must not call the store.
+  search_result next_if(const std::function<bool(std::string_view subject)>& matches,
+                        stream_seq from, size_t at_most) const;
   /// O(matching subjects).
   std::optional<stream_seq> last(std::string_view filter) const;
   /// The first message that is not older than `time`.
@@ -212,6 +228,8 @@ private:
   std::optional<stream_writer> writer_;
   mutable std::optional<stream_reader> reader_;
   recovery_report recovery_;
+  store_observer* observer_ = nullptr;
+  std::string removed_subject_; // a copy for the observer, whose reads reuse the reader's buffers
   mutable stream_seq timed_{}; // the message that first_time_ is of
   mutable int64_t first_time_ = 0;
 };

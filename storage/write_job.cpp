@@ -56,6 +56,7 @@ result<void> write_job::write(const write_step& step) {
     if (!created) return created.error();
     target.handle = std::move(*created);
   }
+  target.is_dirty = true;
   if (!step.seal)
     if (auto done = allocate(target, step.end); !done) return done;
   if (!step.pieces.empty())
@@ -75,7 +76,8 @@ result<void> write_job::write() {
 
 result<void> write_job::sync() {
   for (const auto& target : syncs_)
-    if (auto done = target->handle->sync_data(); !done) return done;
+    if (std::exchange(target->is_dirty, false))
+      if (auto done = target->handle->sync_data(); !done) return done;
   return sync_directory_ ? files_->sync_directory(directory_) : result<void>{};
 }
 

@@ -27,6 +27,7 @@ struct shared_file {
   std::string path;
   std::shared_ptr<file> handle; // set by the job that creates it, before the store hears of its end
   uint64_t allocated = 0;       // used by jobs only
+  bool is_dirty = false;        // used by jobs only: written since the last sync
 };
 
 /// Overwrites a message on the disk with zeros, durably; its sum is right afterwards. Does nothing

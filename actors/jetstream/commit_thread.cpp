@@ -4,10 +4,9 @@
 
 namespace troupe::jetstream {
 
-void commit_thread::submit(std::shared_ptr<write_lane> lane,
-                           std::shared_ptr<storage::write_job> job) {
+void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::lock_guard lock(mutex_);
-  waiting_.push_back({std::move(lane), std::move(job)});
+  waiting_.push_back({std::move(lane), std::move(unit)});
   if (waiting_.size() == 1) there_is_work_.notify_one();
 }
 
@@ -35,18 +34,22 @@ void commit_thread::work() {
 }
 
 void commit_thread::commit(std::vector<entry>& jobs) {
-  using storage::write_job;
-  for (result<void> (write_job::*step)() :
-       {&write_job::write, &write_job::sync, &write_job::finish})
+  const auto phase = [&](auto step) {
     for (entry& one : jobs) {
       if (one.lane->failed) continue;
-      one.how = ((*one.job).*step)();
+      if (one.unit.messages) one.how = step(*one.unit.messages);
+      if (one.how && one.unit.consumers) one.how = step(*one.unit.consumers);
       one.lane->failed = !one.how;
     }
+  };
+  phase([](auto& job) { return job.write(); });
+  phase([](auto& job) { return job.sync(); });
+  phase([](auto& job) { return job.finish(); });
   // A job behind one that failed has the same fate.
   for (entry& one : jobs) {
     if (one.lane->failed && one.how) one.how = error{errc::unavailable, "an earlier write failed"};
-    one.lane->on_done(std::move(one.job), one.how);
+    if (one.lane->on_unit_done) one.lane->on_unit_done(std::move(one.unit), one.how);
+    else one.lane->on_done(std::move(one.unit.messages), one.how);
   }
 }
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -15,13 +16,23 @@
 #include <vector>
 
 #include "protocol/result.hpp"
+#include "storage/consumer_log.hpp"
 #include "storage/write_job.hpp"
 
 namespace troupe::jetstream {
 
+/// The disk work of one turn of a stream. Either job may be null.
+struct commit_unit {
+  std::uint64_t number = 0;
+  std::shared_ptr<storage::write_job> messages;
+  std::shared_ptr<storage::consumer_job> consumers;
+};
+
 /// The jobs of one stream, until one of them fails: all later ones are left out then.
 struct write_lane {
-  /// Called on the commit thread for each job in turn; nothing: it is committed.
+  /// Called on the commit thread for each unit in turn; nothing: it is committed.
+  std::function<void(commit_unit, const result<void>&)> on_unit_done;
+  /// Called instead if `on_unit_done` is empty.
   std::function<void(std::shared_ptr<storage::write_job>, const result<void>&)> on_done;
   bool failed = false; // only for the commit thread
 };
@@ -33,14 +44,17 @@ public:
   commit_thread(const commit_thread&) = delete;
   commit_thread& operator=(const commit_thread&) = delete;
 
-  void submit(std::shared_ptr<write_lane> lane, std::shared_ptr<storage::write_job> job);
+  void submit(std::shared_ptr<write_lane> lane, commit_unit unit);
+  void submit(std::shared_ptr<write_lane> lane, std::shared_ptr<storage::write_job> job) {
+    submit(std::move(lane), commit_unit{0, std::move(job), nullptr});
+  }
   /// Returns when all that was submitted has been written.
   void stop();
 
 private:
   struct entry {
     std::shared_ptr<write_lane> lane;
-    std::shared_ptr<storage::write_job> job;
+    commit_unit unit;
     result<void> how{};
   };
 
