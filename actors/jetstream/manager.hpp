@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/manager_link.hpp"
 #include "actors/jetstream/stream_actor.hpp"
 #include "actors/jetstream/stream_registry.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
@@ -28,13 +29,6 @@
 #include "storage/store_directory.hpp"
 
 namespace troupe::jetstream {
-
-/// A request to the API, as a client has published it.
-struct api_request {
-  routing::account_ptr account;
-  std::string subject, reply, headers, body;
-};
-using api_request_ptr = std::shared_ptr<const api_request>;
 
 /// An account has JetStream from now on, or other limits; nothing: it has it no more.
 struct account_change {

@@ -1,0 +1,55 @@
+// The connection between one stream actor and the API of the node.
+//
+// The API's gate on the stream's reactor hands each request either to the attached stream or to the
+// manager, so a request has one owner even while the stream starts or ends.
+//
+// Thread: the stream's reactor.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "actors/routing/account.hpp"
+#include "actors/routing/message.hpp"
+
+namespace troupe::jetstream {
+
+/// A request to the API, as a client has published it.
+struct api_request {
+  routing::account_ptr account;
+  std::string subject, reply, headers, body;
+  routing::producer_ref producer;
+};
+using api_request_ptr = std::shared_ptr<const api_request>;
+
+/// Serves STREAM.INFO, STREAM.PURGE, STREAM.MSG.* and CONSUMER.* (except MSG.NEXT) of one stream.
+class api_target {
+public:
+  /// Called in the middle of a match, like subscriber::deliver. False: too many requests wait.
+  virtual bool take_api_request(const api_request_ptr& request) = 0;
+
+protected:
+  ~api_target() = default;
+};
+
+class manager_link {
+public:
+  virtual ~manager_link() = default;
+
+  /// Requests go to `stream` from now on.
+  virtual void attach(api_target& stream) = 0;
+  /// Requests go to the manager again. May be called repeatedly; at the latest in on_exit.
+  virtual void detach() = 0;
+  /// Counts and audits a response, which the stream publishes itself.
+  virtual void answered(const api_request_ptr& request, std::string_view response) = 0;
+  /// Returns a request that the stream has taken and will not answer, because it ends.
+  virtual void give_back(const api_request_ptr& request) = 0;
+
+  virtual void set_consumers(std::size_t count) = 0;
+  /// The reason why the stream cannot store messages, for /healthz; empty once it can again.
+  virtual void set_write_error(std::string_view reason) = 0;
+};
+
+} // namespace troupe::jetstream
