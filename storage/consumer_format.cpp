@@ -1,6 +1,5 @@
 #include "storage/consumer_format.hpp"
 
-#include <bit>
 #include <cstring>
 #include <optional>
 #include <span>
@@ -12,25 +11,11 @@
 namespace troupe::storage::format {
 namespace {
 
-static_assert(std::endian::native == std::endian::little, "files are little endian");
-
 constexpr std::string_view log_magic{"TRPCON\r\n", 8};
 constexpr std::string_view record_magic{"\xf7"
                                         "TRC",
                                         4};
-constexpr uint32_t size_mask = (1U << 28) - 1;
-
-template <class T>
-void put(char* to, T value) {
-  std::memcpy(to, &value, sizeof value);
-}
-
-template <class T>
-T get(std::string_view from, size_t at) {
-  T value;
-  std::memcpy(&value, from.data() + at, sizeof value);
-  return value;
-}
+constexpr uint32_t log_size_mask = (1U << 28) - 1;
 
 } // namespace
 
@@ -51,18 +36,18 @@ result<log_header> decode_log_header(std::string_view bytes) {
   const error damaged{errc::malformed, "the header is damaged"};
   if (bytes.size() < log_header_bytes || !bytes.starts_with(log_magic)) return damaged;
   log_header header;
-  header.bytes = get<uint16_t>(bytes, 12);
+  header.bytes = get<uint16_t>(bytes.data() + 12);
   if (header.bytes < log_header_bytes || bytes.size() < header.bytes) return damaged;
   const size_t end = header.bytes - sizeof(uint32_t);
-  if (get<uint32_t>(bytes, end) != crc32c(bytes.substr(0, end))) return damaged;
-  header.version = get<uint16_t>(bytes, 8);
-  header.lowest_reader = get<uint16_t>(bytes, 10);
+  if (get<uint32_t>(bytes.data() + end) != crc32c(bytes.substr(0, end))) return damaged;
+  header.version = get<uint16_t>(bytes.data() + 8);
+  header.lowest_reader = get<uint16_t>(bytes.data() + 10);
   if (header.lowest_reader > current_log)
     return error{errc::unavailable, "the file has format " + std::to_string(header.version)
                                         + ", this release reads formats up to "
                                         + std::to_string(current_log)};
-  header.salt = get<uint32_t>(bytes, 16);
-  header.snapshot_bytes = get<uint64_t>(bytes, 24);
+  header.salt = get<uint32_t>(bytes.data() + 16);
+  header.snapshot_bytes = get<uint64_t>(bytes.data() + 24);
   return header;
 }
 
@@ -77,13 +62,13 @@ void seal_log_record(std::span<char> record, uint32_t salt, uint64_t durable) {
 
 std::optional<log_record> decode_log_record(std::string_view bytes, uint32_t salt) {
   if (bytes.size() < log_record_bytes || !bytes.starts_with(record_magic)) return std::nullopt;
-  if (get<uint32_t>(bytes, 12) != salt) return std::nullopt;
-  const auto size = get<uint32_t>(bytes, 8);
-  const size_t body = size & size_mask;
+  if (get<uint32_t>(bytes.data() + 12) != salt) return std::nullopt;
+  const auto size = get<uint32_t>(bytes.data() + 8);
+  const size_t body = size & log_size_mask;
   if (body > bytes.size() - log_record_bytes) return std::nullopt;
-  if (get<uint32_t>(bytes, 4) != crc32c(bytes.substr(8, log_record_bytes - 8 + body)))
+  if (get<uint32_t>(bytes.data() + 4) != crc32c(bytes.substr(8, log_record_bytes - 8 + body)))
     return std::nullopt;
-  return log_record{static_cast<log_record_kind>(size >> 28), get<uint64_t>(bytes, 16),
+  return log_record{static_cast<log_record_kind>(size >> 28), get<uint64_t>(bytes.data() + 16),
                     bytes.substr(log_record_bytes, body)};
 }
 
@@ -98,27 +83,8 @@ std::optional<uint32_t> guess_log_salt(std::string_view bytes) {
   for (size_t at = bytes.find(record_magic); at != std::string_view::npos;
        at = bytes.find(record_magic, at + 1)) {
     if (bytes.size() - at < log_record_bytes) break;
-    const auto salt = get<uint32_t>(bytes, at + 12);
+    const auto salt = get<uint32_t>(bytes.data() + at + 12);
     if (decode_log_record(bytes.substr(at), salt)) return salt;
-  }
-  return std::nullopt;
-}
-
-void put_number(std::string& out, uint64_t n) {
-  for (; n >= 0x80; n >>= 7)
-    out += static_cast<char>(n | 0x80);
-  out += static_cast<char>(n);
-}
-
-std::optional<uint64_t> take_number(std::string_view& bytes) {
-  uint64_t n = 0;
-  for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(bytes[0]);
-    bytes.remove_prefix(1);
-    const uint64_t part = byte & 0x7f;
-    if (shift == 63 && part > 1) return std::nullopt;
-    n |= part << shift;
-    if (byte < 0x80) return n;
   }
   return std::nullopt;
 }

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "protocol/result.hpp"
+#include "storage/bytes.hpp"
 
 namespace troupe::storage::format {
 
@@ -75,18 +76,5 @@ inline constexpr uint8_t time = 0x40;     // delivered: not at the time of the o
 inline constexpr uint8_t repeated = 0x80; // delivered: not once
 inline constexpr uint8_t range = 0x10;    // acked: more than one message
 } // namespace flag
-
-/// 7 bits to a byte, the lowest first; the eighth is set in all bytes but the last.
-void put_number(std::string& out, uint64_t n);
-std::optional<uint64_t> take_number(std::string_view& bytes);
-
-/// How far `to` is behind or before `from`: short for small distances in both directions.
-constexpr uint64_t distance(uint64_t from, uint64_t to) {
-  const uint64_t n = to - from;
-  return n << 1 ^ (n >> 63 != 0 ? ~uint64_t{0} : 0);
-}
-constexpr uint64_t at_distance(uint64_t from, uint64_t n) {
-  return from + (n >> 1 ^ ((n & 1) != 0 ? ~uint64_t{0} : 0));
-}
 
 } // namespace troupe::storage::format

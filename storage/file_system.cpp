@@ -1,5 +1,7 @@
 #include "storage/file_system.hpp"
 
+#include <charconv>
+
 namespace troupe::storage {
 namespace {
 
@@ -9,6 +11,14 @@ std::string folder_of(const std::string& path) {
 }
 
 } // namespace
+
+uint64_t file_number(std::string_view name, std::string_view suffix) {
+  if (!name.ends_with(suffix) || name.starts_with('0')) return 0;
+  name.remove_suffix(suffix.size());
+  uint64_t number = 0;
+  const auto [end, code] = std::from_chars(name.data(), name.data() + name.size(), number);
+  return code == std::errc{} && end == name.data() + name.size() ? number : 0;
+}
 
 result<std::string> read_file(file_system& files, const std::string& path) {
   auto opened = files.open(path);

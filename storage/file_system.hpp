@@ -73,6 +73,9 @@ public:
   virtual result<std::shared_ptr<void>> lock(const std::string& path) = 0;
 };
 
+/// The number in a name such as "12.seg"; 0 if the name is another one.
+uint64_t file_number(std::string_view name, std::string_view suffix);
+
 /// A small file's whole content.
 result<std::string> read_file(file_system& files, const std::string& path);
 

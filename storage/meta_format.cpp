@@ -34,7 +34,7 @@ bool take(std::string_view& rest, T& number) {
   return true;
 }
 
-bool take_text(std::string_view& rest, std::string& text) {
+bool take_meta_text(std::string_view& rest, std::string& text) {
   uint32_t size = 0;
   if (!take(rest, size) || rest.size() < size) return false;
   text = rest.substr(0, size);
@@ -85,8 +85,8 @@ result<stream_meta> decode_stream_meta(std::string_view bytes) {
   auto body = body_of(bytes, stream_magic);
   if (!body) return body.error();
   stream_meta meta;
-  if (take(*body, meta.id) && take(*body, meta.created) && take_text(*body, meta.account)
-      && take_text(*body, meta.name) && take_text(*body, meta.config))
+  if (take(*body, meta.id) && take(*body, meta.created) && take_meta_text(*body, meta.account)
+      && take_meta_text(*body, meta.name) && take_meta_text(*body, meta.config))
     return meta;
   return damaged_meta();
 }

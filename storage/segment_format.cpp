@@ -1,7 +1,6 @@
 #include "storage/segment_format.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <limits>
 #include <optional>
@@ -11,11 +10,10 @@
 #include <vector>
 
 #include "protocol/compress/crc32c.hpp"
+#include "storage/bytes.hpp"
 
 namespace troupe::storage::format {
 namespace {
-
-static_assert(std::endian::native == std::endian::little, "files are little endian");
 
 constexpr std::string_view segment_magic{"TRPSEG\r\n", 8};
 constexpr std::string_view frame_magic{"\xf7"
@@ -23,38 +21,7 @@ constexpr std::string_view frame_magic{"\xf7"
                                        4};
 constexpr uint32_t size_mask = (1U << 28) - 1;
 
-template <class T>
-void put(char* to, T value) {
-  std::memcpy(to, &value, sizeof value);
-}
-
-template <class T>
-T get(const char* from) {
-  T value;
-  std::memcpy(&value, from, sizeof value);
-  return value;
-}
-
 stream_seq get_seq(const char* from) { return stream_seq{get<uint64_t>(from)}; }
-
-void put_number(std::string& out, uint64_t n) {
-  for (; n >= 0x80; n >>= 7)
-    out += static_cast<char>(n | 0x80);
-  out += static_cast<char>(n);
-}
-
-std::optional<uint64_t> take_number(std::string_view& text) {
-  uint64_t n = 0;
-  for (unsigned shift = 0; shift < 64 && !text.empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(text[0]);
-    text.remove_prefix(1);
-    const uint64_t part = byte & 0x7f;
-    if (shift == 63 && part > 1) return std::nullopt;
-    n |= part << shift;
-    if (byte < 0x80) return n;
-  }
-  return std::nullopt;
-}
 
 } // namespace
 

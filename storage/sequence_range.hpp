@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
 
@@ -11,5 +12,14 @@ struct sequence_range {
   stream_seq first{};
   uint64_t count = 0;
 };
+
+/// One behind its last sequence.
+inline stream_seq end_of(const sequence_range& range) { return range.first + range.count; }
+
+/// Adds a sequence at the end, to the last range if it follows that.
+void extend_ranges(std::vector<sequence_range>& ranges, stream_seq sequence);
+/// Sorts the ranges, joins those that touch and drops empty ones.
+void join_ranges(std::vector<sequence_range>& ranges);
+bool in_ranges(const std::vector<sequence_range>& joined, stream_seq sequence);
 
 } // namespace troupe::storage

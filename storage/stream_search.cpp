@@ -29,18 +29,14 @@ subject_state state_of(const message_index& index, message_index::entry e) {
 } // namespace
 
 store_state stream_store::state() const {
-  const stream_marks& marks = index_.marks;
-  store_state now;
-  now.messages = index_.messages();
-  now.bytes = index_.bytes();
-  now.first = marks.live;
-  now.last = marks.next - 1;
+  store_state now = totals();
   now.first_time = first_time();
-  now.last_time = marks.last_time;
-  now.subjects = index_.subjects().size();
-  now.deleted = (marks.next - marks.live) - now.messages;
-  now.unwritten = writer_->unwritten();
   return now;
+}
+
+uint64_t stream_store::size_of(stream_seq sequence) const {
+  const auto at = index_.find(sequence);
+  return at ? index_.accounted(at.in->index.size(at.slot), at.in->index.has_headers(at.slot)) : 0;
 }
 
 int64_t stream_store::first_time() const {

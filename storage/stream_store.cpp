@@ -184,6 +184,14 @@ std::shared_ptr<write_job> stream_store::take_job(durability when) {
 
 void stream_store::committed(write_job& job) { writer_->committed(job); }
 
+result<void> stream_store::commit_here() {
+  const auto job = take_job();
+  if (!job) return {};
+  if (auto done = job->run(); !done) return done;
+  committed(*job);
+  return {};
+}
+
 void stream_store::rest() {
   writer_->rest();
   reader_->rest();

@@ -97,7 +97,7 @@ struct count_request {
 
   uint64_t messages = 0;
   bool done = false;
-  std::string next_subject; // where the next step begins
+  std::string next_subject{}; // where the next step begins
 
   bool is_counted(std::string_view subject) const { return done || subject < next_subject; }
 };
@@ -155,6 +155,22 @@ public:
   // State and lookup.
 
   store_state state() const;
+  /// The same without `first_time`, which may take a read.
+  store_state totals() const {
+    const stream_marks& marks = index_.marks;
+    store_state now;
+    now.messages = index_.messages();
+    now.bytes = index_.bytes();
+    now.first = marks.live;
+    now.last = marks.next - 1;
+    now.last_time = marks.last_time;
+    now.subjects = index_.subjects().size();
+    now.deleted = (marks.next - marks.live) - now.messages;
+    now.unwritten = writer_->unwritten();
+    return now;
+  }
+  /// The share of a message in `bytes`; 0 if it is not there.
+  uint64_t size_of(stream_seq sequence) const;
   /// Nothing if it has no messages. O(its messages) after its last one was removed.
   std::optional<subject_state> subject(std::string_view subject) const;
   bool contains(stream_seq sequence) const;
@@ -202,6 +218,8 @@ public:
   std::shared_ptr<write_job> take_job(durability when = durability::now);
   /// All jobs up to this one have succeeded. After one that failed, open the store anew instead.
   void committed(write_job& job);
+  /// Takes a job and runs it on this thread, which waits for the disk.
+  result<void> commit_here();
   /// Call it after a second without writes: lets go of memory, and has the next job note that the
   /// last one is durable, so that damage to it is told from a torn write.
   void rest();
@@ -230,7 +248,7 @@ private:
   recovery_report recovery_;
   store_observer* observer_ = nullptr;
   std::string removed_subject_; // a copy for the observer, whose reads reuse the reader's buffers
-  mutable stream_seq timed_{}; // the message that first_time_ is of
+  mutable stream_seq timed_{};  // the message that first_time_ is of
   mutable int64_t first_time_ = 0;
 };
 

@@ -6,8 +6,14 @@ namespace troupe::jetstream {
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::lock_guard lock(mutex_);
+  ++submitted_;
   waiting_.push_back({std::move(lane), std::move(unit)});
   if (waiting_.size() == 1) there_is_work_.notify_one();
+}
+
+void commit_thread::drain() {
+  std::unique_lock lock(mutex_);
+  work_is_done_.wait(lock, [this, wanted = submitted_] { return done_ >= wanted; });
 }
 
 void commit_thread::stop() {
@@ -24,8 +30,13 @@ void commit_thread::work() {
   for (;;) {
     {
       std::unique_lock lock(mutex_);
+      done_ = submitted_ - waiting_.size();
+      work_is_done_.notify_all();
       there_is_work_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
-      if (waiting_.empty()) return;
+      if (waiting_.empty()) {
+        done_ = UINT64_MAX;
+        return;
+      }
       jobs.swap(waiting_);
     }
     commit(jobs);

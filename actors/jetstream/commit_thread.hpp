@@ -48,6 +48,8 @@ public:
   void submit(std::shared_ptr<write_lane> lane, std::shared_ptr<storage::write_job> job) {
     submit(std::move(lane), commit_unit{0, std::move(job), nullptr});
   }
+  /// Waits until all that was submitted before is done. Any thread that may wait.
+  void drain();
   /// Returns when all that was submitted has been written.
   void stop();
 
@@ -64,6 +66,8 @@ private:
   std::mutex mutex_; // of what follows
   std::condition_variable there_is_work_;
   std::vector<entry> waiting_;
+  std::condition_variable work_is_done_;
+  std::uint64_t submitted_ = 0, done_ = 0;
   bool stopping_ = false;
   std::thread thread_;
 };

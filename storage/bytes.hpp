@@ -1,0 +1,109 @@
+// Numbers and texts as the stored formats hold them: little endian, or with 7 bits to a byte.
+//
+// Pure. `byte_reader` and `take_number` are safe on any bytes.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::storage::format {
+
+static_assert(std::endian::native == std::endian::little, "files are little endian");
+
+template <class T>
+void put(char* to, T value) {
+  std::memcpy(to, &value, sizeof value);
+}
+
+template <class T>
+T get(const char* from) {
+  T value;
+  std::memcpy(&value, from, sizeof value);
+  return value;
+}
+
+template <class T>
+void put_fixed(std::string& out, T value) {
+  out.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+/// 7 bits to a byte, the lowest first; the eighth is set in all bytes but the last.
+inline void put_number(std::string& out, uint64_t n) {
+  for (; n >= 0x80; n >>= 7)
+    out += static_cast<char>(n | 0x80);
+  out += static_cast<char>(n);
+}
+
+inline std::optional<uint64_t> take_number(std::string_view& bytes) {
+  uint64_t n = 0;
+  for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
+    const auto byte = static_cast<uint8_t>(bytes[0]);
+    bytes.remove_prefix(1);
+    const uint64_t part = byte & 0x7f;
+    if (shift == 63 && part > 1) return std::nullopt;
+    n |= part << shift;
+    if (byte < 0x80) return n;
+  }
+  return std::nullopt;
+}
+
+/// Its size as a number, then its bytes.
+inline void put_sized(std::string& out, std::string_view text) {
+  put_number(out, text.size());
+  out.append(text);
+}
+
+/// How far `to` is behind or before `from`: short for small distances in both directions.
+constexpr uint64_t distance(uint64_t from, uint64_t to) {
+  const uint64_t n = to - from;
+  return n << 1 ^ (n >> 63 != 0 ? ~uint64_t{0} : 0);
+}
+constexpr uint64_t at_distance(uint64_t from, uint64_t n) {
+  return from + (n >> 1 ^ ((n & 1) != 0 ? ~uint64_t{0} : 0));
+}
+
+inline bool all_zero(std::string_view bytes) {
+  return bytes.empty() || (bytes[0] == 0 && bytes.substr(1) == bytes.substr(0, bytes.size() - 1));
+}
+
+/// Takes fields from the front. After the first that is missing, all are 0 or empty.
+class byte_reader {
+public:
+  explicit byte_reader(std::string_view bytes) : rest_(bytes) {}
+
+  bool ok() const { return ok_; }
+  std::string_view rest() const { return rest_; }
+  void fail() {
+    ok_ = false;
+    rest_ = {};
+  }
+
+  uint64_t number() {
+    const auto n = take_number(rest_);
+    if (!n) fail();
+    return n.value_or(0);
+  }
+  std::string_view bytes(uint64_t size) {
+    if (size > rest_.size()) fail();
+    const std::string_view found = rest_.substr(0, size);
+    rest_.remove_prefix(found.size());
+    return found;
+  }
+  std::string_view sized() { return bytes(number()); }
+  template <class T>
+  T fixed() {
+    const std::string_view found = bytes(sizeof(T));
+    return found.empty() ? T{} : get<T>(found.data());
+  }
+
+private:
+  std::string_view rest_;
+  bool ok_ = true;
+};
+
+} // namespace troupe::storage::format
