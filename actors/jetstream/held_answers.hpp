@@ -14,7 +14,8 @@ namespace troupe::jetstream {
 
 enum class answer_kind : uint8_t {
   plain,
-  stored, // says that a message is stored: not true if the disk fails
+  stored,            // says that a message is stored: not true if the disk fails
+  only_if_committed, // dropped if the disk fails
 };
 
 class held_answers {
@@ -31,7 +32,8 @@ public:
   }
   bool empty() const { return answers_.empty(); }
 
-  /// f(kind, to, headers, body) for each; the views live during the call.
+  /// f(kind, to, headers, body) for each; the views live during the call, and the body follows
+  /// the headers in memory.
   template <class F>
   void for_each(F&& f) const {
     std::string_view rest = text_;

@@ -22,6 +22,8 @@ constexpr std::size_t most_requests = 64 * 1024;
 constexpr std::uint64_t hold_bytes = 8 << 20;
 constexpr nanos rest_after = 1s;
 constexpr nanos try_again_after = 1s;
+/// Bounds how late a step of the wall clock makes the intake's work.
+constexpr nanos longest_due_wait = 60s;
 
 // What a subscription is for, as its sid.
 constexpr std::string_view for_messages = "m", for_requests = "r";
@@ -29,9 +31,9 @@ constexpr std::string_view for_messages = "m", for_requests = "r";
 } // namespace
 
 stream_actor::stream_actor(caf::actor_config& cfg, stream_parts parts)
-    : pinned(cfg), parts_(std::move(parts)), acks_(parts_.core->config().name, parts_.facts.domain),
+    : pinned(cfg), parts_(std::move(parts)), intake_(*parts_.core, parts_.facts),
       committed_(parts_.core->store().state().last), lane_(std::make_shared<write_lane>()),
-      timer_(timer_fired, this) {}
+      timer_(timer_fired, this), due_timer_(due_timer_fired, this) {}
 
 stream_actor::behavior_type stream_actor::make_behavior() {
   return {
@@ -40,15 +42,22 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         reading_ = false;
         work_at_turn_end();
       },
+      [this](const intake_unblocked&) {
+        intake_blocked_ = false;
+        work_at_turn_end();
+      },
       [this](const store_reopened_ptr& what) { on_reopened(*what); },
       [this](const change_stream_ptr& what) -> caf::result<stream_info_ptr> {
-        const bool other_subjects = what->config.subjects != parts_.core->config().subjects;
+        const bool other_subjects =
+            what->config.subjects != parts_.core->config().subjects
+            || what->config.allow_direct != parts_.core->config().allow_direct;
         parts_.core->change(what->config, observe::wall_nanoseconds());
-        arm_expiry();
         work_at_turn_end();
         if (!other_subjects) return describe();
         unsubscribe(subjects_);
+        unsubscribe(requests_here_);
         subscribe_subjects();
+        subscribe_requests();
         auto promise = make_response_promise<stream_info_ptr>();
         once_known([this, promise]() mutable { promise.deliver(describe()); });
         return promise;
@@ -75,6 +84,7 @@ void stream_actor::on_exit() {
   unsubscribe(requests_here_);
   release_publishers();
   timer_.cancel();
+  due_timer_.cancel();
   lane_.reset();
   after_turn_.calls.clear();
   requests_.clear();
@@ -91,7 +101,7 @@ void stream_actor::open() {
   };
   subscribe_requests();
   subscribe_subjects();
-  arm_expiry();
+  arm_due_timer();
 }
 
 std::string stream_actor::label() const {
@@ -117,10 +127,12 @@ void stream_actor::subscribe_requests() {
   const std::string& stream = parts_.core->config().name;
   std::vector<std::string> prefixes{"$JS.API."};
   if (!parts_.facts.domain.empty()) prefixes.push_back("$JS." + parts_.facts.domain + ".API.");
+  std::vector<std::string> calls{"STREAM.INFO." + stream, "STREAM.PURGE." + stream,
+                                 "STREAM.MSG.GET." + stream, "STREAM.MSG.DELETE." + stream};
+  if (parts_.core->config().allow_direct)
+    calls.insert(calls.end(), {"DIRECT.GET." + stream, "DIRECT.GET." + stream + ".>"});
   for (const std::string& prefix : prefixes)
-    for (const std::string& of :
-         {"STREAM.INFO." + stream, "STREAM.PURGE." + stream, "STREAM.MSG.GET." + stream,
-          "STREAM.MSG.DELETE." + stream, "DIRECT.GET." + stream, "DIRECT.GET." + stream + ".>"})
+    for (const std::string& of : calls)
       if (auto* sub = shard.subscribe(this, prefix + of, {}, for_requests))
         requests_here_.push_back(sub);
 }
@@ -155,40 +167,18 @@ bool stream_actor::deliver(routing::subscription& sub, const routing::message& m
 }
 
 void stream_actor::take_message(const routing::message& m) {
-  const bool answers = !m.reply.empty() && !parts_.core->config().no_ack;
-  publish_result how;
-  const std::uint64_t unwritten = parts_.core->store().state().unwritten;
-  if (broken_) {
-    how = {publish_result::outcome::refused,
-           {},
-           make_api_error(api_errc::stream_store_failed, broken_why_)};
-  } else if (waiting_messages_ >= parts_.tools->most_waiting_messages
-             || unwritten >= parts_.tools->most_waiting_bytes) {
-    how = {
-        publish_result::outcome::refused, {}, make_api_error(api_errc::stream_too_many_requests)};
-  } else {
-    how = parts_.core->accept(m.subject, m.headers(), m.payload.substr(m.headers().size()),
-                              observe::wall_nanoseconds());
-  }
-  if (how.what == publish_result::outcome::stored) ++waiting_messages_;
-  if (unwritten > hold_bytes) hold_publisher(m.producer);
+  const std::uint64_t unwritten = parts_.core->unwritten();
+  held_answers& out = answers_.open();
   work_at_turn_end();
-  if (!answers) return;
-  text_.clear();
-  answer_kind kind = answer_kind::plain;
-  switch (how.what) {
-  case publish_result::outcome::stored:
-    acks_.stored(text_, value(how.seq));
-    kind = answer_kind::stored;
-    break;
-  case publish_result::outcome::duplicate:
-    acks_.duplicate(text_, value(how.seq));
-    break;
-  case publish_result::outcome::refused:
-    acks_.refused(text_, *how.why);
-    break;
-  }
-  answers_.open().add(kind, m.reply, {}, text_);
+  if (broken_)
+    return intake_.refuse(m.reply, make_api_error(api_errc::stream_store_failed, broken_why_), out);
+  if (unwritten > hold_bytes) hold_publisher(m.producer);
+  if (waiting_messages_ >= parts_.tools->most_waiting_messages
+      || unwritten >= parts_.tools->most_waiting_bytes)
+    return intake_.refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  ++waiting_messages_;
+  intake_.publish({m.subject, m.reply, m.headers(), m.payload.substr(m.headers().size())},
+                  observe::wall_nanoseconds(), out);
 }
 
 void stream_actor::hold_publisher(const routing::producer_ref& who) {
@@ -248,12 +238,13 @@ void stream_actor::read_elsewhere(stream_seq seq) {
 }
 
 void stream_actor::answer(std::string_view headers, std::string_view body, stream_seq depends_on) {
-  const stream_request& request = requests_.front();
+  stream_request& request = requests_.front();
   if (request.reply.empty()) return;
   const bool changes =
       request.call == api_call::stream_purge || request.call == api_call::message_delete;
-  if (depends_on > committed_ || changes) {
-    answers_.open().add(answer_kind::plain, request.reply, headers, body);
+  if (depends_on > committed_ || changes || request.is_held) {
+    request.is_held = true;
+    answers_.open().add(answer_kind::only_if_committed, request.reply, headers, body);
   } else {
     publish(request.reply, headers, body);
   }
@@ -269,8 +260,11 @@ void stream_actor::work_at_turn_end() {
 
 void stream_actor::at_turn_end() {
   const caf::strong_actor_ptr alive = std::exchange(until_turn_end_, nullptr);
+  advance_intake();
   work_off_requests();
-  if (!broken_) write();
+  if (broken_) send_answers(answers_.give_up(), nullptr);
+  else write();
+  arm_due_timer();
   finish_if_done();
 }
 
@@ -279,13 +273,15 @@ void stream_actor::write() {
   stream_store& store = parts_.core->store();
   const bool lazy = parts_.tools->sync_interval > nanos{}
                     && home().now() - last_sync_ < parts_.tools->sync_interval;
+  waiting_messages_ = store.state().last - committed_;
   const auto job =
       store.take_job(lazy ? stream_store::durability::later : stream_store::durability::now);
   if (!job) return send_answers(answers_.begin_without_job(), nullptr);
   answers_.begin(job->number());
   last_write_ = home().now();
   if (!lazy) last_sync_ = last_write_;
-  if (std::exchange(rested_, false) || !timer_.armed()) arm_expiry();
+  if (std::exchange(rested_, false) || !timer_.armed())
+    home().timers().arm(timer_, home().now() + rest_after);
   if (!is_in_memory()) return parts_.tools->commits->submit(lane_, job);
   on_done({job, job->run()});
 }
@@ -344,15 +340,14 @@ void stream_actor::on_reopened(result<opened_store>& what) {
   lane_ = std::move(lane);
   broken_ = false;
   log::info("{} goes on with message {}", label(), value(committed_) + 1);
-  arm_expiry();
   work_at_turn_end();
 }
 
 void stream_actor::send_answers(const held_answers& answers, const api_error* failure) {
-  std::string text;
-  if (failure) acks_.refused(text, *failure);
+  const std::string text = failure ? intake_.refusal(*failure) : std::string();
   answers.for_each(
       [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
+        if (failure && kind == answer_kind::only_if_committed) return;
         if (failure && kind == answer_kind::stored) body = text;
         publish(to, headers, body);
       });
@@ -364,9 +359,9 @@ void stream_actor::publish(std::string_view to, std::string_view headers, std::s
   m.payload = body;
   std::string whole;
   if (!headers.empty()) {
-    whole.reserve(headers.size() + body.size());
-    whole.append(headers).append(body);
-    m.payload = whole;
+    if (body.empty() || headers.data() + headers.size() == body.data())
+      m.payload = {headers.data(), headers.size() + body.size()};
+    else m.payload = whole.append(headers).append(body);
     m.header_bytes = static_cast<std::int32_t>(headers.size());
   }
   m.producer = {home().index(), parts_.id};
@@ -384,7 +379,34 @@ void stream_actor::finish_if_done() {
 // -- time
 // ------------------------------------------------------------------------------------------
 
-void stream_actor::arm_expiry() { home().timers().arm(timer_, home().now() + rest_after); }
+void stream_actor::advance_intake() {
+  const std::int64_t due = intake_.next_due();
+  if (due == never_due || broken_ || intake_blocked_ || finishing_) return;
+  const std::int64_t now = observe::wall_nanoseconds();
+  if (now < due) return;
+  // If the pool is full, the work stays due and the timer tries again.
+  if (blocking_work work = intake_.advance(now, answers_.open()))
+    intake_blocked_ = parts_.tools->readers->run(
+        [self = caf::actor_cast<stream_handle>(ctrl()), work = std::move(work)] {
+          work();
+          caf::anon_send(self, intake_unblocked{});
+        });
+}
+
+void stream_actor::arm_due_timer() {
+  const std::int64_t due = intake_.next_due();
+  if (due >= armed_for_ || broken_ || intake_blocked_ || !lane_) return;
+  armed_for_ = due;
+  const std::int64_t now = observe::wall_nanoseconds();
+  const nanos wait = std::min(nanos(std::max(due, now) - now), longest_due_wait);
+  home().timers().arm(due_timer_, home().now() + wait);
+}
+
+void stream_actor::due_timer_fired(void* self, nanos) {
+  auto& stream = *static_cast<stream_actor*>(self);
+  stream.armed_for_ = never_due;
+  stream.work_at_turn_end();
+}
 
 void stream_actor::timer_fired(void* self, nanos now) {
   static_cast<stream_actor*>(self)->on_timer(now);
@@ -398,20 +420,7 @@ void stream_actor::on_timer(nanos now) {
     core.store().rest();
     rested_ = true;
   }
-  nanos next = rested_ ? nanos::max() : rest_after;
-  const jetstream::answer<std::int64_t> due = core.expire(observe::wall_nanoseconds());
-  if (due.needs_read) {
-    const auto where = core.store().place_of(*due.needs_read);
-    parts_.tools->readers->run([where] {
-      std::string buffer;
-      if (where) static_cast<void>(where->read(buffer, storage::wait_mode::may_wait));
-    });
-    next = std::min<nanos>(next, 10ms);
-  } else if (due.value) {
-    next = std::min(next, std::max<nanos>(nanos(*due.value - observe::wall_nanoseconds()), 1ms));
-  }
-  if (core.settle()) next = 1ms;
-  if (next != nanos::max()) home().timers().arm(timer_, now + next);
+  if (!rested_) home().timers().arm(timer_, now + rest_after);
   work_at_turn_end();
 }
 

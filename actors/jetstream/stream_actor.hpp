@@ -12,7 +12,6 @@
 #include <caf/typed_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -22,12 +21,13 @@
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit_thread.hpp"
 #include "actors/jetstream/held_answers.hpp"
+#include "actors/jetstream/request_queue.hpp"
 #include "actors/jetstream/stream_core.hpp"
+#include "actors/jetstream/stream_intake.hpp"
 #include "actors/jetstream/stream_requests.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/session/client_hub.hpp"
-#include "protocol/jetstream/pub_ack.hpp"
 
 namespace troupe::jetstream {
 
@@ -60,6 +60,8 @@ struct job_done {
 using job_done_ptr = std::shared_ptr<const job_done>;
 /// Requests wait that can go on now.
 struct requests_wait {};
+/// The blocking work of the intake has run.
+struct intake_unblocked {};
 /// The store was opened anew.
 using store_reopened_ptr = std::shared_ptr<result<opened_store>>;
 struct change_stream {
@@ -73,13 +75,14 @@ using stream_info_ptr = std::shared_ptr<const stream_info>;
 /// Takes no more messages, writes what it has, and ends.
 struct finish_stream {};
 
-using stream_handle = caf::typed_actor<caf::reacts_to<job_done_ptr>, caf::reacts_to<requests_wait>,
-                                       caf::reacts_to<store_reopened_ptr>,
-                                       // Answered when publishers on all reactors see the change.
-                                       caf::replies_to<change_stream_ptr>::with<stream_info_ptr>,
-                                       caf::replies_to<describe_stream>::with<stream_info_ptr>,
-                                       caf::replies_to<open_stream>::with<stream_info_ptr>,
-                                       caf::replies_to<finish_stream>::with<caf::unit_t>>;
+using stream_handle =
+    caf::typed_actor<caf::reacts_to<job_done_ptr>, caf::reacts_to<requests_wait>,
+                     caf::reacts_to<intake_unblocked>, caf::reacts_to<store_reopened_ptr>,
+                     // Answered when publishers on all reactors see the change.
+                     caf::replies_to<change_stream_ptr>::with<stream_info_ptr>,
+                     caf::replies_to<describe_stream>::with<stream_info_ptr>,
+                     caf::replies_to<open_stream>::with<stream_info_ptr>,
+                     caf::replies_to<finish_stream>::with<caf::unit_t>>;
 
 class stream_actor final : public pinned<stream_handle::base>,
                            public routing::subscriber,
@@ -129,7 +132,9 @@ private:
   void publish(std::string_view to, std::string_view headers, std::string_view body);
   void hold_publisher(const routing::producer_ref& who);
   void release_publishers();
-  void arm_expiry();
+  void advance_intake();
+  void arm_due_timer();
+  static void due_timer_fired(void* self, nanos now);
   void on_timer(nanos now);
   static void timer_fired(void* self, nanos now);
   bool is_in_memory() const { return parts_.core->config().storage == storage_type::memory; }
@@ -143,23 +148,25 @@ private:
   void answer(std::string_view headers, std::string_view body, stream_seq depends_on) override;
 
   stream_parts parts_;
-  pub_ack_writer acks_;
+  stream_intake intake_;
   std::vector<routing::subscription*> subjects_, requests_here_;
   caf::strong_actor_ptr until_turn_end_; // the reactor knows hooks by their address
   after_turn after_turn_;
 
   answers_by_job answers_;
   stream_seq committed_{};
-  std::uint64_t waiting_messages_ = 0; // staged and not committed
+  std::uint64_t waiting_messages_ = 0; // taken and not committed
   std::shared_ptr<write_lane> lane_;
   bool broken_ = false; // the store is being opened anew, or cannot be
   std::string broken_why_;
 
-  std::deque<stream_request> requests_;
+  request_queue requests_;
   bool reading_ = false; // the request in front waits for another thread
   std::vector<routing::producer_ref> held_;
-  std::string text_; // of a PubAck
-  timer timer_;
+  timer timer_; // lets the store rest, or opens it again
+  timer due_timer_;
+  std::int64_t armed_for_ = never_due; // of due_timer_, since 1970
+  bool intake_blocked_ = false;
   nanos last_write_{}, last_sync_{};
   bool rested_ = true;
   std::optional<caf::typed_response_promise<caf::unit_t>> finishing_;
@@ -175,3 +182,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::describe_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::open_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_info_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::intake_unblocked)

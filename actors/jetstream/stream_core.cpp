@@ -26,7 +26,7 @@ stream_core::stream_core(stream_config config, opened_store store,
     : config_(std::move(config)), store_(std::move(store.store)), usage_(std::move(usage)),
       ids_(config_.duplicate_window) {
   remember(store.ids);
-  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+  note_removals();
 }
 
 void stream_core::change(stream_config config, std::int64_t now) {
@@ -34,13 +34,19 @@ void stream_core::change(stream_config config, std::int64_t now) {
   ids_.set_window(config_.duplicate_window);
   ids_.forget_old(now);
   enforce_totals();
+  note_removals();
+}
+
+void stream_core::note_removals() {
+  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+  due_ = 0;
 }
 
 void stream_core::replace(opened_store store) {
   store_ = std::move(store.store);
   ids_ = dedupe_table(config_.duplicate_window);
   remember(store.ids);
-  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+  note_removals();
 }
 
 void stream_core::remember(const std::vector<known_id>& ids) {
@@ -75,17 +81,50 @@ publish_result stream_core::accept(std::string_view subject, std::string_view he
       return refuse(make_api_error(api_errc::stream_wrong_last_msg_id, last_id_));
     if (auto why = check_rollup(said)) return refuse(std::move(*why));
   }
-  const bool rolls_up = said.rollup != rollup_kind::none;
+  return append(subject, headers, body, said, now);
+}
+
+publish_result stream_core::append_mirrored(stream_seq seq, std::int64_t time,
+                                            std::string_view subject, std::string_view headers,
+                                            std::string_view body, held_answers&) {
+  const stream_seq next = store_->state().last + 1;
+  if (seq < next) return {publish_result::outcome::duplicate, seq, {}};
+  store_->skip(seq - next, time);
+  return append(subject, headers, body, read_publish_headers(headers), time);
+}
+
+publish_result stream_core::append_sourced(std::string_view subject, std::string_view headers,
+                                           std::string_view body, std::int64_t now, held_answers&) {
+  const publish_headers said = read_publish_headers(headers);
+  if (const auto seen = ids_.find(said.msg_id, now))
+    return {publish_result::outcome::duplicate, *seen, {}};
+  return append(subject, headers, body, said, now);
+}
+
+answer<bool> stream_core::remove_acked(stream_seq seq, std::string_view subject) {
+  const auto gone = subject.empty() ? store_->remove(seq) : store_->remove(seq, subject);
+  if (!gone && gone.error().code == errc::unavailable) return {{}, {}, seq};
+  note_removals();
+  return {static_cast<bool>(gone), {}, {}};
+}
+
+publish_result stream_core::append(std::string_view subject, std::string_view headers,
+                                   std::string_view body, const publish_headers& said,
+                                   std::int64_t now) {
+  const bool rolls_up = config_.allow_rollup_hdrs && said.rollup != rollup_kind::none;
   if (auto why = check_size(subject, headers.size(), body.size(), rolls_up))
     return refuse(std::move(*why));
 
-  const stream_seq seq = store_->append(subject, headers, body, now);
+  const bool skips =
+      config_.retention == retention_policy::interest && !(is_wanted_ && is_wanted_(subject));
+  if (skips) store_->skip(1, now);
+  const stream_seq seq = skips ? store_->state().last : store_->append(subject, headers, body, now);
   if (!said.msg_id.empty()) ids_.add(said.msg_id, seq, now);
   if (!last_id_.empty() || !said.msg_id.empty()) last_id_ = said.msg_id;
   enforce_limits(subject);
   if (rolls_up) roll_up(subject, said.rollup, seq);
-  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
-  return {publish_result::outcome::stored, seq, {}};
+  note_removals();
+  return {skips ? publish_result::outcome::skipped : publish_result::outcome::stored, seq, {}};
 }
 
 std::optional<api_error> stream_core::check(std::string_view subject,
@@ -211,6 +250,12 @@ void stream_core::roll_up(std::string_view subject, rollup_kind how, stream_seq 
 // -- age
 // -------------------------------------------------------------------------------------------
 
+std::optional<stream_seq> stream_core::advance(std::int64_t now) {
+  const answer<std::int64_t> next = expire(now);
+  due_ = store_->settle(settled_at_once) || next.needs_read ? now : next.value.value_or(never_due);
+  return next.needs_read;
+}
+
 answer<std::int64_t> stream_core::expire(std::int64_t now) {
   if (config_.max_age.count() <= 0) return {};
   for (;;) {
@@ -223,7 +268,7 @@ answer<std::int64_t> stream_core::expire(std::int64_t now) {
     const bool found = first.what == storage::search_result::outcome::found;
     const stream_seq stays = found ? first.sequence : state.last + 1;
     store_->remove_before(stays);
-    usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+    note_removals();
     // The first one's time was not known exactly: it is not older after all.
     if (found && stays == state.first)
       return {now + std::chrono::nanoseconds(std::chrono::seconds(1)).count(), {}, {}};
@@ -282,7 +327,7 @@ answer<std::uint64_t> stream_core::purge(const stream_purge_request& what,
   } else {
     store_->purge(request, searched_at_once);
   }
-  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+  note_removals();
   if (!request.done) return {};
   return {request.total.messages, {}, {}};
 }
@@ -297,7 +342,7 @@ answer<bool> stream_core::remove(const message_delete_request& what) {
   if (!gone && gone.error().code == errc::unavailable) return {{}, {}, seq};
   if (!gone)
     return {{}, make_api_error(api_errc::sequence_not_found, std::to_string(what.seq)), {}};
-  usage_->set(static_cast<std::int64_t>(store_->state().bytes));
+  note_removals();
   return {true, {}, {}};
 }
 

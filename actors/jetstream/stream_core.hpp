@@ -9,12 +9,15 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "actors/jetstream/dedupe_table.hpp"
+#include "actors/jetstream/held_answers.hpp"
 #include "actors/jetstream/opened_store.hpp"
 #include "actors/jetstream/usage_meter.hpp"
 #include "protocol/jetstream/api_error.hpp"
@@ -26,9 +29,17 @@
 
 namespace troupe::jetstream {
 
+inline constexpr std::int64_t never_due = std::numeric_limits<std::int64_t>::max();
+
 /// What became of a published message.
 struct publish_result {
-  enum class outcome : uint8_t { stored, duplicate, refused };
+  enum class outcome : uint8_t {
+    stored,
+    skipped, // no consumer wants it: it has used up its sequence
+    duplicate,
+    refused,
+    needs_read, // nothing has changed; repeat the call once another thread has read message `seq`
+  };
   outcome what = outcome::stored;
   stream_seq seq{};               // of the message, or of the one that had its id before
   std::optional<api_error> why{}; // refused
@@ -55,14 +66,32 @@ public:
   /// A message comes in at `now`, in nanoseconds since 1970.
   publish_result accept(std::string_view subject, std::string_view headers, std::string_view body,
                         std::int64_t now);
+  /// A message of the stream that this one mirrors: keeps its sequence and time, and skips the gap
+  /// before it. `duplicate` if the stream is beyond `seq`. `out` gets the republished message.
+  publish_result append_mirrored(stream_seq seq, std::int64_t time, std::string_view subject,
+                                 std::string_view headers, std::string_view body,
+                                 held_answers& out);
+  /// A message of a source, with its Nats-Stream-Source header. Expectations are not checked.
+  publish_result append_sourced(std::string_view subject, std::string_view headers,
+                                std::string_view body, std::int64_t now, held_answers& out);
+  /// Removes a message that retention no longer keeps; the value is false if it was not there.
+  /// With its subject, this never needs a read.
+  answer<bool> remove_acked(stream_seq seq, std::string_view subject = {});
+  /// Under interest retention, a message is skipped unless this is true of its subject.
+  void set_interest(std::function<bool(std::string_view subject)> is_wanted) {
+    is_wanted_ = std::move(is_wanted);
+  }
+  /// Call it after changing store() directly.
+  void note_removals();
   /// The disk has no space for more than removals: messages are refused until it has.
   void set_disk_full(bool full) { disk_is_full_ = full; }
 
   /// Removes what is older than `max_age`. Returns when to call it again, nothing: when there is a
   /// message; `needs_read` as above.
   answer<std::int64_t> expire(std::int64_t now);
-  /// Work that removals have left, a little at a time. True: there is more.
-  bool settle() { return store_->settle(settled_at_once); }
+  std::int64_t next_due() const { return due_; }
+  /// Does the work that is due. Returns the message that it needs from the disk.
+  std::optional<stream_seq> advance(std::int64_t now);
 
   /// Begins to remove what the request names; `value` is the number of messages. `more` is set when
   /// it has to be called again with the same arguments.
@@ -77,6 +106,8 @@ public:
   /// The message that a request names.
   answer<stream_seq> find(const message_get_request& what) const;
 
+  /// Bytes that are staged and not committed.
+  std::uint64_t unwritten() const { return store_->state().unwritten; }
   storage::stream_store& store() { return *store_; }
   const storage::stream_store& store() const { return *store_; }
   /// After a failure of the disk: goes on with what is stored there.
@@ -94,6 +125,8 @@ private:
                                       std::size_t body, bool rolls_up) const;
   std::optional<api_error> check_new_fits(std::string_view subject, std::uint64_t size,
                                           bool rolls_up) const;
+  publish_result append(std::string_view subject, std::string_view headers, std::string_view body,
+                        const publish_headers& said, std::int64_t now);
   void remember(const std::vector<known_id>& ids);
   void enforce_limits(std::string_view subject);
   void enforce_totals();
@@ -106,6 +139,8 @@ private:
   dedupe_table ids_;
   std::string last_id_; // of the newest message, empty: it had none
   bool disk_is_full_ = false;
+  std::int64_t due_ = 0;
+  std::function<bool(std::string_view)> is_wanted_;
 };
 
 /// visit(subject, state) for each that matches; the visitor must not change the store.

@@ -96,6 +96,14 @@ request_step serve_get(const stream_request& request, const stream_core& core,
 
 } // namespace
 
+bool stream_request::reuse() {
+  constexpr std::size_t max_kept_bytes = 4096;
+  is_held = false;
+  purge = {};
+  direct = {};
+  return reply.capacity() + headers.capacity() + body.capacity() + key.capacity() <= max_kept_bytes;
+}
+
 stream_info make_stream_info(const stream_core& core, const stream_facts& facts, std::int64_t now) {
   const storage::store_state state = core.store().state();
   stream_info info;

@@ -6,10 +6,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "actors/jetstream/batch_limits.hpp"
 #include "actors/jetstream/stream_core.hpp"
 #include "protocol/jetstream/api_request.hpp"
 #include "protocol/jetstream/api_subject.hpp"
@@ -36,6 +38,7 @@ struct stream_facts {
   std::int64_t consumers = 0;
   std::int64_t max_direct_bytes = 0; // of all answers to a request
   unknown_fields strict = unknown_fields::refused;
+  std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
 };
 
 struct stream_request {
@@ -45,7 +48,11 @@ struct stream_request {
   std::string body;
   std::string key; // of DIRECT.GET: the subject that is wanted, if the request's subject names it
 
+  /// Forgets the progress. False: it holds too much memory to be kept for another request.
+  bool reuse();
+
   // How far it has come.
+  bool is_held = false; // one of its answers waits for a commit, so all later ones have to
   stream_core::purge_progress purge{};
   struct {
     bool begun = false;

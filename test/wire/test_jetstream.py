@@ -1,73 +1,10 @@
 """Streams: what is published stays, is confirmed when it is safe, and can be read, removed and counted."""
 
-import json
 import os
-import shutil
-import tempfile
 import unittest
-from typing import Any
 
-from harness import Server, WireCase, hpub, pub, wait_until
-
-
-class StreamCase(WireCase):
-    serve = False
-    config = "jetstream: enabled\n"
-
-    def start(self, config: str = "", store: str | None = None) -> Server:
-        store = store or self.folder()
-        server = Server("-sd", store, config=self.config + config)
-        self.addCleanup(server.kill)
-        return server
-
-    def folder(self) -> str:
-        store = tempfile.mkdtemp(prefix="troupe-js-")
-        self.addCleanup(shutil.rmtree, store, ignore_errors=True)
-        return store
-
-
-class Asker:
-    """A client that sends requests and waits for each answer."""
-
-    def __init__(self, case: WireCase, server: Server, **connect: Any) -> None:
-        self.c = case.client(server, headers=True, no_responders=True, **connect)
-        self.c.send("SUB _INBOX.a.> 1\r\n")
-        self.n = 0
-
-    def ask(self, subject: str, body: Any = "", headers: str | None = None) -> tuple[bytes, bytes]:
-        """The answer's header block and body."""
-        self.n += 1
-        inbox = f"_INBOX.a.{self.n}"
-        text = body if isinstance(body, (str, bytes)) else json.dumps(body)
-        self.c.send(hpub(subject, headers, text, inbox) if headers else pub(subject, text, inbox))
-        while True:
-            op = self.c.read_op()
-            if op.split()[1] == inbox.encode():
-                return self.parts(op)
-
-    @staticmethod
-    def parts(op: bytes) -> tuple[bytes, bytes]:
-        line, rest = op.split(b"\r\n", 1)
-        words = line.split()
-        if words[0] != b"HMSG":
-            return b"", rest[:int(words[-1])]
-        head = int(words[-2])
-        return rest[:head], rest[head:int(words[-1])]
-
-    def api(self, what: str, body: Any = "") -> Any:
-        return json.loads(self.ask("$JS.API." + what, body)[1])
-
-    def publish(self, subject: str, body: Any = "", headers: str | None = None) -> Any:
-        return json.loads(self.ask(subject, body, headers)[1])
-
-    def create(self, name: str, **more: Any) -> Any:
-        answer = self.api(f"STREAM.CREATE.{name}", {"name": name, "storage": "file", **more})
-        assert "error" not in answer, answer
-        return answer
-
-
-def header(**fields: Any) -> str:
-    return "NATS/1.0\r\n" + "".join(f"{k.replace('_', '-')}: {v}\r\n" for k, v in fields.items()) + "\r\n"
+from harness import Server, wait_until
+from harness.jetstream import Asker, StreamCase, header
 
 
 class Streams(StreamCase):
