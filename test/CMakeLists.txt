@@ -35,6 +35,21 @@ function(troupe_unit_tests folder)
     PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
 endfunction()
 
+# Builds nats-server before the tests that have it as a peer, so that the build does not count
+# against their time limits.
+add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
+         COMMAND python3 -B -c "from harness.peer import recent_go_server; exit(0 if recent_go_server() else 77)"
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/wire)
+set_tests_properties(${TROUPE_TEST_PREFIX}wire.go_server_build PROPERTIES
+                     LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77)
+
+function(troupe_after_go_server test source)
+  file(STRINGS ${source} uses REGEX "go_server")
+  if(uses)
+    set_tests_properties(${test} PROPERTIES DEPENDS ${TROUPE_TEST_PREFIX}wire.go_server_build)
+  endif()
+endfunction()
+
 # The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,
 # which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
 function(troupe_sanitized_wire_tests)
@@ -48,6 +63,7 @@ function(troupe_sanitized_wire_tests)
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
     set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 600 SKIP_RETURN_CODE 77
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
+    troupe_after_go_server(${name} ${path})
   endforeach()
 endfunction()
 

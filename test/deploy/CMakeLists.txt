@@ -12,4 +12,5 @@ foreach(path IN LISTS deploy_modules)
   add_test(NAME deploy.${name} COMMAND ${Python3_EXECUTABLE} -B ${path})
   set_tests_properties(deploy.${name} PROPERTIES TIMEOUT 180 LABELS deploy
                        ENVIRONMENT "NATS_SERVER_BIN=$<TARGET_FILE:troupe>")
+  troupe_after_go_server(deploy.${name} ${path})
 endforeach()

@@ -13,6 +13,7 @@ foreach(path IN LISTS wire_modules)
   add_test(NAME wire.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m ${module})
   set_tests_properties(wire.${name} PROPERTIES TIMEOUT 180 LABELS wire SKIP_RETURN_CODE 77)
+  troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
 # Measures time: no neighbours.

@@ -70,7 +70,7 @@ class Own(CompressionCase):
         server.wait_log("S2 stream: it does not begin as one")
 
 
-@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or put nats-server into PATH")
+@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or install Go")
 class WithGoServer(CompressionCase):
     """TROUPE_ALL_PAIRS=1: every setting with every other one, which takes minutes."""
 

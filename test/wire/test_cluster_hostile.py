@@ -1,6 +1,7 @@
 """Other servers that do not keep to the rules: each is sent away with the reason, and nobody else notices."""
 
 import json
+import socket
 import unittest
 
 from harness import wait_until
@@ -21,10 +22,7 @@ class Hostile(ClusterCase):
         super().tearDown()
 
     def peer(self, **options: str) -> RoutePeer:
-        port = int(self.one.ports["cluster"][0].rsplit(":", 1)[1])
-        peer = RoutePeer(port, **{"user": "east", "pass": "secret", **options})
-        self.addCleanup(peer.close)
-        return peer
+        return self.route_peer(self.one, **{"user": "east", "pass": "secret", **options})
 
     def route(self) -> RoutePeer:
         return self.peer().join()
@@ -106,8 +104,11 @@ class Hostile(ClusterCase):
     def test_many_strangers_by_hearsay(self) -> None:
         """Nobody makes this server dial without end."""
         peer = self.route()
+        closed = self.enterContext(socket.socket())  # holds a port of all loopback addresses, and does not listen
+        closed.bind(("", 0))
         for i in range(3000):
-            peer.wire.send(f"INFO {json.dumps({**peer.introduction(), 'server_id': f's{i}', 'ip': f'nats-route://127.0.0.1:1{i:04}/'})}\r\n")
+            url = f"nats-route://127.0.{i // 250}.{1 + i % 250}:{closed.getsockname()[1]}/"
+            peer.wire.send(f"INFO {json.dumps({**peer.introduction(), 'server_id': f's{i}', 'ip': url})}\r\n")
         peer.wire.send("PING\r\n")
         wait_until(lambda: peer.wire.read_line() == b"PONG\r\n", "the route to be there still")
 

@@ -187,7 +187,7 @@ class Own(Pages, ClusterCase):
         self.assertIn((("peer", HOSTILE),), self.metric(server, "troupe_route_round_trip_seconds"))
 
 
-@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or put nats-server into PATH")
+@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or install Go")
 class OfGoServers(Pages, ClusterCase):
     binary = recent_go_server()
 

@@ -129,7 +129,7 @@ class Own(Behaviour, ClusterCase):
         return (server_binary(),) * 3
 
 
-@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or put nats-server into PATH")
+@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or install Go")
 class Mixed(Behaviour, ClusterCase):
     def binaries(self) -> tuple[str, str, str]:
         return server_binary(), recent_go_server(), server_binary()

@@ -160,13 +160,13 @@ class ByHand(ClusterCase):
         self.client_here.expect("MSG last 1 0\r\n\r\n")
 
 
-@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or put nats-server into PATH")
+@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or install Go")
 class BesideGo(Behaviour, Imports, ClusterCase):
     def binaries(self) -> tuple[str, str]:
         return server_binary(), recent_go_server()
 
 
-@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or put nats-server into PATH")
+@unittest.skipIf(recent_go_server() is None, "no recent Go server: set NATS_SERVER or install Go")
 class AtGo(Behaviour, Imports, ClusterCase):
     def binaries(self) -> tuple[str, str]:
         return recent_go_server(), server_binary()

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 from .case import WireCase
 from .client import RawClient
+from .route_peer import RoutePeer
 from .server import Server, wait_until
 
 _names = itertools.count(1)
@@ -30,6 +31,12 @@ class ClusterCase(WireCase):
         server = Server(config=config, binary=binary, monitor=monitor, port=port)
         self.addCleanup(lambda: server.stop() if server.alive() else server.kill())
         return server
+
+    def route_peer(self, server: Server, **options: str) -> RoutePeer:
+        """A connection to the server's route port on which nothing was said yet."""
+        peer = RoutePeer(int(cluster_url(server).rsplit(":", 1)[1]), **options)
+        self.addCleanup(peer.close)
+        return peer
 
     def reaches(self, sender: RawClient, receiver: RawClient, subject: str) -> None:
         """Publishes until the other one gets it: the servers know each other and this subscription."""

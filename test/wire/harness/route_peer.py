@@ -44,5 +44,16 @@ class RoutePeer:
             self.wire.send(b"PONG\r\n")
         return line
 
+    def lines_to_fence(self) -> list[bytes]:
+        """PING; all lines before its PONG."""
+        self.wire.send("PING\r\n")
+        return list(iter(self.next_line, b"PONG\r\n"))
+
+    def line_with(self, beginning: str) -> list[str]:
+        """The words of the next line that begins so."""
+        while not (line := self.next_line()).startswith(beginning.encode()):
+            pass
+        return line.decode().split()
+
     def close(self) -> None:
         self.wire.close()
