@@ -65,7 +65,10 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
         if (route_link* const link = link_of(done.link)) link->authorized(done.accepted);
       },
       [this](const cluster_rules_ptr& rules) { apply(*rules); },
-      [this](const accounts_changed&) { places_.refresh(); },
+      [this](const accounts_changed&) {
+        refresh_at_ = home().now(); // by the timer: once for all that come in one turn
+        arm();
+      },
       [this](const lame_duck_begins&) { topology_.leave(); },
       [this](const stop_cluster&) { stop(); },
       [this](const cluster_query&) {

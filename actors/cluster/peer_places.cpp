@@ -94,23 +94,32 @@ void peer_places::repeat(const route_link& link) {
     if (peer_shard* const shard = in.peers[at].direct) shard->repeat();
 }
 
+/// One pass over two lists that are both sorted by name.
 void peer_places::refresh() {
-  const std::vector<routing::account_ptr> all = accounts_->all();
-  for (auto it = entries_.begin(); it != entries_.end();) {
-    const auto here = it++;
-    if (std::ranges::find(all, here->second.account) != all.end()) continue;
-    for (placed& one : here->second.peers)
+  auto known = entries_.begin();
+  const auto drop = [&] {
+    for (placed& one : known->second.peers)
       dismiss(one);
-    entries_.erase(here);
+    known = entries_.erase(known);
+  };
+  for (const routing::account_ptr& account : accounts_->all()) {
+    while (known != entries_.end() && known->second.account != account
+           && known->first <= account->name())
+      drop();
+    if (known != entries_.end() && known->second.account == account) ++known;
+    else add_account(account);
   }
-  for (const routing::account_ptr& account : all) {
-    const auto [it, is_new] = entries_.try_emplace(account->name());
-    if (!is_new) continue;
-    it->second.account = account;
-    it->second.peers.resize(peers_.size());
-    for (size_t at = 0; at < peers_.size(); ++at)
-      if (!peers_[at].server_id.empty()) place(it->second, at);
-  }
+  while (known != entries_.end())
+    drop();
+}
+
+peer_places::entry& peer_places::add_account(const routing::account_ptr& account) {
+  entry& added = entries_[account->name()];
+  added.account = account;
+  added.peers.resize(peers_.size());
+  for (size_t at = 0; at < peers_.size(); ++at)
+    if (!peers_[at].server_id.empty()) place(added, at);
+  return added;
 }
 
 void peer_places::place(entry& in, size_t at) {
@@ -157,12 +166,10 @@ peer_shard* peer_places::find(const route_link& link, std::string_view account) 
     for (const auto& r : peers_[at].routes)
       if (r->what.link == &link) account = r->what.slot.account;
   }
-  auto it = entries_.find(account);
-  if (it == entries_.end()) {
-    refresh(); // it may have come just now
-    it = entries_.find(account);
-  }
-  return it == entries_.end() ? nullptr : it->second.peers[at].direct;
+  if (const auto it = entries_.find(account); it != entries_.end())
+    return it->second.peers[at].direct;
+  const routing::account_ptr fresh = accounts_->find(std::string(account));
+  return fresh ? add_account(fresh).peers[at].direct : nullptr;
 }
 
 } // namespace troupe::cluster

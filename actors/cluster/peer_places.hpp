@@ -65,6 +65,7 @@ private:
     std::vector<placed> peers; // by place
   };
 
+  entry& add_account(const routing::account_ptr& account);
   void place(entry& in, size_t at);
   void attach(entry& in, size_t at, open_route& to);
   static open_route* route_for(const peer& p, std::string_view account);

@@ -210,6 +210,7 @@ result<void> node::parts::build_context() {
   shards->on_spawned = [this](const routing::shard_handle& shard, const std::string& name) {
     // The first ones come before the root, which finds them in its parts.
     if (root) caf::anon_send(root, shard_started{shard, name});
+    if (root && cluster) caf::anon_send(cluster->handle(), cluster::accounts_changed{});
   };
   shards->on_ending = [this](const routing::shard_handle& shard) {
     // As urgent as the word of its end, so that it comes first.
