@@ -44,7 +44,7 @@ public:
   bool may_begin_empty() const override { return true; }
   /// Keeps a verified JWT unless the file is as new. True if it wrote. Errors: `limit_exceeded` when
   /// a full directory has no room, `io_failed`.
-  result<bool> save(const std::string& key, const std::string& jwt);
+  result<bool> save(const std::string& key, const std::string& jwt) override;
   /// Deleting what is not there is fine. Errors: `unauthorized` if deleting is off, `io_failed`.
   result<void> remove(const std::string& key);
   bool may_delete() const { return options_.allow_delete || is_cache(); }

@@ -24,6 +24,7 @@ void claims_requests::keep_in(std::shared_ptr<directory_source> directory, bool 
 }
 
 claims_answer claims_requests::update(const std::string& jwt, const std::optional<std::string>& key) {
+  std::lock_guard one_at_a_time(changing_);
   const place here = now();
   const std::string failed = here.words("resulted in error");
   if (jwt.empty() && !here.directory)
@@ -69,6 +70,7 @@ std::vector<std::string> claims_requests::list() const {
 }
 
 claims_answer claims_requests::remove(const std::string& token) {
+  std::lock_guard one_at_a_time(changing_);
   const auto claims = decode_generic_jwt(token);
   const std::string who = claims ? claims->data.subject : std::string();
   const auto trust = accounts_->trust();
@@ -114,15 +116,32 @@ result<std::string> claims_requests::lookup(const std::string& key) {
 std::vector<std::string> claims_requests::pack(std::string_view contents) {
   std::vector<std::string> lines;
   const auto directory = now().directory;
-  if (!directory) return lines;
-  const directory_source::hash ours = directory->contents_hash();
-  if (contents.size() == ours.size()
-      && std::equal(ours.begin(), ours.end(), contents.begin(),
-                    [](uint8_t a, char b) { return a == static_cast<uint8_t>(b); }))
-    return lines;
+  if (!directory || contents == contents_hash()) return lines;
   for (const std::string& key : directory->keys())
     if (auto jwt = directory->fetch(key); jwt && !jwt->empty()) lines.push_back(key + '|' + *jwt);
   return lines;
+}
+
+std::string claims_requests::contents_hash() const {
+  const auto directory = now().directory;
+  const auto hash = directory ? directory->contents_hash() : directory_source::hash{};
+  return {hash.begin(), hash.end()};
+}
+
+result<void> claims_requests::merge(std::string_view pack) {
+  while (!pack.empty()) {
+    const std::string_view line = pack.substr(0, pack.find('\n'));
+    pack.remove_prefix(std::min(line.size() + 1, pack.size()));
+    if (line.empty()) continue;
+    const std::string key(line.substr(0, line.find('|')));
+    if (key.size() == line.size() || !is_public_nkey(key, nkey_role::account))
+      return error{errc::malformed, "a line is not of the form <account key>|<JWT>"};
+    const std::string jwt(line.substr(key.size() + 1));
+    if (const auto stored = lookup(key); stored && *stored == jwt) continue;
+    if (const claims_answer answer = update(jwt, key); !answer.failure.empty())
+      return error{errc::malformed, "account " + key + ": " + answer.failure};
+  }
+  return {};
 }
 
 } // namespace troupe

@@ -57,6 +57,11 @@ public:
   result<std::string> lookup(const std::string& key);
   /// "key|jwt" for each kept account, or nothing if the asker's `contents` are the same.
   std::vector<std::string> pack(std::string_view contents);
+  /// The `contents` by which this server asks another for its pack.
+  std::string contents_hash() const;
+  /// Treats each line of another server's pack as a push. Stops at the first one that fails.
+  result<void> merge(std::string_view pack);
+  operator_accounts& accounts() const { return *accounts_; }
 
 private:
   struct place {
@@ -71,6 +76,7 @@ private:
 
   const std::shared_ptr<operator_accounts> accounts_;
   const std::function<void()> settle_;
+  std::mutex changing_;       // one update or deletion at a time; readers do not wait for it
   mutable std::mutex mutex_;  // of what follows
   place place_;
 };

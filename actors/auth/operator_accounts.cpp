@@ -62,6 +62,29 @@ void operator_accounts::forget_imports(const std::string& key) {
   }
 }
 
+void operator_accounts::ask_peers_by(peer_lookup lookup) {
+  std::lock_guard lock(mutex_);
+  peer_lookup_ = std::move(lookup);
+}
+
+operator_accounts::peer_lookup operator_accounts::peer_lookup_for(const account_source& source) const {
+  std::lock_guard lock(mutex_);
+  return source.may_begin_empty() ? peer_lookup_ : nullptr;
+}
+
+result<std::string> operator_accounts::fetch_jwt(account_source& from, const std::string& key) {
+  auto jwt = from.fetch(key);
+  const peer_lookup ask_peers = peer_lookup_for(from);
+  if (jwt || jwt.error().code != errc::not_found || !ask_peers) return jwt;
+  jwt = ask_peers(key);
+  if (!jwt) return jwt;
+  if (const auto valid = read_operator_account(*jwt, key, *trust(), env_.now_s()); !valid)
+    return valid.error();
+  const auto saved = from.save(key, *jwt);
+  if (!saved) return saved.error();
+  return *saved ? jwt : from.fetch(key);  // a newer one was pushed meanwhile
+}
+
 /// Verified claims, at hand or from the source; not announced.
 result<operator_account_ptr> operator_accounts::load(const std::string& key) {
   if (auto known = at_hand(key)) return known;
@@ -69,7 +92,7 @@ result<operator_account_ptr> operator_accounts::load(const std::string& key) {
     return error{errc::malformed, "will only fetch valid account keys"};
   const auto from = source();
   const auto trusted = trust();
-  auto jwt = from->fetch(key);
+  auto jwt = fetch_jwt(*from, key);
   if (!jwt && from->may_wait()) env_.log_warning("Account fetch failed: " + jwt.error().context);
   auto account = jwt ? read_operator_account(std::move(*jwt), key, *trusted, env_.now_s())
                      : result<operator_account_ptr>(jwt.error());

@@ -36,6 +36,8 @@ public:
   virtual bool may_wait() const { return false; }
   /// Whether accounts are pushed to it, so that the system account may come by its own users.
   virtual bool may_begin_empty() const { return false; }
+  /// Stores a verified JWT that another server had. Only for sources that may begin empty.
+  virtual result<bool> save(const std::string&, const std::string&) { return false; }
   /// The node stops: what is under way ends soon. Any thread.
   virtual void stop() {}
 };
@@ -67,7 +69,11 @@ public:
   /// From the source if it is not at hand.
   result<operator_account_ptr> fetch(const std::string& key);
   /// Whether `fetch` may take as long as others do: then those who log in use `fetch_later`.
-  bool may_wait() const { return source()->may_wait(); }
+  bool may_wait() const { return source()->may_wait() || peer_lookup_for(*source()); }
+  /// Asks the other servers of the cluster for an account's JWT, and blocks meanwhile.
+  using peer_lookup = std::function<result<std::string>(const std::string& key)>;
+  /// From now on an account that a directory lacks is looked up there.
+  void ask_peers_by(peer_lookup lookup);
   using fetched = std::function<void(const result<operator_account_ptr>&)>;
   /// As `fetch`, on a thread of ours. Who asks for an account that is being fetched gets the same
   /// answer. `then` is called once, from any thread, or never when the node stops. Does not wait.
@@ -102,6 +108,9 @@ private:
   /// Also if it has expired since.
   bool was_loaded(const std::string& key) const;
   result<operator_account_ptr> load(const std::string& key);
+  /// Empty where this source does not ask other servers.
+  peer_lookup peer_lookup_for(const account_source& source) const;
+  result<std::string> fetch_jwt(account_source& from, const std::string& key);
   void put(operator_account_ptr account);
   void forget_imports(const std::string& key);
   /// `bring` is asked for each account that it imports from, and may fetch it.
@@ -122,6 +131,7 @@ private:
   mutable std::mutex mutex_;
   std::shared_ptr<const operator_trust> trust_;
   std::shared_ptr<account_source> source_;
+  peer_lookup peer_lookup_;
   std::vector<std::weak_ptr<account_source>> earlier_;  // somebody may still wait for them
   std::map<std::string, entry, std::less<>> accounts_;
   std::map<std::string, std::set<std::string>> importers_;  // of accounts at hand, by whom they import from

@@ -8,6 +8,7 @@
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/processors.hpp"
 #include "actors/session/gather.hpp"
+#include "actors/system/resolver_sync.hpp"
 #include "actors/system/system_service.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/subject/subject.hpp"
@@ -289,7 +290,6 @@ void system_service::serve_subscribers(const work& w) {
 
 void system_service::serve_claims(const work& w) {
   if (!parts_.claims) return;
-  std::lock_guard one_at_a_time(claims_mutex_);
   claims_requests& claims = *parts_.claims;
   auto tell = [&](const claims_answer& a) {
     const std::string whom = a.account.empty() ? "" : " - " + a.account;
@@ -305,7 +305,11 @@ void system_service::serve_claims(const work& w) {
     case system_call::claims_list: return answer(w.reply, claims_list_json(card(), mark(), claims.list()));
     case system_call::claims_lookup: {
       // A cache does not speak for accounts that it has by chance.
-      if (!claims.is_full()) return;
+      if (!claims.is_full()) {
+        // `resolver_sync` waits for one reply from each peer; others may take the first as final.
+        if (w.reply.starts_with(resolver_inbox_prefix)) answer(w.reply, {});
+        return;
+      }
       auto jwt = claims.lookup(w.account);
       if (!jwt) return log::error("Error looking up account \"{}\": {}", w.account, jwt.error().context);
       return answer(w.reply, std::move(*jwt));

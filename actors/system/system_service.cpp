@@ -10,6 +10,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_thread.hpp"
 #include "actors/session/protocol_trace.hpp"
+#include "actors/system/resolver_sync.hpp"
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
@@ -52,7 +53,7 @@ system_service::system_service(system_parts parts, routing::account_ptr account)
       account_(std::move(account)),
       stats_subject_("$SYS.SERVER." + parts_.server_id + ".STATSZ"),
       started_(observe::wall_now()),
-      peers_(parts_.server_id, parts_.context, [this] { on_statsz(parts_.home->now()); }),
+      peers_(parts_.server_id, parts_.context, [this] { on_new_server(); }),
       tick_timer_(tick_fired, this),
       statsz_timer_(statsz_fired, this),
       statsz_every_(first_statsz),
@@ -85,6 +86,9 @@ void system_service::subscribe(routing::internal_client& c) {
     if (pack && !parts_.claims->is_full()) continue;
     c.subscribe(account_, filter, pack ? claims_pack_queue : std::string_view(), ask);
   }
+  if (!is_clustered() || !parts_.claims->keeps()) return;
+  resolver_ = std::make_shared<resolver_sync>(parts_.claims, parts_.context, client_, account_);
+  resolver_->open();
 }
 
 void system_service::end_client() {
@@ -93,12 +97,14 @@ void system_service::end_client() {
     self->tick_timer_.cancel();
     self->statsz_timer_.cancel();
     self->peers_.close();
+    if (self->resolver_) self->resolver_->close();
   });
   caf::anon_send_exit(client_.handle, caf::exit_reason::user_shutdown);
 }
 
 void system_service::close() {
   silent_ = true;
+  if (resolver_) resolver_->stop();
   std::unique_lock lock(jobs_mutex_);
   closed_ = true;
   jobs_.clear();
@@ -299,6 +305,11 @@ void system_service::at_turn_end() {
 }
 
 // -- reactor 0 -------------------------------------------------------------------------------------
+
+void system_service::on_new_server() {
+  on_statsz(parts_.home->now());
+  if (resolver_) resolver_->sync();
+}
 
 void system_service::tick_fired(void* self, nanos now) {
   static_cast<system_service*>(self)->on_tick(now);

@@ -37,6 +37,8 @@
 
 namespace troupe {
 
+class resolver_sync;
+
 /// What the process around the node contributes. Called on the service's threads, several at a time.
 struct system_hooks {
   struct usage {
@@ -150,6 +152,7 @@ private:
   void subscribe(routing::internal_client& c);
   // On reactor 0.
   void on_request(const routing::internal_message& m);
+  void on_new_server();
   void on_tick(nanos now);
   void on_statsz(nanos now);
   bool do_elsewhere(std::function<void()> job);
@@ -187,6 +190,7 @@ private:
   std::atomic<uint64_t> seq_{0};
   std::atomic<bool> silent_{false};
   peer_watch peers_;
+  std::shared_ptr<resolver_sync> resolver_;  // in a cluster, with a resolver of type full or cache
 
   std::mutex jobs_mutex_;  // of what follows
   std::deque<std::function<void()>> jobs_;
@@ -195,7 +199,6 @@ private:
   size_t running_ = 0;
   std::condition_variable none_runs_;
   bool closed_ = false;
-  std::mutex claims_mutex_;  // the resolver is asked one thing after another
 
   mutable std::mutex mutex_;  // of what follows
   nuid event_ids_;
