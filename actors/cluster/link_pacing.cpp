@@ -36,6 +36,11 @@ void link_pacing::on_sent(const routing::producer_ref& from, std::string_view su
 }
 
 void link_pacing::on_signal(const pace_signal& signal, nanos now) {
+  if (signal == pace_renewal) {
+    for (auto& [number, flow] : slow_)
+      flow.until = now + longest_hold;
+    return;
+  }
   if (signal.waits) {
     slow_flow& flow = slow_[signal.flow];
     ++flow.consumers;

@@ -49,7 +49,7 @@ private:
   struct slow_flow {
     uint32_t consumers = 0;
     producers held;
-    nanos until{}; // no consumer holds anybody for longer: its word may be lost
+    nanos until{}; // unless the peer renews its holds: it may stand still
   };
 
   void hold(producers& list, const routing::producer_ref& who);

@@ -30,6 +30,7 @@ constexpr size_t pieces_per_write = 64;
 constexpr size_t most_written_per_turn = size_t{1024} * 1024;
 constexpr size_t most_written_thoroughly = size_t{256} * 1024;
 constexpr int reads_per_event = 4;
+constexpr nanos hold_renewal_interval = 300ms;
 
 std::string advised(const std::string& failure) {
   const std::string_view advice = tls_advice(failure);
@@ -281,6 +282,12 @@ bool route_link::send_message(const peer_message& line, std::string_view payload
 void route_link::pace(client_id producer, bool waits) {
   if (!core_.is_troupe()) return; // others know no such word
   send(pace_line({static_cast<uint32_t>(value(producer)), waits}));
+  if (!waits) {
+    if (holds_ > 0) --holds_;
+  } else if (holds_++ == 0) {
+    renew_holds_at_ = home_.now() + hold_renewal_interval;
+    arm();
+  }
 }
 
 void route_link::on_pace_signal(const pace_signal& signal) {
@@ -363,6 +370,7 @@ void route_link::arm() {
   const nanos stuck =
       blocked_ ? std::max(written_, told_slow_) + settings_.write_deadline : nanos::max();
   nanos next = std::min({core_.deadline(), stuck, pacing_.deadline()});
+  if (holds_ > 0) next = std::min(next, renew_holds_at_);
   if (opening_) next = open_by_;
   else if (has_unread()) next = home_.now();
   if (next == nanos::max()) timer_.cancel();
@@ -382,6 +390,10 @@ void route_link::on_timer(route_link& link, nanos now) {
     link.owner_.on_slow_consumer();
     if (link.settings_.close_when_stuck)
       return link.finish(closed_reason::slow_consumer_write_deadline);
+  }
+  if (link.holds_ > 0 && now >= link.renew_holds_at_) {
+    link.renew_holds_at_ = now + hold_renewal_interval;
+    link.send(pace_line(pace_renewal));
   }
   link.core_.on_deadline(now);
   link.make_progress();

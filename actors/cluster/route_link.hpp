@@ -198,6 +198,8 @@ private:
   link_traffic traffic_, told_;
   nanos opened_{}, active_{};
   nanos told_slow_{};
+  size_t holds_ = 0; // that consumers here have on producers at the peer
+  nanos renew_holds_at_{};
 };
 
 } // namespace troupe::cluster

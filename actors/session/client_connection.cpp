@@ -120,7 +120,10 @@ void client_connection::core_timer_fired(void* self, nanos now) {
 
 void client_connection::on_core_timer(nanos now) {
   if (state_ != state::open) return;
-  if (core_.deadline() <= now) core_.on_deadline(now);
+  if (core_.deadline() <= now) {
+    if (write_deadline_.take_progress() || (gate_.held() && !blocked_)) core_.excuse_pings();
+    core_.on_deadline(now);
+  }
   if (state_ == state::open) arm_core_timer();
 }
 

@@ -108,6 +108,8 @@ public:
   /// The next moment at which on_deadline has something to do.
   nanos deadline() const { return std::min({auth_deadline_, ping_deadline_, expiry_deadline_}); }
   void on_deadline(nanos now);
+  /// The client cannot have answered: the PINGs wait behind its backlog, or its socket is not read.
+  void excuse_pings() { pings_out_ = 0; }
 
   /// The answer to a login that was pending. What came behind it can be read again afterwards.
   void login_done(const auth_outcome& outcome, nanos now);

@@ -5,9 +5,10 @@
 // - A consumer that has not drained by then lags. Its producers go on up to the mark, three quarters of max_pending.
 // - Beyond the mark producers wait in line and go on as room appears, so a consumer that reads steadily is never closed.
 //
-// A consumer that takes less than `least_pace` gets more room the longer it does so, up to max_pending; a backlog beyond
-// that closes it. So no producer waits for ever for a dead one. The same room is there at once when the consumer is held
-// itself and takes nothing: it may be a client that writes first and reads later, in a circle of such clients.
+// A consumer that takes less than `least_pace` gets more room the longer it does so, up to max_pending. A backlog beyond
+// that closes it only when it has taken nothing for as long as that room lasts, so no producer waits for ever for a dead one.
+// The same room is there at once when the consumer is held itself and takes nothing: it may be a client that writes first
+// and reads later, in a circle of such clients.
 //
 // Pure: backlog, bytes taken and time come in as values. The connection keeps the line of those who wait.
 #pragma once
@@ -64,7 +65,11 @@ public:
     } else {
       const int64_t due = std::chrono::duration_cast<std::chrono::microseconds>(since).count() * pace() / 1'000'000;
       behind_ = std::max<int64_t>(behind_ + due - (taken - taken_), 0);
-      if (taken != taken_) moved_at_ = now;
+      missed_ += due;
+    }
+    if (taken != taken_) {
+      moved_at_ = now;
+      missed_ = 0;
     }
     taken_ = taken;
     looked_at_ = now;
@@ -74,10 +79,11 @@ public:
 
   /// How many of `waiting` producers go on now: those that came first.
   size_t release(size_t waiting, int64_t pending) {
+    if (pending <= max_pending_) overrun_ = 0;
     if (pending <= low_) {
       lagging_ = false;
       limit_ = high_;
-      behind_ = 0;
+      behind_ = missed_ = 0;
       return waiting;
     }
     if (!lagging_ || pending >= limit_) return 0;
@@ -86,7 +92,13 @@ public:
 
   /// Whether the consumer has to go. `copied`: of `pending`, what is not shared with others.
   bool overflows(int64_t pending, int64_t copied) const {
-    return pending > max_pending_ && (behind_ >= spare() || copied > max_pending_ + std::max(2 * max_pending_, least_slack));
+    const int64_t slack = std::max(2 * max_pending_, least_slack);
+    return pending > max_pending_
+           && (missed_ >= spare() || copied > max_pending_ + slack || std::min(overrun_, pending - max_pending_) > slack);
+  }
+  /// A producer at another server has added `bytes`. It may ignore holds, so its shared bytes are bounded too.
+  void on_remote(int64_t bytes, int64_t pending) {
+    if (pending > max_pending_) overrun_ += bytes;
   }
 
   // -- the connection as a producer: consumers that hold it ------------------------------------------
@@ -107,6 +119,8 @@ private:
   int64_t limit_;                     // of the backlog, for producers to go on
   int64_t taken_ = 0;                 // when it was looked at last
   int64_t behind_ = 0;                // what it took less than `least_pace`
+  int64_t missed_ = 0;                // the same, since it last took anything
+  int64_t overrun_ = 0;               // what other servers added beyond max_pending
   nanos looked_at_{}, moved_at_{};
   uint32_t held_by_ = 0;
   bool lagging_ = false;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 namespace troupe {
 
@@ -52,6 +53,7 @@ public:
     const bool enough = taken - from_ >= wanted_;
     if (!enough && now < began_ + limit) return verdict::in_time;
     const bool moved = moved_ || taken > from_;
+    progressed_ = progressed_ || enough;
     began_ = now;
     from_ = taken;
     wanted_ = std::min(waits, least_bytes);
@@ -59,11 +61,14 @@ public:
     return enough ? verdict::in_time : moved ? verdict::late : verdict::stuck;
   }
 
+  /// Whether the reader has taken a window's bytes since the last call.
+  bool take_progress() { return std::exchange(progressed_, false); }
+
 private:
   static constexpr int64_t unknown = -1;
   nanos began_{}, looked_{};
   int64_t from_ = unknown, wanted_ = 0;
-  bool moved_ = false;
+  bool moved_ = false, progressed_ = false;
 };
 
 } // namespace troupe

@@ -22,6 +22,9 @@ struct pace_signal {
   bool operator==(const pace_signal&) const = default;
 };
 
+/// No subject has this flow: the signal says that all holds of the sender are still wanted.
+inline constexpr pace_signal pace_renewal{256, true};
+
 inline constexpr std::string_view pace_subject = "$SYS..PACE";
 inline constexpr std::string_view troupe_runtime = "troupe "; // how `go` in INFO begins
 
@@ -50,7 +53,7 @@ inline std::optional<pace_signal> read_pace_signal(const peer_op& message) {
   pace_signal out{0, text[0] == '+'};
   const char* const end = text.data() + text.size();
   const auto got = std::from_chars(text.data() + 1, end, out.flow);
-  if (got.ec != std::errc{} || got.ptr != end) return std::nullopt;
+  if (got.ec != std::errc{} || got.ptr != end || out.flow > pace_renewal.flow) return std::nullopt;
   return out;
 }
 

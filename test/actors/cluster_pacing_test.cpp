@@ -82,9 +82,13 @@ TEST_CASE("link pacing: a consumer at the other server holds those who publish t
   CHECK(held.list.empty());
   pacing.on_sent(ann, "slow.subject", 100, 1020ms);
   CHECK(held.list == std::vector{ann});
+  pacing.on_signal(pace_renewal, 1900ms);
+  pacing.on_progress(0, 0, 2500ms);
+  CHECK(held.list == std::vector{ann});
+  CHECK(pacing.deadline() == 2900ms);
   pacing.release_all();
   CHECK(held.list.empty());
-  pacing.on_signal({flow, false}, 1030ms); // late, and of no meaning
+  pacing.on_signal({flow, false}, 2530ms); // late, and of no meaning
   CHECK(pacing.is_idle(0));
 }
 
@@ -99,6 +103,7 @@ TEST_CASE("pace signal: what one server writes the other reads, and nothing else
   for (const pace_signal signal : {pace_signal{0, true}, pace_signal{255, false}})
     CHECK(read(pace_line(signal)) == signal);
   for (const char* text : {"RMSG $SYS $SYS..PACE 1\r\n+\r\n", "RMSG $SYS $SYS..PACE 2\r\n*1\r\n",
-                           "RMSG $SYS $SYS..PACE 3\r\n+1x\r\n", "RMSG $SYS $SYS.PACE 2\r\n+1\r\n"})
+                           "RMSG $SYS $SYS..PACE 3\r\n+1x\r\n",
+                           "RMSG $SYS $SYS..PACE 4\r\n+257\r\n", "RMSG $SYS $SYS.PACE 2\r\n+1\r\n"})
     CHECK_FALSE(read(text));
 }

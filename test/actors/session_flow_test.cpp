@@ -335,3 +335,24 @@ TEST_CASE("pacing: a reader that takes nothing is closed by the deadline, and it
   CHECK_FALSE(crowd[1].gone());
   CHECK(took < 11s + 10s);
 }
+
+TEST_CASE("pacing: a steady reader stays however far it is below the least pace",
+          "[session][flow]") {
+  flow_crowd crowd(1, 4 * mega);
+  crowd.add().pace = GENERATE(10, 100, 400); // kB a second
+  auto& publisher = crowd.add();
+  publisher.left = 9 * mega;
+  publisher.to = {0};
+  crowd.run(1000s);
+  CHECK_FALSE(crowd[0].gone());
+  CHECK(crowd[0].taken >= 9 * mega);
+  CHECK(crowd[0].most_pending < 5 * mega);
+}
+
+TEST_CASE("flow gate: shared bytes from another server are bounded", "[session][flow]") {
+  flow_gate gate(64 * mega);
+  int64_t pending = 0;
+  while (!gate.overflows(pending, 0) && pending < 1000 * mega)
+    gate.on_remote(mega, pending += mega);
+  CHECK(pending == 193 * mega);
+}

@@ -131,6 +131,19 @@ class SlowLine(PacingCase):
         c.fence()
 
 
+@unittest.skipUnless(is_troupe(server_binary()), "the Go server closes this reader")
+class FarBehind(PacingCase):
+    config = 'max_pending: 2MB\nmax_payload: 64KB\nwrite_deadline: "4s"\nping_interval: "600ms"\nping_max: 2\n'
+
+    def test_a_very_slow_reader_and_its_publisher_stay(self) -> None:
+        """Neither can answer a PING: the reader's waits behind its backlog, and the publisher is not read."""
+        c = self.reader("far", rcvbuf=16384)
+        self.flood(self.client(deadline=30), pub("far", b"x" * 10_000) * 1500)
+        follow(c, 1_200_000, 300_000)
+        self.assertEqual([x["reason"] for x in self.server.json("/connz?state=closed")["connections"]], [])
+        c.close()  # lets the publisher finish
+
+
 class Circles(PacingCase):
     """Clients that write everything first and read then: they would wait for each other."""
 
