@@ -1,13 +1,16 @@
 """Servers with routes: what clients of different ones can rely on, also where some are Go servers."""
 
+import pathlib
+import re
 import signal
+import subprocess
 import threading
 import unittest
 
-from harness import DEADLINE, run_binary, server_binary, wait_until
+from harness import DEADLINE, free_port, run_binary, server_binary, wait_until
 from harness.client import RawClient
 from harness.cluster_case import ClusterCase, cluster_url
-from harness.peer import go_server
+from harness.peer import debian_go_server, go_server
 from harness.route_peer import RoutePeer
 
 HASH_OF_P = "$2a$04$abcdefghijklmnopqrstuudMegMbPN37MbpdEfAtP66w1z0RBCtLG"
@@ -189,6 +192,16 @@ class Own(Behaviour, ClusterCase):
                 self.reaches(*others, f"meanwhile.{n}")
         self.assertNotIn("Slow Consumer", far.log())
 
+    def test_the_example_of_the_manual(self) -> None:
+        """As printed, with ports of this machine in place of the three machines."""
+        page = (pathlib.Path(__file__).parents[2] / "docs" / "clusters.md").read_text(encoding="utf-8")
+        places = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+        page = re.sub(r"10\.0\.0\.(\d):6222", lambda found: places[int(found[1]) - 1], page)
+        config, exports = re.findall(r"```\w*\n(.*?)```", page, re.S)[:2]
+        env = dict(line.split("=", 1) for line in subprocess.check_output(["sh", "-c", exports + "env | grep ^ROUTE_"], text=True).split())
+        self.joined(*(self.start("-n", name, config=config.replace("0.0.0.0:6222", place), env=env)
+                      for name, place in zip("abc", places, strict=True)))
+
     def test_a_stop_is_quick_and_clean(self) -> None:
         seed = self.node()
         second = self.node([seed])
@@ -207,3 +220,11 @@ class Mixed(Behaviour, ClusterCase):
 class AmongGoServers(Behaviour, ClusterCase):
     def binaries(self) -> tuple[str, str, str]:
         return go_server(), server_binary(), go_server()
+
+
+@unittest.skipIf(debian_go_server() is None, "apt-get cannot download Debian's nats-server")
+class ThreeKinds(Behaviour, ClusterCase):
+    """Debian 12 has nats-server 2.9, a peer without a pool."""
+
+    def binaries(self) -> tuple[str, str, str]:
+        return server_binary(), debian_go_server(), go_server()
