@@ -1,0 +1,104 @@
+"""A local cluster, and two clients that measure what the load of others costs them. Used by storm and interest."""
+
+import multiprocessing
+import pathlib
+import sys
+import time
+from multiprocessing.connection import Connection
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
+from harness import RawClient, Server, free_port, wait_until  # noqa: E402
+
+__all__ = ["Bystanders", "Nodes", "RawClient", "print_head", "print_row"]
+
+PATIENCE = 120
+
+
+class Nodes:
+    """Servers that all dial each other. A single one has no cluster block."""
+
+    def __init__(self, binary: str, count: int, config: str = "") -> None:
+        self.binary, self.config = binary, config
+        self.route_ports = [free_port() for _ in range(count)]
+        self.servers: dict[int, Server] = {}
+        self.marks = 0
+
+    def __enter__(self) -> "Nodes":
+        for i in range(len(self.route_ports)):
+            self.start(i)
+        clients = [self.client(i) for i in self.servers]
+        self.settle(clients)
+        for client in clients:
+            client.close()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for server in self.servers.values():
+            server.kill()
+
+    def start(self, i: int) -> None:
+        routes = ", ".join(f'"nats://127.0.0.1:{port}"' for port in self.route_ports if port != self.route_ports[i])
+        block = f'cluster {{ name: bench, listen: "127.0.0.1:{self.route_ports[i]}", routes: [{routes}] }}\n'
+        self.servers[i] = Server(config=self.config + (block if routes else ""), binary=self.binary)
+
+    def client(self, i: int) -> RawClient:
+        return RawClient(self.servers[i].port, deadline=PATIENCE).connect(user="quick", **{"pass": "pw"})
+
+    def settle(self, clients: list[RawClient]) -> None:
+        """Returns when each client's server knows all that the other clients have subscribed to.
+
+        The first mark shows that the routes are up. A new route sends its interest in any order, so a second mark follows it."""
+        for _ in range(2):
+            self.marks += 1
+            heard: list[set[bytes]] = [set() for _ in clients]
+            for client in clients:
+                client.send(f"SUB mark.{self.marks} mark{self.marks}\r\n")
+
+            def all_heard_all(heard: list[set[bytes]] = heard) -> bool:
+                for i, client in enumerate(clients):
+                    ops = client.send(f"PUB mark.{self.marks} 1\r\n{i}\r\n").read_to_fence()
+                    heard[i].update(op for op in ops if op.startswith(b"MSG mark.%d " % self.marks))
+                return all(len(some) == len(clients) for some in heard)
+
+            wait_until(all_heard_all, "messages between all servers", PATIENCE)
+
+
+class Bystanders:
+    """A process in which one client sends a byte to another every 2 ms, from construction to `stop`."""
+
+    def __init__(self, nodes: Nodes, sender: int, receiver: int) -> None:
+        one, two = nodes.client(sender), nodes.client(receiver)
+        two.send("SUB beside.* 1\r\n")
+        nodes.settle([one, two])
+        self.pipe, theirs = multiprocessing.Pipe()
+        self.process = multiprocessing.Process(target=self._run, args=(one, two, theirs), daemon=True)
+        self.process.start()
+        self.pipe.recv()
+
+    @staticmethod
+    def _run(one: RawClient, two: RawClient, pipe: Connection) -> None:
+        spans: list[float] = []
+        pipe.send(None)
+        while not pipe.poll(0.002) or not spans:
+            begin = time.monotonic()
+            one.send(f"PUB beside.{len(spans)} 1\r\nx\r\n")
+            while not two.read_op().startswith(b"MSG beside."):
+                pass
+            spans.append(time.monotonic() - begin)
+        pipe.send(sorted(spans))
+
+    def stop(self) -> tuple[float, float, float]:
+        """Median, 99th percentile and maximum of the delivery times, in milliseconds."""
+        self.pipe.send(None)
+        spans = self.pipe.recv()
+        self.process.join()
+        return spans[len(spans) // 2] * 1e3, spans[len(spans) * 99 // 100] * 1e3, spans[-1] * 1e3
+
+
+def print_row(*cells: object) -> None:
+    print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+
+
+def print_head(*titles: str) -> None:
+    print_row(*titles)
+    print_row(*["---"] * len(titles))
