@@ -154,10 +154,10 @@ constexpr option_row top[] = {
     {"", "leafnodes leaf", map, "", restart, unbuilt, "Leaf node connections.", "leafnodes"},
     {"", "websocket ws", map, "", live, built, "WebSocket listener.", "websocket"},
     {"", "mqtt", map, "", restart, unbuilt, "MQTT listener.", "mqtt"},
-    {"", "jetstream", any, "off", restart, built, "Streams and consumers.", "jetstream"},
-    {"", "store_dir storedir", text, "", restart, built, "Where JetStream stores.", "",
+    {"", "jetstream", any, "off", live, built, "Streams and consumers.", "jetstream"},
+    {"", "store_dir storedir", text, "", live, built, "Where JetStream stores; fixed while it is on.", "",
      &o::store_dir},
-    {"", "default_js_domain", map, "", restart, unbuilt, "JetStream domain by account.", "*"},
+    {"", "default_js_domain", map, "", live, built, "JetStream domain by account.", "*"},
 };
 
 bool same_word(std::string_view a, std::string_view b) {
@@ -265,6 +265,7 @@ constexpr compared special[] = {
     {"ocsp_cache", unlike<&o::ocsp_cache>},
     {"websocket", unlike<&o::websocket>},
     {"cluster", unlike<&o::cluster>},
+    {"default_js_domain", unlike<&o::default_js_domain>},
     {"jetstream",
      [](const o& a, const o& b) { return a.jetstream != b.jetstream || a.js != b.js; }},
     {"operator", unlike_operators<&operator_options::jwts>},

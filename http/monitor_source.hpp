@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/result.hpp"
 
@@ -64,6 +65,10 @@ public:
   /// Empty without a cluster.
   virtual result<observe::cluster_snapshot> cluster(routed_interest) {
     return observe::cluster_snapshot{};
+  }
+  /// nullptr without JetStream.
+  virtual result<observe::jetstream_snapshot_ptr> jetstream(const observe::jetstream_query&) {
+    return observe::jetstream_snapshot_ptr{};
   }
   /// The tree of actors, with or without those of connections.
   virtual result<observe::actor_snapshot> actors(bool with_connections) = 0;

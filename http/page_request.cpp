@@ -153,6 +153,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (page == "ACCOUNTZ") return answer(in, read_accountz, from, &pages::accountz);
   if (page == "STATZ") return answer(in, read_accstatz, from, &pages::accstatz);
   if (page == "JSZ") return answer(in, read_jsz, from, &pages::jsz);
+  if (page == "ACCOUNT.JSZ") return answer(in, read_jsz, from, &pages::account_jsz);
   if (page == "IPQUEUESZ") return answer(in, read_ipqueuesz, from, &pages::ipqueuesz);
   if (page == "RAFTZ") return answer(in, read_raftz, from, &pages::raftz);
   if (page == "EXPVARZ") return as_answer(from.expvarz());

@@ -4,10 +4,14 @@
 #include "http/endpoints/healthz.hpp"
 #include "http/endpoints/metrics.hpp"
 #include "http/endpoints/runtime.hpp"
+#include "http/endpoints/stream_supervision.hpp"
 #include "http/endpoints/varz.hpp"
 #include "http/thread_states.hpp"
+#include "protocol/client/go_quote.hpp"
 
 namespace troupe::http {
+
+using observe::jetstream_depth;
 
 pages::pages(monitor_source& source, clock now) : source_(source), now_(std::move(now)) {}
 
@@ -34,8 +38,10 @@ result<std::string> pages::varz() {
   auto cluster = source_.cluster(routed_interest::nothing);
   if (!cluster) return cluster.error();
   auto counts = request_counts();
-  return render_varz(
-      {*node, *reactors, *cluster, measure(), counts, now_(), source_.pinned_account_fails()});
+  auto streams = source_.jetstream({});
+  if (!streams) return streams.error();
+  return render_varz({*node, *reactors, *cluster, measure(), counts, now_(),
+                      source_.pinned_account_fails(), streams->get()});
 }
 
 result<std::string> pages::metrics(metrics_format format) {
@@ -50,10 +56,14 @@ result<std::string> pages::metrics(metrics_format format) {
   if (!actors) return actors.error();
   auto cluster = source_.cluster(routed_interest::nothing);
   if (!cluster) return cluster.error();
-  bool healthy = source_.health({}).status_code == 200;
+  auto streams = source_.jetstream({jetstream_depth::consumers});
+  if (!streams) return streams.error();
+  if (*streams) actors->children.push_back(stream_actors(**streams));
+  bool healthy = healthz({}).status_code == 200;
   auto counts = request_counts();
   return render_metrics(
-      {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads()},
+      {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads(),
+       streams->get()},
       format);
 }
 
@@ -76,7 +86,10 @@ result<std::string> pages::subsz(const subsz_options& options) {
 result<std::string> pages::accountz(const accountz_options& options) {
   using depth = accounts_request::depth;
   auto node = source_.node({options.account.empty() ? depth::names : depth::figures, options.account});
-  return node ? render_accountz(options, *node, now_()) : node.error();
+  if (!node) return node.error();
+  auto streams = source_.jetstream({jetstream_depth::statuses, options.account});
+  if (!streams) return streams.error();
+  return render_accountz(options, *node, *streams && !(*streams)->accounts.empty(), now_());
 }
 
 result<std::string> pages::accstatz(const accstatz_options& options) {
@@ -107,7 +120,21 @@ result<std::string> pages::leafz(const leafz_options& options) {
 
 result<std::string> pages::jsz(const jsz_options& options) {
   auto node = source_.node();
-  return node ? render_jsz(options, *node, now_()) : node.error();
+  if (!node) return node.error();
+  auto all = source_.jetstream({options.consumers ? jetstream_depth::consumers : jetstream_depth::streams});
+  return all ? render_jsz(options, all->get(), node->server_id, now_()) : all.error();
+}
+
+result<std::string> pages::account_jsz(const jsz_options& options) {
+  auto all = source_.jetstream(
+      {options.consumers ? jetstream_depth::consumers : jetstream_depth::streams, options.account});
+  if (!all) return all.error();
+  if (!*all) return troupe::error{errc::not_found, "jetstream not enabled"};
+  if (!(*all)->accounts.empty()) return render_account_jsz(options, (*all)->accounts.front());
+  auto node = source_.node({accounts_request::depth::names, options.account});
+  if (!node) return node.error();
+  const char* why = node->accounts.empty() ? " not found" : " not jetstream enabled";
+  return troupe::error{errc::not_found, "account " + go_quote(options.account) + why};
 }
 
 result<std::string> pages::raftz(const raftz_options& options) { return render_raftz(options); }
@@ -123,12 +150,20 @@ result<std::string> pages::actorz() {
   if (!node) return node.error();
   auto root = source_.actors(true);
   if (!root) return root.error();
+  auto streams = source_.jetstream({jetstream_depth::consumers});
+  if (!streams) streams = source_.jetstream({jetstream_depth::statuses}); // a reactor is stuck
+  if (streams && *streams) root->children.push_back(stream_actors(**streams));
   return render_actorz(*root, node->server_id, now_());
 }
 
 observe::health_snapshot pages::healthz(const health_request& request) {
-  auto bad = check_healthz(request);
-  return bad ? *bad : source_.health(request);
+  if (auto bad = check_healthz(request)) return *bad;
+  observe::health_snapshot health = source_.health(request);
+  if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
+    return health;
+  const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
+  add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));
+  return health;
 }
 
 std::string pages::expvarz() { return render_expvarz(command_line(), measure_heap()); }

@@ -11,6 +11,7 @@
 
 #include "http/endpoints/accounts.hpp"
 #include "http/endpoints/connz.hpp"
+#include "http/endpoints/jsz.hpp"
 #include "http/endpoints/routez.hpp"
 #include "http/endpoints/subsz.hpp"
 #include "http/endpoints/unbuilt.hpp"
@@ -43,6 +44,7 @@ public:
   result<std::string> gatewayz(const gatewayz_options& options);
   result<std::string> leafz(const leafz_options& options);
   result<std::string> jsz(const jsz_options& options);
+  result<std::string> account_jsz(const jsz_options& options);
   result<std::string> raftz(const raftz_options& options);
   result<std::string> ipqueuesz(const ipqueuesz_options& options);
   result<std::string> actorz();

@@ -6,6 +6,7 @@
 #include "protocol/result.hpp"
 
 #include <cstdint>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,24 @@ public:
 private:
   std::vector<std::pair<std::string, std::string>> pairs_;
 };
+
+template <class Options>
+struct query_flag {
+  const char* name;
+  bool Options::*member;
+};
+
+/// Reads the flags in this order; the first bad one is the error.
+template <class Options>
+result<void> read_flags(const query& params, Options& out,
+                        std::initializer_list<query_flag<Options>> flags) {
+  for (auto& f : flags) {
+    auto b = params.get_bool(f.name);
+    if (!b) return b.error();
+    out.*f.member = *b;
+  }
+  return {};
+}
 
 struct request_target {
   std::string path; // decoded

@@ -72,6 +72,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       [this](const finish_stream&) -> caf::result<caf::unit_t> {
         unsubscribe(subjects_);
         unsubscribe(requests_here_);
+        parts_.manager->detach();
         finishing_ = make_response_promise<caf::unit_t>();
         work_at_turn_end();
         return *finishing_;
@@ -88,6 +89,9 @@ void stream_actor::on_exit() {
   lane_.reset();
   after_turn_.calls.clear();
   requests_.clear();
+  parts_.manager->detach();
+  for (const api_request_ptr& asked : std::exchange(asked_, {}))
+    if (asked) parts_.manager->give_back(asked);
   parts_.reopen = nullptr;
 }
 
@@ -125,16 +129,10 @@ void stream_actor::subscribe_subjects() {
 void stream_actor::subscribe_requests() {
   routing::shard_actor& shard = parts_.account->shard(home().index());
   const std::string& stream = parts_.core->config().name;
-  std::vector<std::string> prefixes{"$JS.API."};
-  if (!parts_.facts.domain.empty()) prefixes.push_back("$JS." + parts_.facts.domain + ".API.");
-  std::vector<std::string> calls{"STREAM.INFO." + stream, "STREAM.PURGE." + stream,
-                                 "STREAM.MSG.GET." + stream, "STREAM.MSG.DELETE." + stream};
-  if (parts_.core->config().allow_direct)
-    calls.insert(calls.end(), {"DIRECT.GET." + stream, "DIRECT.GET." + stream + ".>"});
-  for (const std::string& prefix : prefixes)
-    for (const std::string& of : calls)
-      if (auto* sub = shard.subscribe(this, prefix + of, {}, for_requests))
-        requests_here_.push_back(sub);
+  parts_.manager->attach(*this);
+  for (const std::string& of : {stream, stream + ".>"})
+    if (auto* sub = shard.subscribe(this, "$JS.API.DIRECT.GET." + of, {}, for_requests))
+      requests_here_.push_back(sub);
 }
 
 void stream_actor::unsubscribe(std::vector<routing::subscription*>& subs) {
@@ -200,12 +198,24 @@ bool stream_actor::take_request(std::string_view subject, const routing::message
   const api_subject what = parse_api_subject(subject);
   if (m.reply.empty() && what.call == api_call::direct_get) return true;
   stream_request& request = requests_.emplace_back();
+  asked_.emplace_back();
   request.call = what.call;
   request.reply = m.reply;
   request.headers = m.headers();
   request.body = m.payload.substr(m.headers().size());
   request.key = what.rest;
   work_at_turn_end();
+  return true;
+}
+
+bool stream_actor::take_api_request(const api_request_ptr& asked) {
+  const std::string payload = asked->headers + asked->body;
+  routing::message m;
+  m.reply = asked->reply;
+  m.payload = payload;
+  m.header_bytes = static_cast<std::int32_t>(asked->headers.size());
+  if (!take_request(asked->subject, m)) return false;
+  asked_.back() = asked;
   return true;
 }
 
@@ -220,7 +230,10 @@ void stream_actor::work_off_requests() {
     const request_step step =
         serve(request, *parts_.core, parts_.facts, observe::wall_nanoseconds(), *this);
     if (step.what == request_step::outcome::needs_read) return read_elsewhere(step.sequence);
-    if (step.what == request_step::outcome::done) requests_.pop_front();
+    if (step.what == request_step::outcome::done) {
+      requests_.pop_front();
+      asked_.pop_front();
+    }
   }
 }
 
@@ -239,6 +252,7 @@ void stream_actor::read_elsewhere(stream_seq seq) {
 
 void stream_actor::answer(std::string_view headers, std::string_view body, stream_seq depends_on) {
   stream_request& request = requests_.front();
+  if (asked_.front()) parts_.manager->answered(asked_.front(), body);
   if (request.reply.empty()) return;
   const bool changes =
       request.call == api_call::stream_purge || request.call == api_call::message_delete;

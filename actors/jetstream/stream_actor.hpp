@@ -21,6 +21,7 @@
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit_thread.hpp"
 #include "actors/jetstream/held_answers.hpp"
+#include "actors/jetstream/manager_link.hpp"
 #include "actors/jetstream/request_queue.hpp"
 #include "actors/jetstream/stream_core.hpp"
 #include "actors/jetstream/stream_intake.hpp"
@@ -44,6 +45,7 @@ struct stream_tools {
 struct stream_parts {
   std::shared_ptr<const stream_tools> tools;
   routing::account_ptr account;
+  std::shared_ptr<manager_link> manager;
   std::shared_ptr<storage::file_system> files; // of the store, which must not outlive it
   std::unique_ptr<stream_core> core;
   stream_facts facts;
@@ -73,7 +75,9 @@ struct describe_stream {};
 struct open_stream {};
 using stream_info_ptr = std::shared_ptr<const stream_info>;
 /// Takes no more messages, writes what it has, and ends.
-struct finish_stream {};
+struct finish_stream {
+  bool deleted = false;
+};
 
 using stream_handle =
     caf::typed_actor<caf::reacts_to<job_done_ptr>, caf::reacts_to<requests_wait>,
@@ -87,6 +91,7 @@ using stream_handle =
 class stream_actor final : public pinned<stream_handle::base>,
                            public routing::subscriber,
                            public turn_hook,
+                           public api_target,
                            private answer_sink {
 public:
   stream_actor(caf::actor_config& cfg, stream_parts parts);
@@ -101,6 +106,8 @@ public:
   void expired(routing::subscription&) override {}
   client_id id() const override { return parts_.id; }
   connection_kind kind() const override { return connection_kind::jetstream; }
+  // api_target
+  bool take_api_request(const api_request_ptr& asked) override;
   // turn_hook
   void at_turn_end() override;
 
@@ -161,7 +168,8 @@ private:
   std::string broken_why_;
 
   request_queue requests_;
-  bool reading_ = false; // the request in front waits for another thread
+  std::deque<api_request_ptr> asked_; // beside requests_; nullptr for direct gets
+  bool reading_ = false;              // the request in front waits for another thread
   std::vector<routing::producer_ref> held_;
   timer timer_; // lets the store rest, or opens it again
   timer due_timer_;

@@ -3,10 +3,12 @@
 // Pure. Decides only; the manager then does it and notes it here.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,8 +35,12 @@ public:
   std::optional<api_error> check_update(std::string_view name, stream_config& config, bool pedantic,
                                         const rules& by) const;
 
-  void put(stream_config config) { configs_.insert_or_assign(config.name, std::move(config)); }
-  void erase(const std::string& name) { configs_.erase(name); }
+  /// A restore may bring a sealed stream, and needs a free name.
+  std::optional<api_error> check_restore(std::string_view name, stream_config& config,
+                                         const rules& by) const;
+
+  void put(const stream_config& config);
+  void erase(const std::string& name);
   const stream_config* find(std::string_view name) const {
     const auto at = configs_.find(name);
     return at == configs_.end() ? nullptr : &at->second;
@@ -42,7 +48,7 @@ public:
   std::size_t size() const { return configs_.size(); }
   /// Bytes that streams have reserved by `max_bytes`; without the stream of that name.
   std::int64_t reserved(storage_type kind, std::string_view without = {}) const;
-  /// The names of those with a subject that could match `filter`; all if it is empty. In order.
+  /// The names of those with a subject that could match `filter`, in order.
   std::vector<std::string> names(std::string_view filter) const;
 
 private:
@@ -51,6 +57,9 @@ private:
   std::optional<api_error> check_others(const stream_config& config) const;
 
   std::map<std::string, stream_config, std::less<>> configs_;
+  /// The subjects of all streams: their tokens before the first wildcard, the subject, its stream.
+  std::set<std::array<std::string, 3>> subjects_;
+  std::int64_t reserved_memory_ = 0, reserved_storage_ = 0;
 };
 
 } // namespace troupe::jetstream

@@ -189,6 +189,10 @@ result<observe::cluster_snapshot> monitor_bridge::cluster(http::routed_interest 
   return node_.cluster(what);
 }
 
+result<observe::jetstream_snapshot_ptr> monitor_bridge::jetstream(const observe::jetstream_query& query) {
+  return node_.streams(query);
+}
+
 result<observe::actor_snapshot> monitor_bridge::actors(bool with_connections) {
   auto tree = node_.actors(with_connections);
   if (!tree || monitor_port_ == 0) return tree;

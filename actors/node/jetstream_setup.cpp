@@ -4,216 +4,230 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 
-#include <sys/statvfs.h>
-#include <sys/sysinfo.h>
-
-#include <algorithm>
-#include <filesystem>
+#include <atomic>
+#include <chrono>
+#include <set>
 #include <utility>
 
+#include "actors/auth/operator_accounts.hpp"
+#include "actors/jetstream/manager.hpp"
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/own_thread.hpp"
-#include "actors/session/ask_slices.hpp"
-#include "storage/posix_file_system.hpp"
+#include "config/version.hpp"
 
 namespace troupe {
 namespace {
 
-constexpr std::size_t readers = 2;
-constexpr std::size_t most_reads_waiting = 64 * 1024;
-constexpr std::uint64_t most_requests_waiting = 10'000;
-// Three quarters of what there is, where the configuration names no number.
-constexpr std::uint64_t share = 3, of = 4;
+using jetstream::node_phase;
+using jetstream::node_storage;
 
-std::string directory_for(const config::server_options& o) {
-  if (!o.store_dir.empty()) return o.store_dir;
-  std::error_code ignored;
-  const auto temporary = std::filesystem::temp_directory_path(ignored);
-  return ((temporary.empty() ? std::filesystem::path("/tmp") : temporary) / "nats" / "jetstream")
-      .string();
+/// An operator who swaps the binary must not take the missing streams for lost ones.
+void warn_of_unimported_streams(const node_storage& storage,
+                                const config::server_options& options) {
+  std::set<std::pair<std::string, std::string>> ours;
+  for (const storage::stream_meta& meta : storage.directory->streams())
+    ours.emplace(meta.account, meta.name);
+  const auto folders = [&](const std::string& path) {
+    auto entries = storage.disk->list(path);
+    if (!entries) return std::vector<storage::directory_entry>{};
+    std::erase_if(*entries, [](const auto& entry) { return !entry.is_directory; });
+    return std::move(*entries);
+  };
+  const std::string theirs = options.store_dir.empty() ? storage.path : storage.path + "/jetstream";
+  std::size_t missing = 0;
+  for (const auto& account : folders(theirs))
+    if (theirs != storage.path || account.name != "troupe")
+      for (const auto& stream : folders(theirs + '/' + account.name + "/streams"))
+        if (!ours.contains({account.name, stream.name})) ++missing;
+  if (missing == 0) return;
+  log::error(
+      "JetStream: {} streams of nats-server in \"{}\" are NOT served. Their files are untouched. "
+      "To take them over, stop this server and run: troupe store import \"{}\"",
+      missing, theirs, storage.path);
 }
 
-std::int64_t memory_for(const config::server_options& o) {
-  if (o.js.max_memory >= 0) return o.js.max_memory;
-  struct sysinfo machine {};
-  if (::sysinfo(&machine) != 0) return -1;
-  return static_cast<std::int64_t>(machine.totalram * machine.mem_unit / of * share);
+std::shared_ptr<const jetstream::stream_tools>
+make_stream_tools(const config::jetstream_options& js, const std::shared_ptr<node_storage>& storage,
+                  const std::vector<hub_handle>& hubs) {
+  // A stream that has just ended may outlive the engine; its tools keep their threads' objects.
+  auto owner =
+      std::make_shared<std::pair<jetstream::stream_tools, std::shared_ptr<node_storage>>>();
+  owner->second = storage;
+  jetstream::stream_tools& tools = owner->first;
+  tools.commits = storage->commits.get();
+  tools.readers = storage->readers.get();
+  for (const hub_handle& hub : hubs)
+    tools.hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
+  tools.sync_interval = js.sync_interval;
+  if (js.max_buffered_msgs > 0)
+    tools.most_waiting_messages = static_cast<std::uint64_t>(js.max_buffered_msgs);
+  if (js.max_buffered_size > 0)
+    tools.most_waiting_bytes = static_cast<std::uint64_t>(js.max_buffered_size);
+  return {owner, &tools};
 }
 
-std::int64_t storage_for(const config::server_options& o, const std::string& directory) {
-  if (o.js.max_storage >= 0) return o.js.max_storage;
-  struct statvfs disk {};
-  if (::statvfs(directory.c_str(), &disk) != 0) return -1;
-  return static_cast<std::int64_t>(disk.f_bavail * disk.f_frsize / of * share);
+jetstream::stream_facts make_stream_facts(const node_policy& policy, const std::string& cluster) {
+  const config::jetstream_options& js = policy.options->js;
+  jetstream::stream_facts facts;
+  facts.domain = js.domain;
+  facts.cluster = cluster_info{};
+  facts.cluster->name = cluster;
+  facts.cluster->leader = policy.info.server_name;
+  facts.max_direct_bytes = policy.options->max_pending;
+  facts.strict = js.strict ? unknown_fields::refused : unknown_fields::ignored;
+  facts.batches = std::make_shared<jetstream::batch_limits>();
+  facts.batches->per_stream = js.batch.max_inflight_per_stream;
+  facts.batches->total = js.batch.max_inflight_total;
+  facts.batches->messages = js.batch.max_msgs;
+  facts.batches->timeout = js.batch.timeout;
+  return facts;
 }
 
-/// The subjects that the manager answers, behind the API's prefix.
-constexpr std::string_view requests[] = {"INFO", "STREAM.>"};
+jetstream::manager_parts make_manager_parts(const jetstream_service::environment& env,
+                                            std::shared_ptr<node_storage> storage) {
+  node_context& node = *env.context;
+  const node_policy_ptr policy = node.policy();
+  const config::jetstream_options& js = policy->options->js;
+  jetstream::manager_parts parts;
+  parts.system = env.system;
+  parts.front = std::make_shared<jetstream::api_front>(
+      *env.drivers, client_id{node.next_client_id++},
+      jetstream::api_identity{policy->info.server_name, js.domain,
+                              node.accounts->find(policy->system_account)},
+      js);
+  parts.catalog = std::make_shared<jetstream::stream_catalog>();
+  parts.tools = make_stream_tools(js, storage, env.hubs);
+  parts.facts = make_stream_facts(*policy, node.cluster()->name);
+  parts.next_id = &node.next_client_id;
+  parts.storage = std::move(storage);
+  return parts;
+}
+
+template <class Order>
+void order_manager(caf::actor_system& system, const jetstream::manager_handle& manager, Order order,
+                   caf::duration patience) {
+  caf::scoped_actor self{system};
+  self->request(manager, patience, std::move(order)).receive([] {}, [](const caf::error&) {});
+}
+
+result<void> check_system_account(const config::server_options& options) {
+  for (const config::account_options& account : options.accounts)
+    if (options.jetstream && account.jetstream && account.name == options.system_account)
+      return error{errc::malformed, "Not allowed to enable JetStream on the system account"};
+  return {};
+}
 
 } // namespace
 
-std::optional<jetstream_limits> jetstream_limits_of(const config::account_options& account,
-                                                    const config::server_options& options) {
-  // Without accounts of the configuration, everybody's account has all of it.
-  if (account.name == config::global_account && !account.jetstream)
-    return std::ranges::any_of(options.accounts,
-                               [](const auto& one) { return one.jetstream.has_value(); })
-               ? std::nullopt
-               : std::optional<jetstream_limits>(jetstream_limits{});
-  if (!account.jetstream) return std::nullopt;
-  const config::account_jetstream_options& own = *account.jetstream;
-  jetstream_limits limits;
-  limits.max_memory = own.max_memory;
-  limits.max_storage = own.max_storage;
-  limits.max_streams = own.max_streams;
-  limits.max_consumers = own.max_consumers;
-  limits.max_ack_pending = own.max_ack_pending;
-  limits.memory_max_stream_bytes = own.memory_max_stream_bytes;
-  limits.storage_max_stream_bytes = own.storage_max_stream_bytes;
-  limits.max_bytes_required = own.max_bytes_required;
-  return limits;
-}
-
-jetstream_service::jetstream_service(const config::server_options& options)
-    : options_(options), directory_name_(directory_for(options)) {}
-
-jetstream_service::~jetstream_service() = default;
-
-result<std::unique_ptr<jetstream_service>>
-jetstream_service::open(const config::server_options& options) {
-  std::unique_ptr<jetstream_service> service(new jetstream_service(options));
-  service->disk_ = std::make_shared<storage::posix_file_system>();
-  auto directory = storage::store_directory::open(*service->disk_, service->directory_name_);
-  if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
-  for (const std::string& note : (*directory)->notes())
-    log::warn("JetStream: {}", note);
-  service->directory_ = std::move(*directory);
-  service->commits_ = std::make_unique<jetstream::commit_thread>();
-  service->readers_ = std::make_unique<wait_pool>(readers, most_reads_waiting);
-  return service;
-}
-
-void jetstream_service::start(caf::actor_system& system, driver_pool& drivers,
-                              const std::shared_ptr<node_context>& context,
-                              const std::vector<hub_handle>& hubs) {
-  system_ = &system;
-  context_ = context;
-  const node_policy_ptr policy = context->policy();
-  auto tools = std::make_shared<jetstream::stream_tools>();
-  tools->commits = commits_.get();
-  tools->readers = readers_.get();
-  for (const hub_handle& hub : hubs)
-    tools->hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
-  tools->sync_interval = options_.js.sync_interval;
-  if (options_.js.max_buffered_msgs > 0)
-    tools->most_waiting_messages = static_cast<std::uint64_t>(options_.js.max_buffered_msgs);
-  if (options_.js.max_buffered_size > 0)
-    tools->most_waiting_bytes = static_cast<std::uint64_t>(options_.js.max_buffered_size);
-
-  api_ = routing::spawn_internal_client(drivers.at(0), "jetstream",
-                                        client_id{context->next_client_id++});
+struct jetstream_service::engine {
   jetstream::manager_parts parts;
-  parts.system = &system;
-  parts.drivers = &drivers;
-  parts.tools = std::move(tools);
-  parts.disk = disk_;
-  parts.max_storage = storage_for(options_, directory_name_);
-  parts.directory = std::move(directory_);
-  parts.answers = api_.handle;
-  parts.next_id = &context->next_client_id;
-  parts.options = options_.js;
-  parts.server_name = policy->info.server_name;
-  parts.cluster = context->cluster()->name;
-  parts.store_dir = directory_name_;
-  parts.max_direct_bytes = options_.max_pending;
-  parts.max_memory = memory_for(options_);
-  parts.waiting = waiting_;
-  parts.on_finished = [finished = finished_] { finished->store(true); };
+  jetstream::manager_handle manager;
+  std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
+  std::atomic<bool> finishing{false};
+  std::shared_ptr<std::atomic<bool>> finished = std::make_shared<std::atomic<bool>>(false);
+};
+
+std::shared_ptr<jetstream_service::engine> jetstream_service::running() const {
+  const std::lock_guard lock(mutex_);
+  return engine_;
+}
+
+result<void> jetstream_service::open(const config::server_options& options) {
+  if (auto ok = check_system_account(options); !ok) return ok;
+  if (!options.jetstream || running()) return {};
+  auto storage = node_storage::open(options);
+  if (!storage) return storage.error();
+  opened_ = std::move(*storage);
+  return {};
+}
+
+void jetstream_service::start(environment env) {
+  env_ = std::move(env);
+  if (opened_) switch_on(std::move(opened_), node_phase::starting);
+}
+
+void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_phase phase) {
   log::info("Starting JetStream");
-  log::info("  Max Memory:      {}", parts.max_memory);
-  log::info("  Max Storage:     {}", parts.max_storage);
-  log::info("  Store Directory: \"{}\"", directory_name_);
-  auto state = std::make_shared<jetstream::manager>(std::move(parts));
-  state->open_stored([&](const std::string& name) { return context->accounts->get(name); });
-  manager_ = spawn_on_thread(system, system, jetstream::manager_actor, std::move(state));
-  drivers.at(0).enter();
-  for (const routing::account_ptr& account : context->accounts->all())
-    if (jetstream_limits_of(*account->rules(), options_)) subscribe(*api_.direct, account);
-  reactor::leave();
-  tell_manager(*policy);
-}
-
-/// On the API's reactor.
-void jetstream_service::subscribe(routing::internal_client& c,
-                                  const routing::account_ptr& account) {
-  if (account->is_system() || std::ranges::find(served_, account->name()) != served_.end()) return;
-  served_.push_back(account->name());
-  std::vector<std::string> prefixes{"$JS.API."};
-  if (!options_.js.domain.empty()) prefixes.push_back("$JS." + options_.js.domain + ".API.");
-  for (const std::string& prefix : prefixes)
-    for (const std::string_view what : requests)
-      c.subscribe(account, prefix + std::string(what), {},
-                  [this](const routing::internal_message& m) { on_request(m); });
-}
-
-void jetstream_service::on_request(const routing::internal_message& m) {
-  if (waiting_->fetch_add(1) >= most_requests_waiting) {
-    waiting_->fetch_sub(1);
-    return log::warn("JetStream API queue limit reached, a request of account {} is dropped",
-                     m.account->name());
+  warn_of_unimported_streams(*storage, *env_.context->policy()->options);
+  const auto operators = env_.operators.lock();
+  std::set<std::string> owners;
+  if (operators)
+    for (const storage::stream_meta& meta : storage->directory->streams())
+      owners.insert(meta.account);
+  // The manager names accounts that are missing. A web server must not hold up the start.
+  for (const std::string& account : owners)
+    if (!operators->may_wait()) static_cast<void>(operators->fetch(account));
+  auto made = std::make_shared<engine>();
+  made->parts = make_manager_parts(env_, std::move(storage));
+  made->manager = jetstream::start_manager(made->parts, env_.context, phase);
+  made->manager->attach_functor([finished = made->finished] { *finished = true; });
+  log::info("  Max Memory:      {}", made->parts.catalog->usage->memory.limit.load());
+  log::info("  Max Storage:     {}", made->parts.catalog->usage->disk.limit.load());
+  log::info("  Store Directory: \"{}\"", made->parts.storage->path);
+  {
+    const std::lock_guard lock(mutex_);
+    engine_ = std::move(made);
   }
-  auto request = std::make_shared<jetstream::api_request>();
-  request->account = m.account;
-  request->subject = m.subject;
-  request->reply = m.reply;
-  request->headers = m.headers();
-  request->body = m.body();
-  caf::anon_send(manager_, jetstream::api_request_ptr(std::move(request)));
+  for (const std::string& account : owners)
+    if (operators->may_wait()) operators->fetch_later(account, [](const auto&) {});
 }
 
-void jetstream_service::tell_manager(const node_policy& policy) {
-  for (const routing::account_ptr& account : context_->accounts->all()) {
-    if (account->is_system()) continue;
-    auto change = std::make_shared<jetstream::account_change>();
-    change->account = account;
-    change->limits = jetstream_limits_of(*account->rules(), *policy.options);
-    caf::anon_send(manager_, jetstream::account_change_ptr(std::move(change)));
+result<std::function<void()>> jetstream_service::prepare(const config::server_options& options) {
+  if (auto ok = open(options); !ok) return ok.error();
+  return std::function<void()>([this, storage = std::move(opened_)] { apply(storage); });
+}
+
+void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
+  if (storage) switch_on(std::move(storage), node_phase::running);
+  const auto now = running();
+  if (!now) return;
+  // Also after switching on: logins may have fetched accounts meanwhile.
+  if (env_.context->policy()->options->jetstream)
+    return order_manager(*env_.system, now->manager, jetstream::policy_changed{}, caf::infinite);
+  {
+    const std::lock_guard lock(mutex_);
+    engine_ = nullptr;
   }
+  order_manager(*env_.system, now->manager, jetstream::finish_all{}, caf::infinite);
+  log::info("JetStream Shutdown");
 }
 
-void jetstream_service::reload(const node_policy& policy) {
-  tell_manager(policy);
-  std::vector<routing::account_ptr> with;
-  for (const routing::account_ptr& account : context_->accounts->all())
-    if (jetstream_limits_of(*account->rules(), *policy.options)) with.push_back(account);
-  routing::run_on(api_.handle, [this, with](routing::internal_client& c) {
-    for (const routing::account_ptr& account : with)
-      subscribe(c, account);
-  });
+void jetstream_service::account_changed(const std::string& name) const {
+  const auto now = running();
+  if (!now || now->finishing) return;
+  if (reactor::current() != nullptr)
+    return caf::anon_send(now->manager, jetstream::account_changed{name});
+  order_manager(*now->parts.system, now->manager, jetstream::account_changed{name},
+                caf::duration{std::chrono::seconds(1)});
 }
 
-void jetstream_service::finish() {
-  if (finishing_.exchange(true)) return;
-  caf::anon_send_exit(api_.handle, caf::exit_reason::user_shutdown);
-  caf::anon_send(manager_, jetstream::finish_all{});
+void jetstream_service::finish() const {
+  const auto now = running();
+  if (now && !now->finishing.exchange(true)) caf::anon_send(now->manager, jetstream::finish_all{});
+}
+
+bool jetstream_service::is_finished() const {
+  const auto now = running();
+  return !now || *now->finished;
 }
 
 void jetstream_service::close() {
-  manager_ = nullptr;
-  api_.handle = nullptr;
-  readers_->stop();
-  commits_->stop();
+  const std::lock_guard lock(mutex_);
+  engine_ = nullptr;
+  env_ = {};
 }
 
-result<observe::jetstream_snapshot_ptr> jetstream_service::report() const {
-  caf::scoped_actor self{*system_};
-  observe::jetstream_snapshot_ptr all;
-  std::optional<error> failure;
-  self->request(manager_, answer_within, jetstream::report_streams{})
-      .receive([&](const observe::jetstream_snapshot_ptr& report) { all = report; },
-               [&](const caf::error& e) { failure = no_answer(e, *system_); });
-  if (failure) return *failure;
-  return all;
+result<observe::jetstream_snapshot_ptr>
+jetstream_service::report(const observe::jetstream_query& query) const {
+  const auto now = running();
+  if (!now) return observe::jetstream_snapshot_ptr{};
+  auto all = now->parts.catalog->report(*now->parts.system, query);
+  if (!all) return all.error();
+  jetstream::api_front& front = *now->parts.front;
+  all->uptime = std::chrono::steady_clock::now() - now->started;
+  all->directory = now->parts.storage->path;
+  all->api = {config::jetstream_api_level, front.counters().total, front.counters().errors,
+              front.queue().waiting()};
+  return std::make_shared<const observe::jetstream_snapshot>(std::move(*all));
 }
 
 } // namespace troupe

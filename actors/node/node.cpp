@@ -18,6 +18,7 @@
 #include "actors/auth/callout_core.hpp"
 #include "actors/auth/operator_core.hpp"
 #include "actors/auth/zone_files.hpp"
+#include "actors/jetstream/account_share.hpp"
 #include "actors/node/early_stop.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/node/signal_source.hpp"
@@ -184,7 +185,9 @@ result<void> node::parts::build_context() {
   const early_stop asked(stops);  // others may be waited for
   node_context& c = *context;
   if (options.operators.enabled()) {
-    auto made = make_operator_accounts(options, context, renewals);
+    auto made = make_operator_accounts(options, context, renewals, [js = jetstream](const std::string& name) {
+      js->account_changed(name);
+    });
     if (!made) return made.error();
     operators = std::move(made->accounts);
     activations = std::move(made->activations);
@@ -217,17 +220,13 @@ result<void> node::parts::build_context() {
     if (root) caf::anon_send<caf::message_priority::high>(root, shard_ending{shard});
   };
   c.accounts = std::make_shared<routing::account_directory>(std::move(shards));
-  c.accounts->apply(options, c.policy()->system_account);
+  c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
   if (has_routes(options)) {
     auto bound = cluster_service::bind(*c.policy());
     if (!bound) return bound.error();
     cluster = std::move(*bound);
   }
-  if (options.jetstream) {
-    auto opened = jetstream_service::open(options);
-    if (!opened) return opened.error();
-    jetstream = std::move(*opened);
-  }
+  if (auto ok = jetstream->open(options); !ok) return ok;
   return resolve_system_account();
 }
 
@@ -243,8 +242,8 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
   out->published = [this](const node_policy& policy) {
     watch_certificates(policy);
     if (cluster) cluster->reload(policy);
-    if (jetstream) jetstream->reload(policy);
   };
+  out->prepare_jetstream = [this](const config::server_options& o) { return jetstream->prepare(o); };
   out->prepare_operators = [this](const config::server_options& o) {
     if (!operators) return result<std::function<void()>>([] {});
     return prepare_operator_reload(*context->policy()->options, o,
@@ -308,6 +307,7 @@ void node::parts::make_system_account(node& owner) {
   const routing::account_ptr account = context->accounts->get(name, true);
   account->shard(0);
   p.claims = claims;
+  p.jetstream = [&owner] { return owner.streams({}); };
   system_account = std::make_shared<system_service>(std::move(p), account);
   context->events = system_account;
 }
@@ -395,7 +395,7 @@ result<void> node::start(const std::function<void()>& before_clients) {
   if (p_->system_account) p_->system_account->open(p_->hubs);
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
-  if (p_->jetstream) p_->jetstream->start(*p_->system, *p_->drivers, p_->context, p_->hubs);
+  p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators});
   if (p_->cluster) p_->cluster->open(p_->drivers->at(0), p_->context, p_->hubs);
 
   node_parts parts;
@@ -450,7 +450,7 @@ void node::finish() {
   if (p_->cluster) p_->cluster->close();
   p_->hubs.clear();
   p_->system->await_all_actors_done();
-  if (p_->jetstream) p_->jetstream->close();
+  p_->jetstream->close();
   if (p_->staples) p_->staples->stop();
   p_->peers->stop();
   p_->drivers->stop();
@@ -460,7 +460,6 @@ void node::finish() {
   p_->context->events = nullptr;
   p_->system_account = nullptr;
   p_->cluster = nullptr;
-  p_->jetstream = nullptr;
   p_->system.reset();
   p_->drivers.reset();
   p_->started = false;

@@ -78,7 +78,7 @@ public:
   /// Empty without a cluster.
   result<observe::cluster_snapshot> cluster(observe::routed_interest what);
   /// nullptr without JetStream.
-  result<observe::jetstream_snapshot_ptr> streams() const;
+  result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.
   result<observe::actor_snapshot> actors(bool with_connections = false);
   /// What waits, by the names that the NATS server has for it.

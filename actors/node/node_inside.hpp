@@ -66,9 +66,9 @@ struct node::parts {
   bool started = false;
   std::stop_source
       stops; // asked for as soon as the node is to end: nobody waits for web servers any more
-  std::shared_ptr<staple_watch> staples;        // of the policy in force
-  std::unique_ptr<cluster_service> cluster;     // nullptr: the node has no routes
-  std::shared_ptr<jetstream_service> jetstream; // nullptr: it keeps no messages
+  std::shared_ptr<staple_watch> staples;    // of the policy in force
+  std::unique_ptr<cluster_service> cluster; // nullptr: the node has no routes
+  std::shared_ptr<jetstream_service> jetstream = std::make_shared<jetstream_service>();
 
   /// Asked about clients' certificates; what it keeps outlives a reload. At rest until a policy
   /// wants it.

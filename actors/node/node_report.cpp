@@ -28,9 +28,8 @@ result<observe::cluster_snapshot> node::cluster(observe::routed_interest what) {
   return p_->cluster->report(*p_->system, *p_->context->accounts, what);
 }
 
-result<observe::jetstream_snapshot_ptr> node::streams() const {
-  if (!p_->jetstream) return observe::jetstream_snapshot_ptr{};
-  return p_->jetstream->report();
+result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_query& query) const {
+  return p_->jetstream->report(query);
 }
 
 std::vector<observe::queue_snapshot> node::queues() const {

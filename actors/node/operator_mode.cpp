@@ -9,6 +9,7 @@
 #include "actors/auth/account_sources.hpp"
 #include "actors/auth/url_source.hpp"
 #include "actors/auth/zone_files.hpp"
+#include "actors/jetstream/account_share.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 
@@ -94,7 +95,7 @@ void activation_watch::run() {
 
 result<operator_parts> make_operator_accounts(
   const config::server_options& options, std::weak_ptr<node_context> context,
-  std::shared_ptr<session_renewal> renewal) {
+  std::shared_ptr<session_renewal> renewal, std::function<void(const std::string&)> on_rules) {
   auto trust = operator_trust::make(options.operators, options.system_account);
   if (!trust) return trust.error();
   auto source = make_account_source(options.operators.resolver);
@@ -107,11 +108,15 @@ result<operator_parts> make_operator_accounts(
   env.zones = system_zones();
   env.log_warning = [](const std::string& text) { log::warn("{}", text); };
   const std::string system = options.system_account;
-  env.on_account = [context, system](std::shared_ptr<const config::account_options> rules) {
+  env.on_account = [context, system, on_rules = std::move(on_rules)](
+                     const std::shared_ptr<const config::account_options>& rules) {
     auto c = context.lock();
     if (!c || !c->accounts) return;
     const bool is_system = rules->name == system;
-    c->accounts->update(std::move(rules), is_system);
+    auto mapped = std::make_shared<config::account_options>(*rules);
+    jetstream::add_domain_mappings(*mapped, *c->policy()->options);
+    c->accounts->update(std::move(mapped), is_system);
+    on_rules(rules->name);
   };
   env.on_changed = [renewal](const std::string& key) { renewal->renew(key); };
   operator_parts parts;

@@ -65,10 +65,11 @@ struct operator_parts {
 };
 
 /// Accounts become those of `context` when somebody uses them; sessions are renewed when what their
-/// account says has changed. Errors: what keeps a node from starting.
+/// account says has changed; `on_rules` gets the name of each account with new rules.
+/// Errors: what keeps a node from starting.
 result<operator_parts> make_operator_accounts(
   const config::server_options& options, std::weak_ptr<node_context> context,
-  std::shared_ptr<session_renewal> renewal);
+  std::shared_ptr<session_renewal> renewal, std::function<void(const std::string&)> on_rules);
 
 /// What a reload makes of operator mode: whom it trusts and where accounts come from. Who keeps accounts in
 /// a directory takes pushed ones into the new one; whether there are any to be pushed is settled at the start.

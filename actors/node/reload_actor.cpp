@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "actors/jetstream/account_share.hpp"
 #include "actors/node/certificate_change.hpp"
 #include "actors/node/websocket_setup.hpp"
 #include "actors/observe/logger.hpp"
@@ -74,6 +75,9 @@ private:
     auto operators = parts_.prepare_operators(plan.options);
     if (!operators) return operators.error();
     commit_operators_ = std::move(*operators);
+    auto streams = parts_.prepare_jetstream(plan.options);
+    if (!streams) return streams.error();
+    commit_jetstream_ = std::move(*streams);
     auto policy = parts_.make_policy(plan.options, ports);
     if (!policy) return policy.error();
     policy_ = *policy;
@@ -87,7 +91,7 @@ private:
   }
 
   void commit(const reload_plan& plan) {
-    parts_.context->accounts->apply(plan.options, policy_->system_account);
+    parts_.context->accounts->apply(jetstream::with_domain_mappings(plan.options), policy_->system_account);
     commit_operators_();
     parts_.context->publish(policy_);
     for (auto& socket : sockets_) parts_.move_listener(socket->take());
@@ -97,6 +101,7 @@ private:
       close_surplus(parts_.hubs, account);
     if (commit_outside_) commit_outside_();
     if (parts_.published) parts_.published(*policy_);
+    commit_jetstream_();
   }
 
   /// The newest go first; hubs lose about as many each.
@@ -147,6 +152,7 @@ private:
   node_policy_ptr policy_;
   std::function<void()> commit_outside_;
   std::function<void()> commit_operators_;
+  std::function<void()> commit_jetstream_;
 };
 
 } // namespace

@@ -66,6 +66,8 @@ struct reload_parts {
   std::function<void(const node_policy&)> published;
   /// Opens what operator mode needs of the new options; the function puts it in force.
   std::function<result<std::function<void()>>(const config::server_options&)> prepare_operators;
+  /// The same for JetStream; its function runs once the policy is published.
+  std::function<result<std::function<void()>>(const config::server_options&)> prepare_jetstream;
   /// The node stops: a reload that waits for others fails at once. Any thread.
   std::function<void()> give_up;
   /// The ports that clients connect to now.

@@ -181,6 +181,8 @@ void add_lines(const option_row& row, const server_options& before, const server
     {"ocsp_cache", "Reloaded OCSP peer cache"},
     {"websocket", "Reloaded: websocket"},
     {"cluster", "Reloaded: cluster"},
+    {"jetstream", "Reloaded: JetStream"},
+    {"default_js_domain", "Reloaded: default_js_domain"},
     {"resolver", "Reloaded: resolver"},
     {"resolver_preload", "Reloaded: resolver_preload"},
     {"resolver_tls", "Reloaded: resolver_tls"},
@@ -217,6 +219,37 @@ result<void> check_cluster(const config::cluster_options& before, const config::
   return {};
 }
 
+/// While JetStream stays on, its storage may grow and the limits of new assets may change.
+result<void> check_jetstream(const server_options& before, const server_options& after) {
+  if (!before.jetstream || !after.jetstream) return {};
+  const auto refuse = [](const std::string& what) {
+    return error{errc::malformed, "config reload not supported for " + what};
+  };
+  using js = config::jetstream_options;
+  const js &a = before.js, &b = after.js;
+  if (before.store_dir != after.store_dir) return refuse("jetstream storage directory");
+  for (auto limit : {&js::max_memory, &js::max_storage}) {
+    if (a.*limit == b.*limit) continue;
+    if (a.*limit < 0) return refuse("jetstream dynamic max memory and store");
+    if (b.*limit < 0) return refuse("jetstream max memory and max store");
+    if (b.*limit < a.*limit) return refuse("decreasing jetstream max memory and store");
+  }
+  if (a.domain != b.domain) return refusal("JetStreamDomain", a.domain, b.domain);
+  const std::pair<const char*, bool> fixed[] = {
+    {"sync_interval", a.sync_interval != b.sync_interval},
+    {"strict", a.strict != b.strict},
+    {"max_buffered_msgs", a.max_buffered_msgs != b.max_buffered_msgs},
+    {"max_buffered_size", a.max_buffered_size != b.max_buffered_size},
+    {"limits.batch", a.batch != b.batch},
+    {"key, prev_key and cipher", a.key != b.key || a.prev_key != b.prev_key || a.cipher != b.cipher},
+    {"request_queue_limit", a.request_queue_limit != b.request_queue_limit},
+    {"info_queue_limit", a.info_queue_limit != b.info_queue_limit},
+  };
+  for (const auto& [option, changed] : fixed)
+    if (changed) return refuse(std::string("jetstream ") + option);
+  return {};
+}
+
 /// Rules that are more than "live or not".
 result<void> check_special(const option_row& row, const server_options& before,
                            const server_options& after) {
@@ -232,6 +265,7 @@ result<void> check_special(const option_row& row, const server_options& before,
   // A listener moves, but is neither opened nor closed for good.
   if (name == "websocket" && (before.websocket.port == 0) != (after.websocket.port == 0))
     return refusal("Websocket", value_text(row, before), value_text(row, after));
+  if (name == "jetstream" || name == "store_dir") return check_jetstream(before, after);
   if (name == "cluster")
     if (auto good = check_cluster(before.cluster, after.cluster); !good) return good;
   const auto has_resolver = [](const server_options& o) {

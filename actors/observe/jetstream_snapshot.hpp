@@ -1,11 +1,13 @@
 // What monitoring is told of JetStream: accounts with what they use, and their streams.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "config/jetstream_options.hpp"
 #include "protocol/jetstream/account_info.hpp"
 #include "protocol/jetstream/consumer_info.hpp"
 #include "protocol/jetstream/stream_info.hpp"
@@ -17,22 +19,49 @@ struct stream_snapshot {
   std::vector<consumer_info> consumers;
 };
 
-struct jetstream_account_snapshot {
+/// A stream as its supervisor knows it, without asking it.
+struct stream_status {
   std::string name;
+  std::string offline; // the reason; empty: it runs
+  std::string write_error, last_error;
+  std::uint64_t restarts = 0;
+  std::chrono::nanoseconds uptime{};
+};
+
+/// Of an account that has JetStream. Lists are in the order of the names.
+struct jetstream_account_snapshot {
+  std::string name, name_tag;
   jetstream_account_info info;
-  std::vector<stream_snapshot> streams;
+  std::vector<stream_status> statuses;
+  std::vector<stream_snapshot> streams; // those that run
 };
 
 struct jetstream_snapshot {
   std::vector<jetstream_account_snapshot> accounts;
   std::uint64_t memory = 0, storage = 0, reserved_memory = 0, reserved_storage = 0; // bytes
-  std::int64_t max_memory = 0, max_storage = 0;
-  std::string directory, domain;
-  std::int64_t sync_interval = 0; // ns, 0: always
-  bool strict = true;
+  std::uint64_t account_count = 0;
+  config::jetstream_options options; // with the limits in force, without keys
+  std::string directory;
   api_statistics api;
+  std::chrono::nanoseconds uptime{};
 };
 /// nullptr: the server has no JetStream.
 using jetstream_snapshot_ptr = std::shared_ptr<const jetstream_snapshot>;
+
+/// Each level includes those before it. From `streams` on the report waits for reactors.
+enum class jetstream_depth : std::uint8_t { totals, statuses, streams, consumers };
+
+struct jetstream_query {
+  jetstream_depth depth = jetstream_depth::totals;
+  std::string account{}, stream{}; // empty: all
+};
+
+/// The members of nats-server's JetStreamStats, without braces.
+void write_jetstream_stats(json_writer& w, const jetstream_snapshot& all);
+/// The members `config` and `limits`.
+void write_jetstream_config(json_writer& w, const jetstream_snapshot& all);
+void write_jetstream_limits(json_writer& w, const jetstream_snapshot& all);
+/// The member `jetstream` of /varz and STATSZ.
+void write_jetstream_block(json_writer& w, const jetstream_snapshot& all);
 
 } // namespace troupe::observe

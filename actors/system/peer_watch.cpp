@@ -51,6 +51,7 @@ void peer_watch::on_word(const routing::internal_message& m) {
                       go_quote(m.subject));
   }
   if (word->server_id == server_id_) return;
+  warn_of_second_jetstream(*word);
   const bool is_new = remote_.heard(word->server_id, client_->place().now());
   servers_ = static_cast<int64_t>(remote_.servers());
   if (!word->account.empty() && context_->accounts->find(word->account)) {
@@ -62,6 +63,16 @@ void peer_watch::on_word(const routing::internal_message& m) {
     if (account->connections() > 0 || account->rules()->limits.max_connections >= 0)
       ask(account->name());
   on_new_server_();
+}
+
+void peer_watch::warn_of_second_jetstream(const remote_word& word) {
+  const nanos now = client_->place().now();
+  if (!word.jetstream || now < warn_again_ || !context_->policy()->options->jetstream) return;
+  warn_again_ = now + 1min;
+  log::error("JetStream is enabled both here and on server {} of this cluster. Streams are NOT "
+             "replicated: each server answers API requests and keeps streams of its own. Enable "
+             "JetStream on one server only",
+             go_quote(word.server_name));
 }
 
 void peer_watch::on_end(const routing::internal_message& m) {

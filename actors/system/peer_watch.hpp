@@ -55,6 +55,7 @@ private:
   };
 
   void on_word(const routing::internal_message& m);
+  void warn_of_second_jetstream(const remote_word& word);
   void on_end(const routing::internal_message& m);
   void on_count(const routing::internal_message& m);
   void forget(const std::string& server_id);
@@ -74,6 +75,7 @@ private:
   std::map<uint64_t, poll> polls_; // in the order of their ends
   uint64_t last_poll_ = 0;
   timer late_;
+  nanos warn_again_{};
 };
 
 } // namespace troupe

@@ -26,9 +26,10 @@ std::optional<remote_word> read_remote_word(std::string_view json) {
     simdjson::dom::element value;
     return from[name].get(value) != simdjson::SUCCESS || read_json(value, into);
   };
-  const bool good = take(server, "id", word.server_id) && take(members, "acc", word.account)
-                    && take(members, "conns", word.connections)
-                    && take(members, "leafnodes", word.leafnodes);
+  const bool good =
+      take(server, "id", word.server_id) && take(members, "acc", word.account)
+      && take(members, "conns", word.connections) && take(members, "leafnodes", word.leafnodes)
+      && take(server, "name", word.server_name) && take(server, "jetstream", word.jetstream);
   if (!good || word.server_id.empty() || word.connections < 0 || word.leafnodes < 0)
     return std::nullopt;
   // More than any server has would only make the sums overflow.

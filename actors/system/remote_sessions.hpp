@@ -21,6 +21,8 @@ struct remote_word {
   std::string server_id;
   std::string account;
   int64_t connections = 0, leafnodes = 0;
+  std::string server_name{};
+  bool jetstream = false;
 };
 /// The JSON of STATSZ and of an account's connections; nothing: it names no server.
 std::optional<remote_word> read_remote_word(std::string_view json);

@@ -44,8 +44,8 @@ void write_server(json_writer& w, const server_card& server, const message_mark&
     for (auto& [key, on] : server.feature_flags) w.member(key, on);
     w.end_object();
   }
-  w.member("jetstream", false);
-  w.member("flags", 0);
+  w.member("jetstream", server.jetstream);
+  w.member("flags", server.jetstream ? 1 : 0);
   w.member("seq", mark.seq);
   w.member("time", time_text(mark.at));
   w.end_object();
@@ -129,6 +129,7 @@ void write_stats(json_writer& w, const server_stats& s) {
   w.member_if("stalled_clients", t.stalls);
   write_routes(w, s.routes);
   w.member_if("active_servers", s.active_servers);
+  if (s.jetstream) observe::write_jetstream_block(w, *s.jetstream);
   w.member_if("gomaxprocs", s.drivers);
 }
 

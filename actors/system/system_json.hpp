@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/peer_verifier.hpp"
 #include "actors/system/system_request.hpp"
@@ -34,6 +36,7 @@ struct server_card {
   std::string version;
   std::map<std::string, std::string> metadata;
   std::map<std::string, bool> feature_flags;
+  bool jetstream = false;
 };
 
 /// What makes one message differ from the next.
@@ -100,6 +103,7 @@ struct server_stats {
   int64_t active_servers = 1;
   observe::reactor_snapshot traffic;  // of all reactors
   std::vector<observe::route_snapshot> routes;
+  std::optional<observe::jetstream_snapshot> jetstream;
 };
 std::string statsz_json(const server_card& server, const message_mark& mark, const server_stats& stats);
 

@@ -101,11 +101,10 @@ void system_service::serve(work& w) {
 
 void system_service::serve_page(const work& w) {
   if (!parts_.hooks.page) return refuse(w, failed, "monitoring pages are not available");
-  if (w.what.one_account && w.what.call == system_call::jsz)
-    return refuse(w, failed, "jetstream not enabled", true);
+  const bool account_jsz = w.what.one_account && w.what.call == system_call::jsz;
   const std::string options =
     w.what.one_account ? options_of_account(w.what.call, w.body, w.account) : w.body;
-  auto page = parts_.hooks.page(page_name(w.what.call), options);
+  auto page = parts_.hooks.page(account_jsz ? "ACCOUNT.JSZ" : page_name(w.what.call), options);
   if (page.silent) return;
   // No group is a failure over HTTP only.
   if (page.error_code != 0 && w.what.call == system_call::raftz) return reply(w, "{}");
@@ -177,6 +176,8 @@ void system_service::send_statsz(const std::string& to) {
     if (account->connections() > 0 || account->is_system()) ++stats.active_accounts;
   if (is_clustered())
     if (auto cluster = parts_.routes()) stats.routes = std::move(cluster->routes);
+  if (const auto totals = parts_.jetstream(); totals && *totals)
+    stats.jetstream.emplace(**totals).directory.clear();
   stats.active_servers += peers_.servers();
   publish_in_order(to, [this, stats = std::move(stats)](const message_mark& mark) {
     return statsz_json(card(), mark, stats);

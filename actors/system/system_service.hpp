@@ -73,6 +73,8 @@ struct system_parts {
   std::function<result<void>()> reload;
   /// The routes to other servers; nullptr: the server has no cluster.
   std::function<result<observe::cluster_snapshot>()> routes;
+  /// The totals of JetStream; they are nullptr while it is off.
+  std::function<result<observe::jetstream_snapshot_ptr>()> jetstream;
   /// The resolver of operator mode; nullptr without one.
   std::shared_ptr<claims_requests> claims;
 };

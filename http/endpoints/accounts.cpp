@@ -58,7 +58,7 @@ bool expired(const account_snapshot& a, wall_time now) {
 }
 
 void write_detail(json_writer& w, const account_snapshot& a, const std::string& system,
-                  wall_time now) {
+                  bool has_jetstream, wall_time now) {
   w.key("account_detail");
   w.begin_object();
   w.member("account_name", a.name);
@@ -66,7 +66,7 @@ void write_detail(json_writer& w, const account_snapshot& a, const std::string& 
   w.member_if("is_system", a.is_system);
   w.member("expired", expired(a, now));
   w.member("complete", true);
-  w.member("jetstream_enabled", false);
+  w.member("jetstream_enabled", has_jetstream);
   w.member("leafnode_connections", a.leafnodes);
   w.member("client_connections", a.connections);
   w.member("subscriptions", a.subscriptions);
@@ -90,7 +90,8 @@ result<accstatz_options> parse_accstatz(const query& params) {
 }
 
 result<std::string> render_accountz(const accountz_options& options,
-                                    const observe::node_snapshot& node, wall_time now) {
+                                    const observe::node_snapshot& node, bool has_jetstream,
+                                    wall_time now) {
   auto& wanted = options.account;
   const account_snapshot* detail = nullptr;
   for (auto& account : node.accounts)
@@ -101,7 +102,7 @@ result<std::string> render_accountz(const accountz_options& options,
     w.member("server_id", node.server_id);
     w.member("now", format_time(now));
     w.member_if("system_account", node.system_account);
-    if (detail) return write_detail(w, *detail, node.system_account, now);
+    if (detail) return write_detail(w, *detail, node.system_account, has_jetstream, now);
     std::vector<std::string> names;
     for (auto& account : node.accounts)
       names.push_back(account.name);

@@ -23,7 +23,8 @@ result<accstatz_options> parse_accstatz(const query& params);
 
 /// All account names, or one account in detail; an error is the text of a 400.
 result<std::string> render_accountz(const accountz_options& options,
-                                    const observe::node_snapshot& node, observe::wall_time now);
+                                    const observe::node_snapshot& node, bool has_jetstream,
+                                    observe::wall_time now);
 
 /// Traffic of the accounts in use, or of all.
 std::string render_accstatz(const accstatz_options& options, const observe::node_snapshot& node,

@@ -1,6 +1,7 @@
 #include "http/endpoints/metrics.hpp"
 
 #include "config/version.hpp"
+#include "http/endpoints/stream_metrics.hpp"
 
 #include <algorithm>
 #include <array>
@@ -268,6 +269,7 @@ std::string render_metrics(const metrics_view& view, metrics_format format) {
   write_accounts(w, view.node.accounts);
   write_actors(w, view.actors);
   write_routes(w, view.cluster);
+  if (view.jetstream != nullptr) write_jetstream_metrics(w, *view.jetstream);
   w.family("troupe_monitoring_requests", counter, "Requests for monitoring pages.");
   for (auto& [path, count] : view.requests)
     w.sample({{"path", path}}, count);

@@ -27,6 +27,7 @@ struct metrics_view {
   process_usage usage;
   const std::map<std::string, uint64_t>& requests;
   reload_outcomes reloads = {};
+  const observe::jetstream_snapshot* jetstream = nullptr;
 };
 
 std::string render_metrics(const metrics_view& view, metrics_format format = metrics_format::open_metrics);

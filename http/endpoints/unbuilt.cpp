@@ -2,29 +2,9 @@
 
 #include "http/render.hpp"
 
-#include <initializer_list>
-
 namespace troupe::http {
 
 namespace {
-
-template <class Options>
-struct flag {
-  const char* name;
-  bool Options::*member;
-};
-
-/// Reads the flags in this order; the first bad one is the error.
-template <class Options>
-result<void> read_flags(const query& params, Options& out,
-                        std::initializer_list<flag<Options>> flags) {
-  for (auto& f : flags) {
-    auto b = params.get_bool(f.name);
-    if (!b) return b.error();
-    out.*f.member = *b;
-  }
-  return {};
-}
 
 void write_empty(json_writer& w, const char* name, bool array) {
   w.key(name);
@@ -57,31 +37,6 @@ result<leafz_options> parse_leafz(const query& params) {
   return out;
 }
 
-result<jsz_options> parse_jsz(const query& params) {
-  using o = jsz_options;
-  jsz_options out;
-  auto good = read_flags<o>(params, out,
-                            {{"accounts", &o::accounts},
-                             {"streams", &o::streams},
-                             {"consumers", &o::consumers},
-                             {"direct-consumers", &o::direct_consumers},
-                             {"config", &o::config}});
-  if (!good) return good.error();
-  auto offset = params.get_int("offset");
-  if (!offset) return offset.error();
-  auto limit = params.get_int("limit");
-  if (!limit) return limit.error();
-  good = read_flags<o>(params, out,
-                       {{"leader-only", &o::leader_only},
-                        {"raft", &o::raft},
-                        {"stream-leader-only", &o::stream_leader_only}});
-  if (!good) return good.error();
-  out.offset = *offset;
-  out.limit = *limit;
-  out.account = params.get("acc");
-  return out;
-}
-
 raftz_options parse_raftz(const query& params) { return {params.get("acc"), params.get("group")}; }
 
 result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
@@ -109,32 +64,6 @@ std::string render_leafz(const leafz_options&, const observe::node_snapshot& nod
     w.member("now", format_time(now));
     w.member("leafnodes", 0);
     write_empty(w, "leafs", true);
-  });
-}
-
-result<std::string> render_jsz(const jsz_options& options, const observe::node_snapshot& node,
-                               wall_time now) {
-  if (options.leader_only)
-    return troupe::error{errc::malformed, "filtered response: not leader"};
-  return document([&](json_writer& w) {
-    for (auto name :
-         {"memory", "storage", "reserved_memory", "reserved_storage", "accounts", "ha_assets"})
-      w.member(name, 0);
-    w.key("api");
-    w.begin_object();
-    for (auto name : {"level", "total", "errors"})
-      w.member(name, 0);
-    w.end_object();
-    w.member("server_id", node.server_id);
-    w.member("now", format_time(now));
-    w.member("disabled", true);
-    w.key("config");
-    w.begin_object();
-    w.member("max_memory", 0);
-    w.member("max_storage", 0);
-    w.end_object();
-    for (auto name : {"streams", "consumers", "messages", "bytes", "total"})
-      w.member(name, 0);
   });
 }
 

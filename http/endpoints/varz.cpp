@@ -159,7 +159,8 @@ void write_limits(json_writer& w, const varz_view& view, const config::server_op
   for (auto block : {"gateway", "leaf", "mqtt"})
     write_empty(w, block);
   write_websocket(w, node, o.websocket);
-  write_empty(w, "jetstream");
+  if (view.jetstream != nullptr) write_jetstream_block(w, *view.jetstream);
+  else write_empty(w, "jetstream");
   w.member("tls_timeout", o.tls ? in_seconds(o.tls->timeout) : 2.0);
   w.member("write_deadline", o.write_deadline.count());
   if (o.write_timeout != config::write_timeout_policy::unset)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "config/feature_flags.hpp"
 
@@ -29,6 +30,7 @@ struct varz_view {
   const std::map<std::string, uint64_t>& http_req_stats;
   observe::wall_time now;
   uint64_t pinned_account_fails = 0;
+  const observe::jetstream_snapshot* jetstream = nullptr;
 };
 
 std::string render_varz(const varz_view& view);

@@ -150,6 +150,28 @@ function bySubject(subs) {
     || (a.subject < b.subject ? -1 : 1));
 }
 
+/// The streams of /jsz: those that are offline first, then the largest.
+function streamRows(page) {
+  const accounts = page.account_details || [];
+  const offline = accounts.flatMap((a) => Object.entries(a.offline || {})
+    .map(([name, reason]) => ({ account: a.name, name, offline: reason, config: {}, state: {} })));
+  const running = accounts.flatMap((a) => (a.stream_detail || []).map((s) => ({ ...s, account: a.name })));
+  return [...offline, ...running.sort((a, b) => b.state.bytes - a.state.bytes)];
+}
+
+/// The consumers of /jsz, those with the largest backlog first.
+function consumerRows(page) {
+  return streamRows(page).flatMap((s) => (s.consumer_detail || []).map((c) => ({ ...c, account: s.account })))
+    .sort((a, b) => b.num_pending - a.num_pending);
+}
+
+function jetStreamNote(page, total) {
+  if (page.disabled) return "JetStream is off.";
+  const usage = `Disk: ${bytes(page.storage)} of ${bytes(page.config.max_storage)}. `
+    + `Memory: ${bytes(page.memory)} of ${bytes(page.config.max_memory)}.`;
+  return total > shown ? `${shown} of ${whole(total)}. ${usage}` : usage;
+}
+
 const shown = 100;
 const sorts = [["cid", "id"], ["msgs_to", "messages out"], ["msgs_from", "messages in"], ["bytes_to", "bytes out"],
   ["bytes_from", "bytes in"], ["pending", "pending"], ["subs", "subscriptions"], ["last", "last activity"], ["idle", "idle"],
@@ -189,6 +211,31 @@ const tabs = {
       number("Msgs in", (a) => count(a.received.msgs)), number("Msgs out", (a) => count(a.sent.msgs)),
       number("Bytes in", (a) => bytes(a.received.bytes)), number("Bytes out", (a) => bytes(a.sent.bytes)),
       number("Slow consumers", (a) => whole(a.slow_consumers), (a) => a.slow_consumers > 0)],
+  },
+  streams: {
+    title: "Streams",
+    load: async () => (await ask("jsz?streams=1&config=1")).body,
+    rows: (page) => streamRows(page).slice(0, shown),
+    note: (page) => jetStreamNote(page, page.streams),
+    columns: [text("Stream", (s) => s.name), text("Account", (s) => s.account),
+      { ...text("State", (s) => (s.offline ? `offline: ${s.offline}` : "running")), hot: (s) => s.offline },
+      text("Subjects", (s) => (s.config.subjects || []).join(", ")), text("Storage", (s) => s.config.storage || ""),
+      text("Retention", (s) => s.config.retention || ""), number("Messages", (s) => whole(s.state.messages)),
+      number("Bytes", (s) => bytes(s.state.bytes)), number("First", (s) => whole(s.state.first_seq)),
+      number("Last", (s) => whole(s.state.last_seq)), number("Consumers", (s) => whole(s.state.consumer_count))],
+  },
+  consumers: {
+    title: "Consumers",
+    load: async () => (await ask("jsz?consumers=1&config=1")).body,
+    rows: (page) => consumerRows(page).slice(0, shown),
+    note: (page) => jetStreamNote(page, page.consumers),
+    columns: [text("Consumer", (c) => c.name), text("Stream", (c) => c.stream_name), text("Account", (c) => c.account),
+      text("Mode", (c) => (c.config.deliver_subject ? "push" : "pull") + (c.paused ? ", paused" : "")),
+      text("Filter", (c) => c.config.filter_subject || (c.config.filter_subjects || []).join(", ")),
+      number("Unprocessed", (c) => whole(c.num_pending)),
+      number("Awaiting ack", (c) => whole(c.num_ack_pending), (c) => c.num_ack_pending === c.config.max_ack_pending),
+      number("Redelivered", (c) => whole(c.num_redelivered), (c) => c.num_redelivered > 0),
+      number("Pulls", (c) => whole(c.num_waiting)), number("Ack floor", (c) => whole(c.ack_floor.stream_seq))],
   },
   actors: {
     title: "Actors",

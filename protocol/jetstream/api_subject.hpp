@@ -43,6 +43,8 @@ enum class api_call : uint8_t {
   consumer_reset,
   consumer_next,
   consumer_leader_stepdown,
+  consumer_peer_remove,
+  consumer_peer_evacuate,
   // Of the system account alone.
   meta_leader_stepdown,
   meta_rescue,

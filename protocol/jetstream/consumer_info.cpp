@@ -26,11 +26,11 @@ struct json_record<priority_group_state> {
 
 namespace {
 
-void write_members(json_writer& w, const consumer_info& info) {
+void write_members(json_writer& w, const consumer_info& info, bool with_config = true) {
   w.member("stream_name", info.stream_name);
   w.member("name", info.name);
   write_member(w, "created", info.created);
-  write_member(w, "config", info.config);
+  if (with_config) write_member(w, "config", info.config);
   write_member(w, "delivered", info.delivered);
   write_member(w, "ack_floor", info.ack_floor);
   w.member("num_ack_pending", info.num_ack_pending);
@@ -50,6 +50,12 @@ void write_members(json_writer& w, const consumer_info& info) {
 void write_json(json_writer& w, const consumer_info& info) {
   w.begin_object();
   write_members(w, info);
+  w.end_object();
+}
+
+void write_json_without_config(json_writer& w, const consumer_info& info) {
+  w.begin_object();
+  write_members(w, info, false);
   w.end_object();
 }
 

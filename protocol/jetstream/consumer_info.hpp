@@ -52,6 +52,7 @@ struct consumer_info {
 };
 
 void write_json(json_writer& w, const consumer_info& info);
+void write_json_without_config(json_writer& w, const consumer_info& info);
 
 /// The answer to a call that creates a consumer, or asks for its info.
 std::string consumer_response(api_call call, const consumer_info& info);

@@ -44,6 +44,14 @@ void write_members(json_writer& w, const stream_info& info) {
   write_member(w, "state", info.state);
   w.member_if("domain", info.domain);
   if (info.cluster) write_member(w, "cluster", *info.cluster);
+  write_origins(w, info);
+  write_member_if(w, "alternates", info.alternates);
+  write_member(w, "ts", info.ts);
+}
+
+} // namespace
+
+void write_origins(json_writer& w, const stream_info& info) {
   if (info.mirror) {
     w.key("mirror");
     write_json(w, *info.mirror);
@@ -55,11 +63,7 @@ void write_members(json_writer& w, const stream_info& info) {
       write_json(w, source);
     w.end_array();
   }
-  write_member_if(w, "alternates", info.alternates);
-  write_member(w, "ts", info.ts);
 }
-
-} // namespace
 
 void write_json(json_writer& w, const stream_state& state) {
   w.begin_object();

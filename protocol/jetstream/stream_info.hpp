@@ -74,6 +74,8 @@ struct stream_info {
 
 void write_json(json_writer& w, const stream_state& state);
 void write_json(json_writer& w, const stream_info& info);
+/// The members `mirror` and `sources`, if the stream has them.
+void write_origins(json_writer& w, const stream_info& info);
 
 /// Also the answer if the stream was there already, with the same configuration.
 std::string stream_create_response(const stream_info& info);

@@ -122,7 +122,7 @@ class Streams(StreamCase):
         a.publish("s")
         self.assertEqual(b.api("STREAM.INFO.S")["state"]["messages"], 0)
         c = Asker(self, server, user="c", **{"pass": "c"})
-        self.assertIn(b"503", c.ask("$JS.API.INFO")[0])
+        self.assertEqual(c.api("INFO")["error"]["err_code"], 10039)
 
     def test_a_second_server_is_refused(self) -> None:
         store = self.folder()

@@ -571,15 +571,6 @@ class Cluster(ReloadOptionCase):
             t.refused(block, "config reload not supported for cluster ")
 
 
-class JetStream(ReloadOptionCase):
-    block = None
-
-    @troupe_only
-    def test_is_switched_by_a_restart(self):
-        with self.running("") as t:
-            t.refused("jetstream: enabled\n", "config reload not supported for Jetstream: ")
-
-
 class NotBuilt(ReloadOptionCase):
     """What is read and has no effect disturbs nobody when it changes."""
 

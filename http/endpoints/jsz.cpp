@@ -1,0 +1,186 @@
+#include "http/endpoints/jsz.hpp"
+
+#include "http/render.hpp"
+
+#include <algorithm>
+#include <span>
+
+namespace troupe::http {
+namespace {
+
+using observe::jetstream_account_snapshot;
+using observe::jetstream_snapshot;
+
+constexpr int64_t jsz_accounts_per_page = 1024;
+
+void write_consumer_details(json_writer& w, const jsz_options& options,
+                            const std::vector<consumer_info>& consumers, bool direct) {
+  const auto is_wanted = [&](const consumer_info& c) { return c.config.direct == direct; };
+  if (std::ranges::none_of(consumers, is_wanted)) return;
+  w.key(direct ? "direct_consumer_detail" : "consumer_detail");
+  w.begin_array();
+  for (const consumer_info& consumer : consumers)
+    if (is_wanted(consumer))
+      options.config ? write_json(w, consumer) : write_json_without_config(w, consumer);
+  w.end_array();
+}
+
+void write_stream_detail(json_writer& w, const jsz_options& options,
+                         const observe::stream_snapshot& stream) {
+  const stream_info& info = stream.info;
+  const auto object = [&](const char* name, const auto& value) {
+    w.key(name);
+    write_json(w, value);
+  };
+  w.begin_object();
+  w.member("name", info.config.name);
+  w.member("created", to_text(info.created));
+  if (info.cluster) object("cluster", *info.cluster);
+  if (options.config) object("config", info.config);
+  object("state", info.state);
+  if (options.consumers) write_consumer_details(w, options, stream.consumers, false);
+  if (options.consumers && options.direct_consumers)
+    write_consumer_details(w, options, stream.consumers, true);
+  write_origins(w, info);
+  w.end_object();
+}
+
+void write_offline_streams(json_writer& w, const std::vector<observe::stream_status>& streams) {
+  if (std::ranges::all_of(streams, [](const auto& s) { return s.offline.empty(); })) return;
+  w.key("offline");
+  w.begin_object();
+  for (const observe::stream_status& stream : streams)
+    w.member_if(stream.name, stream.offline);
+  w.end_object();
+}
+
+void write_account_usage(json_writer& w, const jsz_options& options,
+                         const jetstream_account_snapshot& account) {
+  w.member("name", account.name_tag);
+  w.member("id", account.name);
+  const account_usage& usage = account.info.usage;
+  jetstream_snapshot stats;
+  stats.memory = usage.memory;
+  stats.storage = usage.storage;
+  // nats-server shows the limits here, and -1 as an unsigned number.
+  stats.reserved_memory = static_cast<uint64_t>(usage.limits.max_memory);
+  stats.reserved_storage = static_cast<uint64_t>(usage.limits.max_storage);
+  stats.api.total = account.info.api.total;
+  stats.api.errors = account.info.api.errors;
+  write_jetstream_stats(w, stats);
+  if (options.streams) write_offline_streams(w, account.statuses);
+  if (!options.streams || account.streams.empty()) return;
+  w.key("stream_detail");
+  w.begin_array();
+  for (const observe::stream_snapshot& stream : account.streams)
+    write_stream_detail(w, options, stream);
+  w.end_array();
+}
+
+std::span<const jetstream_account_snapshot>
+detailed_accounts(const jsz_options& options, std::span<const jetstream_account_snapshot> all) {
+  for (const jetstream_account_snapshot& account : all)
+    if (account.name == options.account) return {&account, 1};
+  if (!options.accounts) return {};
+  if (options.limit < 0) return all;
+  all =
+      all.subspan(std::min(static_cast<size_t>(std::max<int64_t>(options.offset, 0)), all.size()));
+  return all.first(std::min(static_cast<size_t>(options.limit), all.size()));
+}
+
+void write_stream_totals(json_writer& w, const jsz_options& options,
+                         const jetstream_snapshot& all) {
+  int64_t streams = 0, consumers = 0;
+  uint64_t messages = 0, bytes = 0;
+  for (const jetstream_account_snapshot& account : all.accounts) {
+    streams += account.info.usage.streams;
+    for (const observe::stream_snapshot& stream : account.streams) {
+      consumers += stream.info.state.consumer_count;
+      messages += stream.info.state.messages;
+      bytes += stream.info.state.bytes;
+    }
+  }
+  w.member("streams", streams);
+  if (options.raft) w.member_if("streams_leader", streams);
+  w.member("consumers", consumers);
+  if (options.raft) w.member_if("consumers_leader", consumers);
+  w.member("messages", messages);
+  w.member("bytes", bytes);
+}
+
+void write_disabled_config(json_writer& w) {
+  w.member("disabled", true);
+  w.key("config");
+  w.begin_object();
+  w.member("max_memory", 0);
+  w.member("max_storage", 0);
+  w.end_object();
+}
+
+} // namespace
+
+result<jsz_options> parse_jsz(const query& params) {
+  using o = jsz_options;
+  jsz_options out;
+  auto good = read_flags<o>(params, out,
+                            {{"accounts", &o::accounts},
+                             {"streams", &o::streams},
+                             {"consumers", &o::consumers},
+                             {"direct-consumers", &o::direct_consumers},
+                             {"config", &o::config}});
+  if (!good) return good.error();
+  auto offset = params.get_int("offset");
+  if (!offset) return offset.error();
+  auto limit = params.get_int("limit");
+  if (!limit) return limit.error();
+  good = read_flags<o>(params, out,
+                       {{"leader-only", &o::leader_only},
+                        {"raft", &o::raft},
+                        {"stream-leader-only", &o::stream_leader_only}});
+  if (!good) return good.error();
+  out.offset = *offset;
+  out.limit = *limit;
+  out.account = params.get("acc");
+  return out;
+}
+
+result<std::string> render_jsz(jsz_options options, const jetstream_snapshot* all,
+                               const std::string& server_id, wall_time now) {
+  if (all == nullptr && options.leader_only)
+    return troupe::error{errc::malformed, "filtered response: not leader"};
+  if (options.limit == 0) options.limit = jsz_accounts_per_page;
+  if (options.consumers) options.streams = true;
+  if (options.streams && options.account.empty()) options.accounts = true;
+  const jetstream_snapshot nothing;
+  const jetstream_snapshot& shown = all != nullptr ? *all : nothing;
+  return document([&](json_writer& w) {
+    write_jetstream_stats(w, shown);
+    w.member("server_id", server_id);
+    w.member("now", format_time(now));
+    if (all != nullptr) {
+      write_jetstream_config(w, shown);
+      write_jetstream_limits(w, shown);
+    } else {
+      write_disabled_config(w);
+    }
+    write_stream_totals(w, options, shown);
+    if (const auto accounts = detailed_accounts(options, shown.accounts); !accounts.empty()) {
+      w.key("account_details");
+      w.begin_array();
+      for (const jetstream_account_snapshot& account : accounts) {
+        w.begin_object();
+        write_account_usage(w, options, account);
+        w.end_object();
+      }
+      w.end_array();
+    }
+    w.member("total", shown.account_count);
+  });
+}
+
+std::string render_account_jsz(const jsz_options& options,
+                               const jetstream_account_snapshot& account) {
+  return document([&](json_writer& w) { write_account_usage(w, options, account); });
+}
+
+} // namespace troupe::http

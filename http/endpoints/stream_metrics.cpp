@@ -1,0 +1,99 @@
+#include "http/endpoints/stream_metrics.hpp"
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::http {
+namespace {
+
+template <class Info>
+struct asset_gauge {
+  std::string_view name, help;
+  uint64_t (*value)(const Info&);
+
+  void begin(metrics_writer& w) const {
+    w.family(name, metric_type::gauge, help, name.ends_with("_bytes") ? "bytes" : "");
+  }
+};
+
+template <auto Member, class Info>
+uint64_t gauge_member(const Info& info) {
+  return static_cast<uint64_t>(info.*Member);
+}
+
+constexpr auto stream_gauges = std::to_array<asset_gauge<stream_state>>({
+    {"troupe_stream_messages", "Messages in the stream.", gauge_member<&stream_state::messages>},
+    {"troupe_stream_bytes", "Size of those messages.", gauge_member<&stream_state::bytes>},
+    {"troupe_stream_first_sequence", "Of the oldest message.",
+     gauge_member<&stream_state::first_seq>},
+    {"troupe_stream_last_sequence", "Of the newest message.",
+     gauge_member<&stream_state::last_seq>},
+    {"troupe_stream_subjects", "Subjects with messages.",
+     gauge_member<&stream_state::num_subjects>},
+    {"troupe_stream_consumers", "Consumers of the stream.",
+     gauge_member<&stream_state::consumer_count>},
+});
+
+constexpr auto consumer_gauges = std::to_array<asset_gauge<consumer_info>>({
+    {"troupe_consumer_pending_messages", "Messages not delivered yet.",
+     gauge_member<&consumer_info::num_pending>},
+    {"troupe_consumer_ack_pending_messages", "Messages delivered and not acknowledged.",
+     gauge_member<&consumer_info::num_ack_pending>},
+    {"troupe_consumer_redelivered_messages", "Unacknowledged messages delivered more than once.",
+     gauge_member<&consumer_info::num_redelivered>},
+    {"troupe_consumer_waiting_pulls", "Pull requests that wait.",
+     gauge_member<&consumer_info::num_waiting>},
+    {"troupe_consumer_delivered_sequence", "Stream sequence of the newest delivered message.",
+     [](const consumer_info& c) { return c.delivered.stream_seq; }},
+    {"troupe_consumer_ack_floor_sequence", "Stream sequence up to which all is acknowledged.",
+     [](const consumer_info& c) { return c.ack_floor.stream_seq; }},
+});
+
+void write_jetstream_totals(metrics_writer& w, const observe::jetstream_snapshot& all) {
+  const auto by_storage = [&](const char* name, const char* help, auto memory, auto file) {
+    w.family(name, metric_type::gauge, help, "bytes");
+    w.sample({{"storage", "memory"}}, memory);
+    w.sample({{"storage", "file"}}, file);
+  };
+  by_storage("troupe_jetstream_used_bytes", "Size of all streams.", all.memory, all.storage);
+  by_storage("troupe_jetstream_reserved_bytes", "Sum of the streams' max_bytes.",
+             all.reserved_memory, all.reserved_storage);
+  by_storage("troupe_jetstream_max_bytes", "Limit of all streams together.", all.options.max_memory,
+             all.options.max_storage);
+  w.family("troupe_jetstream_api_requests", metric_type::counter, "Answered requests to the API.");
+  w.sample(all.api.total);
+  w.family("troupe_jetstream_api_errors", metric_type::counter, "Requests answered with an error.");
+  w.sample(all.api.errors);
+}
+
+} // namespace
+
+void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapshot& all) {
+  write_jetstream_totals(w, all);
+  std::vector<std::pair<std::string_view, const stream_info*>> streams;
+  std::vector<std::pair<std::string_view, const consumer_info*>> consumers;
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_snapshot& stream : account.streams) {
+      if (streams.size() < metrics_assets_max) streams.emplace_back(account.name, &stream.info);
+      // The random names of ephemeral consumers would make ever new series.
+      for (const consumer_info& consumer : stream.consumers)
+        if (!consumer.config.durable_name.empty() && consumers.size() < metrics_assets_max)
+          consumers.emplace_back(account.name, &consumer);
+    }
+  for (const auto& row : stream_gauges) {
+    row.begin(w);
+    for (const auto& [account, info] : streams)
+      w.sample({{"account", account}, {"stream", info->config.name}}, row.value(info->state));
+  }
+  for (const auto& row : consumer_gauges) {
+    row.begin(w);
+    for (const auto& [account, info] : consumers)
+      w.sample({{"account", account}, {"stream", info->stream_name}, {"consumer", info->name}},
+               row.value(*info));
+  }
+}
+
+} // namespace troupe::http

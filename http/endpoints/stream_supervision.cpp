@@ -1,0 +1,106 @@
+#include "http/endpoints/stream_supervision.hpp"
+
+#include "protocol/client/go_quote.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace troupe::http {
+namespace {
+
+using observe::health_error;
+
+std::vector<health_error> broken_streams(const observe::jetstream_snapshot& all) {
+  std::vector<health_error> errors;
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_status& s : account.statuses) {
+      if (s.offline.empty() && s.write_error.empty()) continue;
+      const std::string why = s.offline.empty() ? "write error: " + s.write_error
+                                                : "could not be recovered: " + s.offline;
+      errors.push_back({"STREAM", account.name, s.name, "",
+                        "JetStream stream '" + account.name + " > " + s.name + "' " + why});
+    }
+  return errors;
+}
+
+std::optional<health_error> missing_asset(const health_request& r,
+                                          const observe::jetstream_snapshot& all) {
+  if (r.account.empty()) return std::nullopt;
+  const std::string account = go_quote(r.account), stream = go_quote(r.stream);
+  if (all.accounts.empty())
+    return health_error{"ACCOUNT", r.account, "", "",
+                        "JetStream account " + account + " not found"};
+  if (!r.stream.empty() && all.accounts.front().statuses.empty())
+    return health_error{"STREAM", r.account, r.stream, "",
+                        "JetStream stream " + stream + " not found on account " + account};
+  if (r.consumer.empty()) return std::nullopt;
+  for (const observe::stream_snapshot& s : all.accounts.front().streams)
+    if (std::ranges::any_of(s.consumers, [&](const auto& c) { return c.name == r.consumer; }))
+      return std::nullopt;
+  return health_error{"CONSUMER", r.account, r.stream, r.consumer,
+                      "JetStream consumer " + go_quote(r.consumer) + " not found for stream "
+                          + stream + " on account " + account};
+}
+
+observe::actor_snapshot actor_of_stream(const std::string& account,
+                                        const observe::stream_status& s) {
+  observe::actor_snapshot out;
+  out.kind = "stream";
+  out.name = account + " > " + s.name;
+  const std::string& trouble = s.offline.empty() ? s.write_error : s.offline;
+  out.state = trouble.empty() ? "running" : "failed";
+  out.last_error = trouble.empty() ? s.last_error : trouble;
+  out.restarts = s.restarts;
+  out.uptime = s.uptime;
+  return out;
+}
+
+void add_consumer_actors(observe::actor_snapshot& stream,
+                         const std::vector<consumer_info>& consumers) {
+  for (const consumer_info& c : consumers) {
+    observe::actor_snapshot& out = stream.children.emplace_back();
+    out.kind = "consumer";
+    out.name = c.name;
+    out.state = c.paused ? "paused" : "running";
+    const observe::nanoseconds age{c.ts.unix_ns() - std::max<int64_t>(c.created.unix_ns(), 0)};
+    out.uptime = std::clamp(age, {}, stream.uptime);
+  }
+}
+
+} // namespace
+
+void add_stream_health(observe::health_snapshot& health, const health_request& request,
+                       const result<observe::jetstream_snapshot_ptr>& found) {
+  if (found && !*found) return;
+  std::vector<health_error> errors;
+  if (found) errors = broken_streams(**found);
+  else errors.push_back({"JETSTREAM", "", "", "", found.error().context});
+  const auto missing = errors.empty() ? missing_asset(request, **found) : std::nullopt;
+  if (missing) errors.push_back(*missing);
+  if (errors.empty()) return;
+  health.status_code = missing ? 404 : 503;
+  health.status = request.details ? "error" : "unavailable";
+  if (request.details) health.errors.insert(health.errors.end(), errors.begin(), errors.end());
+  else health.error = errors.front().error;
+}
+
+observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {
+  observe::actor_snapshot manager;
+  manager.kind = "jetstream";
+  manager.name = "manager of streams";
+  manager.state = "running";
+  manager.mailbox_depth = all.api.inflight;
+  manager.uptime = all.uptime;
+  for (const observe::jetstream_account_snapshot& account : all.accounts) {
+    auto reported = account.streams.begin();
+    for (const observe::stream_status& status : account.statuses) {
+      manager.children.push_back(actor_of_stream(account.name, status));
+      if (reported != account.streams.end() && reported->info.config.name == status.name)
+        add_consumer_actors(manager.children.back(), (reported++)->consumers);
+    }
+  }
+  return manager;
+}
+
+} // namespace troupe::http

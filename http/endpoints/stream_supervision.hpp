@@ -1,0 +1,16 @@
+// Streams and consumers in /healthz and /actorz. Pure.
+#pragma once
+
+#include "http/monitor_source.hpp"
+
+namespace troupe::http {
+
+/// A stream that is offline or cannot write makes the node unhealthy. A consumer counts only if the
+/// request names it. `found` holds only the account and the stream that the request names.
+void add_stream_health(observe::health_snapshot& health, const health_request& request,
+                       const result<observe::jetstream_snapshot_ptr>& found);
+
+/// The manager, with the streams as its children and their consumers below them.
+observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all);
+
+} // namespace troupe::http

@@ -1,0 +1,39 @@
+"""Servers with JetStream and several accounts, and a client that logs in to one."""
+
+import json
+from typing import Any
+
+from .client import RawClient
+from .jetstream import Asker, StreamCase
+from .server import Server
+
+
+def accounts(**blocks: str) -> str:
+    """Each account has a user of its own name; SYS is the system account."""
+    lines = [f"{name} {{ users: [{{user: {name}, password: p}}]\n{block}\n}}" for name, block in {"SYS": "", **blocks}.items()]
+    return "system_account: SYS\naccounts {\n" + "\n".join(lines) + "\n}\n"
+
+
+def code(answer: Any) -> int | None:
+    return answer.get("error", {}).get("err_code")
+
+
+def next_json(client: RawClient) -> tuple[str, Any]:
+    """Subject and document of the next message."""
+    op = client.read_op()
+    return op.split()[1].decode(), json.loads(Asker.parts(op)[1])
+
+
+class AccountCase(StreamCase):
+    def server_with(self, config: str, store: str | None = None, binary: str | None = None) -> Server:
+        server = Server("-sd", store or self.folder(), config=config, monitor=True, binary=binary)
+        self.addCleanup(lambda: server.stop() if server.alive() else server.kill())
+        return server
+
+    def user(self, server: Server, account: str) -> Asker:
+        return Asker(self, server, user=account, name="tester", **{"pass": "p"})
+
+    def listener(self, server: Server, account: str, subject: str) -> RawClient:
+        client = self.user(server, account).c
+        client.send(f"UNSUB 1\r\nSUB {subject} 9\r\n").fence()
+        return client
