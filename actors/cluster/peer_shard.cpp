@@ -12,6 +12,7 @@
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
 
 namespace troupe::cluster {
 
@@ -178,10 +179,13 @@ void peer_shard::take_batch(const routing::delivery_batch& batch) {
 
 /// To the groups in `names_`.
 bool peer_shard::send(const routing::message& m) {
+  std::string_view reply = m.reply;
+  if (!m.stream_subject.empty())
+    reply = reply_.assign(m.reply).append("@").append(m.stream_subject);
   return link_->send_message({.origin = {},
                               .account = account_on_line(),
                               .subject = m.subject,
-                              .reply = m.reply,
+                              .reply = reply,
                               .queues = names_,
                               .header_bytes = m.headers().size(),
                               .total_bytes = m.payload.size()},
@@ -264,6 +268,7 @@ void peer_shard::deliver(route_link& by, const peer_op& op, routing::message_tra
   routing::message m;
   m.subject = op.subject;
   m.reply = op.reply;
+  if (m.reply.starts_with('$')) m.stream_subject = take_stream_subject(m.reply);
   m.payload = op.payload;
   m.header_bytes = op.header_bytes > 0 ? op.header_bytes : -1;
   m.owner = by.reading_from();

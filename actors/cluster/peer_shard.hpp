@@ -98,6 +98,7 @@ private:
   std::vector<routing::delivery_batch_ptr> outgoing_;
   std::vector<routing::remote_delivery> targets_; // scratch of one message, by reactor
   caf::strong_actor_ptr until_published_;
+  std::string reply_; // scratch: an ack subject with the stream's subject behind it
   std::string names_;
 };
 

@@ -9,7 +9,7 @@
 #include <deque>
 #include <span>
 
-#include "actors/jetstream/stream_actor.hpp"
+#include "actors/jetstream/stream_messages.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 
 namespace troupe::jetstream {
@@ -41,11 +41,12 @@ bool ask_streams(caf::actor_system& system, std::span<const stream_handle> strea
 /// Calls `on_report(index, stream_snapshot)`.
 template <class F>
 bool report_streams(caf::actor_system& system, std::span<const stream_handle> streams,
-                    bool /*with_consumers*/, F on_report) {
-  return ask_streams<stream_info_ptr>(system, streams, describe_stream{}, stream_patience,
-                                      [&](std::size_t i, const stream_info_ptr& info) {
-                                        on_report(i, observe::stream_snapshot{*info, {}});
-                                      });
+                    bool with_consumers, F on_report) {
+  return ask_streams<stream_snapshot_ptr>(system, streams, report_stream{with_consumers},
+                                          stream_patience,
+                                          [&](std::size_t i, const stream_snapshot_ptr& report) {
+                                            on_report(i, observe::stream_snapshot(*report));
+                                          });
 }
 
 } // namespace troupe::jetstream

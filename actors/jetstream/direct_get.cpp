@@ -17,12 +17,11 @@ using storage::search_result;
 constexpr std::size_t searched_at_once = 100'000;
 constexpr std::size_t sent_at_once = 256;
 
-constexpr request_step done{};
 constexpr request_step again{request_step::outcome::again, {}};
 
 request_step refuse(unsigned status, std::string_view description, answer_sink& out) {
   out.answer(header_builder(status, description).finish(), {}, {});
-  return done;
+  return {};
 }
 request_step not_found(answer_sink& out) { return refuse(404, "Message Not Found", out); }
 
@@ -115,7 +114,7 @@ request_step end_batch(const stream_request& request, std::uint64_t pending,
   std::optional<std::uint64_t> bound;
   if (up_to) bound = value(*up_to);
   out.answer(direct_get_end({pending, value(last)}, bound), {}, last);
-  return done;
+  return {};
 }
 
 /// Where a batch, or the search of a single message, begins; nothing: not yet known.
@@ -256,7 +255,7 @@ request_step serve_several(stream_request& request, const stream_core& core,
 request_step serve_direct_get(stream_request& request, const stream_core& core,
                               const stream_facts& facts, answer_sink& out) {
   auto& d = request.direct;
-  if (!d.begun && !begin(request, out)) return done;
+  if (!d.begun && !begin(request, out)) return {};
   if (!d.what.multi_last.empty()) return serve_several(request, core, facts, out);
   if (d.what.batch > 0) return serve_batch(request, core, facts, out);
   const answer<stream_seq> found = core.find(d.what);

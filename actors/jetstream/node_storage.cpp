@@ -34,11 +34,13 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   out->directory = std::move(*directory);
   out->commits = std::make_unique<commit_thread>();
   out->readers = std::make_unique<wait_pool>(reader_threads, most_reads_waiting);
+  out->compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
   return out;
 }
 
 void node_storage::close() {
   readers->stop();
+  compactors->stop();
   commits->stop();
   directory.reset();
 }

@@ -22,7 +22,7 @@ struct node_storage {
   std::shared_ptr<storage::file_system> disk;
   std::unique_ptr<storage::store_directory> directory;
   std::unique_ptr<commit_thread> commits;
-  std::unique_ptr<wait_pool> readers;
+  std::unique_ptr<wait_pool> readers, compactors;
 };
 
 } // namespace troupe::jetstream

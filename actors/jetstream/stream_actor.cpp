@@ -1,441 +1,446 @@
 #include "actors/jetstream/stream_actor.hpp"
 
-#include <caf/send.hpp>
-
 #include <algorithm>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
-#include "actors/routing/message_trace.hpp"
-#include "actors/routing/shard_actor.hpp"
+#include "actors/session/client_hub.hpp"
 
 namespace troupe::jetstream {
-
 namespace {
 
 using namespace std::chrono_literals;
 
-/// Requests that one turn works on, so that messages are not kept waiting.
-constexpr std::size_t requests_per_turn = 256;
-constexpr std::size_t most_requests = 64 * 1024;
 /// Publishers are held back while more than this waits for the disk, until it is a quarter.
 constexpr std::uint64_t hold_bytes = 8 << 20;
-constexpr nanos rest_after = 1s;
-constexpr nanos try_again_after = 1s;
-/// Bounds how late a step of the wall clock makes the intake's work.
-constexpr nanos longest_due_wait = 60s;
+/// For all consumers of the stream in one turn, so that readers cannot starve publishers.
+constexpr std::int64_t turn_budget = 1024 * consumer_core::cost_of_message;
+constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
+constexpr std::string_view disk_full_text = "no space left on the disk";
+/// Mirrors share the direct gets of their origin.
+constexpr std::string_view direct_get_queue = "_sys_";
 
-// What a subscription is for, as its sid.
-constexpr std::string_view for_messages = "m", for_requests = "r";
+published_message published(const routing::message& m) {
+  return {m.shown_subject(), m.reply, m.headers(), m.payload.substr(m.headers().size())};
+}
 
 } // namespace
 
-stream_actor::stream_actor(caf::actor_config& cfg, stream_parts parts)
-    : pinned(cfg), parts_(std::move(parts)), intake_(*parts_.core, parts_.facts),
-      committed_(parts_.core->store().state().last), lane_(std::make_shared<write_lane>()),
-      timer_(timer_fired, this), due_timer_(due_timer_fired, this) {}
+std::string label_of(const stream_setup& stream) {
+  return "Stream '" + stream.account->name() + " > " + stream.config.name + "'";
+}
+
+stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files)
+    : pinned(cfg), setup_(std::move(setup)),
+      turns_(home(), ctrl(), *setup_.tools->readers, [this] { work(); }),
+      alarm_(home(), [this] { turns_.soon(); }),
+      bus_(*setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)}),
+      subjects_(bus_, [this](const routing::message& m) { take_message(m); }),
+      direct_gets_(
+          bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
+          direct_get_queue),
+      source_inboxes_(bus_, [this](const routing::message& m) { take_copy(m); }),
+      requests_(setup_, bus_, turns_),
+      supervisor_(setup_, bus_, turns_,
+                  [this](std::string_view reply) {
+                    commits_->after_consumers().add(answer_kind::plain, reply, {}, {});
+                    turns_.soon();
+                  }),
+      log_(std::move(files.consumers)) {
+  core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
+  intake_.emplace(*core_, setup_.facts);
+}
 
 stream_actor::behavior_type stream_actor::make_behavior() {
   return {
-      [this](const job_done_ptr& what) { on_done(*what); },
-      [this](const requests_wait&) {
-        reading_ = false;
-        work_at_turn_end();
-      },
-      [this](const intake_unblocked&) {
-        intake_blocked_ = false;
-        work_at_turn_end();
-      },
-      [this](const store_reopened_ptr& what) { on_reopened(*what); },
-      [this](const change_stream_ptr& what) -> caf::result<stream_info_ptr> {
-        const bool other_subjects =
-            what->config.subjects != parts_.core->config().subjects
-            || what->config.allow_direct != parts_.core->config().allow_direct;
-        parts_.core->change(what->config, observe::wall_nanoseconds());
-        work_at_turn_end();
-        if (!other_subjects) return describe();
-        unsubscribe(subjects_);
-        unsubscribe(requests_here_);
-        subscribe_subjects();
-        subscribe_requests();
-        auto promise = make_response_promise<stream_info_ptr>();
-        once_known([this, promise]() mutable { promise.deliver(describe()); });
-        return promise;
-      },
-      [this](const describe_stream&) { return describe(); },
       [this](const open_stream&) {
         open();
-        auto promise = make_response_promise<stream_info_ptr>();
-        once_known([this, promise]() mutable { promise.deliver(describe()); });
-        return promise;
+        return describe_once_known();
       },
-      [this](const finish_stream&) -> caf::result<caf::unit_t> {
-        unsubscribe(subjects_);
-        unsubscribe(requests_here_);
-        parts_.manager->detach();
+      [this](const change_stream_ptr& what) {
+        change(what->config);
+        return describe_once_known();
+      },
+      [this](const report_stream& what) { return report(what.with_consumers); },
+      [this](const consumer_limits& limits) { setup_.limits = limits; },
+      [this](const inspect_stream& what) -> caf::result<caf::unit_t> {
+        if (!consumers_) return caf::make_error(caf::sec::runtime_error, "the stream is not open");
+        what.call({core_->store(), commits_->committed(), [this] { return describe(); },
+                   [this] { return consumers_->stored(); }});
+        return caf::unit;
+      },
+      [this](const work_done& what) {
+        what.then();
+        turns_.soon();
+        finish_if_done();
+      },
+      [this](const finish_stream& how) -> caf::result<caf::unit_t> {
         finishing_ = make_response_promise<caf::unit_t>();
-        work_at_turn_end();
+        if (consumers_ && how.deleted) {
+          consumers_->on_stream_deleted();
+          sources_->on_stream_deleted();
+        }
+        stop_serving();
+        if (consumers_ && !broken_) {
+          sources_->checkpoint(never);
+          if (!how.deleted) commits_->flush();
+          write();
+        }
+        turns_.next_turn();
         return *finishing_;
       },
   };
 }
 
-void stream_actor::on_exit() {
-  unsubscribe(subjects_);
-  unsubscribe(requests_here_);
-  release_publishers();
-  timer_.cancel();
-  due_timer_.cancel();
-  lane_.reset();
-  after_turn_.calls.clear();
-  requests_.clear();
-  parts_.manager->detach();
-  for (const api_request_ptr& asked : std::exchange(asked_, {}))
-    if (asked) parts_.manager->give_back(asked);
-  parts_.reopen = nullptr;
-}
+// Start and end.
 
 void stream_actor::open() {
-  const auto self = caf::actor_cast<stream_handle>(ctrl());
-  lane_->on_done = [to = self.address()](std::shared_ptr<storage::write_job> job,
-                                         const result<void>& how) {
-    if (const auto stream = caf::actor_cast<stream_handle>(to))
-      caf::anon_send(stream,
-                     job_done_ptr(std::make_shared<const job_done>(job_done{std::move(job), how})));
-  };
-  subscribe_requests();
-  subscribe_subjects();
-  arm_due_timer();
+  start_parts();
+  subscribe();
+  setup_.manager->attach(requests_);
+  alarm_.not_after(home().now());
 }
 
-std::string stream_actor::label() const {
-  return "Stream '" + parts_.account->name() + " > " + parts_.core->config().name + "'";
-}
-
-stream_info_ptr stream_actor::describe() const {
-  return std::make_shared<const stream_info>(
-      make_stream_info(*parts_.core, parts_.facts, observe::wall_nanoseconds()));
-}
-
-// -- subscriptions
-// ---------------------------------------------------------------------------------
-
-void stream_actor::subscribe_subjects() {
-  routing::shard_actor& shard = parts_.account->shard(home().index());
-  for (const std::string& subject : parts_.core->config().subjects)
-    if (auto* sub = shard.subscribe(this, subject, {}, for_messages)) subjects_.push_back(sub);
-}
-
-void stream_actor::subscribe_requests() {
-  routing::shard_actor& shard = parts_.account->shard(home().index());
-  const std::string& stream = parts_.core->config().name;
-  parts_.manager->attach(*this);
-  for (const std::string& of : {stream, stream + ".>"})
-    if (auto* sub = shard.subscribe(this, "$JS.API.DIRECT.GET." + of, {}, for_requests))
-      requests_here_.push_back(sub);
-}
-
-void stream_actor::unsubscribe(std::vector<routing::subscription*>& subs) {
-  if (subs.empty()) return;
-  parts_.account->shard(home().index()).unsubscribe_all(subs);
-  subs.clear();
-}
-
-void stream_actor::after_turn::at_turn_end() {
-  const caf::strong_actor_ptr alive = std::exchange(keeps, nullptr);
-  for (const auto& call : std::exchange(calls, {}))
-    call();
-}
-
-void stream_actor::once_known(std::function<void()> then) {
-  after_turn_.calls.push_back(std::move(then));
-  after_turn_.keeps = caf::strong_actor_ptr{ctrl()};
-  home().flush_later(after_turn_);
-}
-
-// -- messages
-// --------------------------------------------------------------------------------------
-
-bool stream_actor::deliver(routing::subscription& sub, const routing::message& m) {
-  if (m.origin == this || (m.trace && m.trace->only())) return false;
-  ++sub.delivered;
-  if (sub.sid() == for_requests) return take_request(m.subject, m);
-  take_message(m);
-  return true;
-}
-
-void stream_actor::take_message(const routing::message& m) {
-  const std::uint64_t unwritten = parts_.core->unwritten();
-  held_answers& out = answers_.open();
-  work_at_turn_end();
-  if (broken_)
-    return intake_.refuse(m.reply, make_api_error(api_errc::stream_store_failed, broken_why_), out);
-  if (unwritten > hold_bytes) hold_publisher(m.producer);
-  if (waiting_messages_ >= parts_.tools->most_waiting_messages
-      || unwritten >= parts_.tools->most_waiting_bytes)
-    return intake_.refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
-  ++waiting_messages_;
-  intake_.publish({m.subject, m.reply, m.headers(), m.payload.substr(m.headers().size())},
-                  observe::wall_nanoseconds(), out);
-}
-
-void stream_actor::hold_publisher(const routing::producer_ref& who) {
-  if (std::ranges::find(held_, who) != held_.end()) return;
-  held_.push_back(who);
-  parts_.tools->hubs[home().index()]->hold_producer_of(who);
-}
-
-void stream_actor::release_publishers() {
-  for (const routing::producer_ref& who : std::exchange(held_, {}))
-    parts_.tools->hubs[home().index()]->release_producer_of(who);
-}
-
-// -- requests
-// --------------------------------------------------------------------------------------
-
-bool stream_actor::take_request(std::string_view subject, const routing::message& m) {
-  if (requests_.size() >= most_requests) return false;
-  const api_subject what = parse_api_subject(subject);
-  if (m.reply.empty() && what.call == api_call::direct_get) return true;
-  stream_request& request = requests_.emplace_back();
-  asked_.emplace_back();
-  request.call = what.call;
-  request.reply = m.reply;
-  request.headers = m.headers();
-  request.body = m.payload.substr(m.headers().size());
-  request.key = what.rest;
-  work_at_turn_end();
-  return true;
-}
-
-bool stream_actor::take_api_request(const api_request_ptr& asked) {
-  const std::string payload = asked->headers + asked->body;
-  routing::message m;
-  m.reply = asked->reply;
-  m.payload = payload;
-  m.header_bytes = static_cast<std::int32_t>(asked->headers.size());
-  if (!take_request(asked->subject, m)) return false;
-  asked_.back() = asked;
-  return true;
-}
-
-void stream_actor::work_off_requests() {
-  for (std::size_t n = 0; !requests_.empty() && !reading_ && !broken_; ++n) {
-    if (n == requests_per_turn) {
-      reading_ = true; // goes on in the next turn
-      caf::anon_send(caf::actor_cast<stream_handle>(ctrl()), requests_wait{});
-      return;
-    }
-    stream_request& request = requests_.front();
-    const request_step step =
-        serve(request, *parts_.core, parts_.facts, observe::wall_nanoseconds(), *this);
-    if (step.what == request_step::outcome::needs_read) return read_elsewhere(step.sequence);
-    if (step.what == request_step::outcome::done) {
-      requests_.pop_front();
-      asked_.pop_front();
-    }
+void stream_actor::start_parts() {
+  const stream_config& config = core_->config();
+  std::vector<storage::stored_consumer> stored = log_->take_consumers();
+  const bool is_whole = log_->notes().empty();
+  if (is_in_memory()) log_.reset();
+  commits_.emplace(core_->store(), log_.get(),
+                   commit_core::policy{is_in_memory() ? nanos{} : setup_.tools->sync_interval,
+                                       config.persist == persist_mode::async});
+  consumers_.emplace(*core_, log_.get(), supervisor_.settings(), bus_, supervisor_);
+  consumers_->set_time(observe::wall_nanoseconds());
+  sources_.emplace(source_host{*core_, bus_, setup_.account->name(), setup_.facts.domain},
+                   log_.get());
+  sources_->configure();
+  for (const storage::stored_consumer& one : stored) {
+    if (one.name == source_set::checkpoint_name) sources_->load(one);
+    else consumers_->load(one);
   }
-}
-
-/// Another thread waits for the disk; afterwards the message is in the system's memory.
-void stream_actor::read_elsewhere(stream_seq seq) {
-  const auto where = parts_.core->store().place_of(seq);
-  reading_ = true;
-  const auto self = caf::actor_cast<stream_handle>(ctrl());
-  const auto read = [self, where] {
-    std::string buffer;
-    if (where) static_cast<void>(where->read(buffer, storage::wait_mode::may_wait));
-    caf::anon_send(self, requests_wait{});
+  for (const auto& [name, one] : consumers_->offline())
+    log::error("{}: consumer '{}' is offline: {}", label_of(setup_), name, one.reason);
+  // A crash may have interrupted a sweep. Damage may have cost a consumer, whose messages stay.
+  if (is_whole && !consumers_->all().empty()) consumers_->sweep();
+  setup_.manager->set_consumers(consumers_->public_count());
+  announced_ = commits_->committed();
+  lane_ = std::make_shared<write_lane>();
+  lane_->on_unit_done = [this, back = turns_.courier(),
+                         of = ++generation_](commit_unit unit, const result<void>& how) {
+    back([this, of, unit = std::move(unit), how] {
+      if (of == generation_) on_written(unit, how);
+    });
   };
-  if (!parts_.tools->readers->run(read)) read();
 }
 
-void stream_actor::answer(std::string_view headers, std::string_view body, stream_seq depends_on) {
-  stream_request& request = requests_.front();
-  if (asked_.front()) parts_.manager->answered(asked_.front(), body);
-  if (request.reply.empty()) return;
-  const bool changes =
-      request.call == api_call::stream_purge || request.call == api_call::message_delete;
-  if (depends_on > committed_ || changes || request.is_held) {
-    request.is_held = true;
-    answers_.open().add(answer_kind::only_if_committed, request.reply, headers, body);
-  } else {
-    publish(request.reply, headers, body);
-  }
+void stream_actor::subscribe() {
+  const stream_config& config = core_->config();
+  subjects_.set({config.subjects.begin(), config.subjects.end()});
+  std::set<std::string> gets;
+  const auto serve = [&gets](const std::string& stream) {
+    gets.insert({"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"});
+  };
+  if (config.allow_direct) serve(config.name);
+  if (sources_->serves_direct_gets()) serve(config.mirror->name);
+  direct_gets_.set(gets);
+  source_inboxes_.set(sources_->inboxes());
 }
 
-// -- writing
-// ---------------------------------------------------------------------------------------
-
-void stream_actor::work_at_turn_end() {
-  until_turn_end_ = caf::strong_actor_ptr{ctrl()};
-  home().publish_later(*this);
+void stream_actor::change(const stream_config& config) {
+  const bool other_retention = config.retention != core_->config().retention;
+  core_->change(config, observe::wall_nanoseconds());
+  if (other_retention) consumers_->sweep();
+  sources_->configure();
+  subscribe();
+  turns_.soon();
 }
 
-void stream_actor::at_turn_end() {
-  const caf::strong_actor_ptr alive = std::exchange(until_turn_end_, nullptr);
-  advance_intake();
-  work_off_requests();
-  if (broken_) send_answers(answers_.give_up(), nullptr);
-  else write();
-  arm_due_timer();
-  finish_if_done();
-}
-
-void stream_actor::write() {
-  using storage::stream_store;
-  stream_store& store = parts_.core->store();
-  const bool lazy = parts_.tools->sync_interval > nanos{}
-                    && home().now() - last_sync_ < parts_.tools->sync_interval;
-  waiting_messages_ = store.state().last - committed_;
-  const auto job =
-      store.take_job(lazy ? stream_store::durability::later : stream_store::durability::now);
-  if (!job) return send_answers(answers_.begin_without_job(), nullptr);
-  answers_.begin(job->number());
-  last_write_ = home().now();
-  if (!lazy) last_sync_ = last_write_;
-  if (std::exchange(rested_, false) || !timer_.armed())
-    home().timers().arm(timer_, home().now() + rest_after);
-  if (!is_in_memory()) return parts_.tools->commits->submit(lane_, job);
-  on_done({job, job->run()});
-}
-
-void stream_actor::on_done(const job_done& what) {
-  if (broken_) return;
-  if (!what.how) return on_failure(what.how.error());
-  storage::stream_store& store = parts_.core->store();
-  store.committed(*what.job);
-  committed_ = what.job->last();
-  parts_.core->set_disk_full(what.job->disk_is_full());
-  waiting_messages_ = store.state().last - committed_;
-  if (!held_.empty() && store.state().unwritten < hold_bytes / 4) release_publishers();
-  send_answers(answers_.done(what.job->number()), nullptr);
-  if (!requests_.empty() || finishing_) work_at_turn_end();
-}
-
-void stream_actor::on_failure(const error& why) {
-  log::error("{}: writing failed: {}", label(), why.context);
-  broken_ = true;
-  const bool is_full = why.code == errc::limit_exceeded;
-  broken_why_ = is_full ? "no space left on the disk" : "the disk failed";
-  const api_error answer = is_full ? make_api_error(api_errc::insufficient_resources)
-                                   : make_api_error(api_errc::stream_store_failed, broken_why_);
-  send_answers(answers_.give_up(), &answer);
+void stream_actor::stop_serving() {
+  setup_.manager->detach();
+  requests_.give_back_all();
+  for (bus_subscriptions* one : {&subjects_, &direct_gets_, &source_inboxes_})
+    one->set({});
+  supervisor_.stop_all();
   release_publishers();
-  waiting_messages_ = 0;
-  if (why.code == errc::io_failed || !parts_.reopen) {
-    log::error("{} is stopped: what the system has in memory may differ from what the disk has. "
-               "Restart the server when the disk is sound",
-               label());
-    return finish_if_done();
-  }
-  home().timers().arm(timer_, home().now() + try_again_after);
 }
 
-void stream_actor::reopen_elsewhere() {
-  const auto self = caf::actor_cast<stream_handle>(ctrl());
-  const auto open = [self, reopen = parts_.reopen] {
-    caf::anon_send(self, std::make_shared<result<opened_store>>(reopen()));
-  };
-  if (!parts_.tools->readers->run(open))
-    home().timers().arm(timer_, home().now() + try_again_after);
-}
-
-void stream_actor::on_reopened(result<opened_store>& what) {
-  if (!what) {
-    log::error("{} cannot be opened again: {}", label(), what.error().context);
-    home().timers().arm(timer_, home().now() + try_again_after);
-    return;
-  }
-  parts_.core->replace(std::move(*what));
-  committed_ = parts_.core->store().state().last;
-  auto lane = std::make_shared<write_lane>();
-  lane->on_done = lane_->on_done;
-  lane_ = std::move(lane);
-  broken_ = false;
-  log::info("{} goes on with message {}", label(), value(committed_) + 1);
-  work_at_turn_end();
-}
-
-void stream_actor::send_answers(const held_answers& answers, const api_error* failure) {
-  const std::string text = failure ? intake_.refusal(*failure) : std::string();
-  answers.for_each(
-      [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
-        if (failure && kind == answer_kind::only_if_committed) return;
-        if (failure && kind == answer_kind::stored) body = text;
-        publish(to, headers, body);
-      });
-}
-
-void stream_actor::publish(std::string_view to, std::string_view headers, std::string_view body) {
-  routing::message m;
-  m.subject = to;
-  m.payload = body;
-  std::string whole;
-  if (!headers.empty()) {
-    if (body.empty() || headers.data() + headers.size() == body.data())
-      m.payload = {headers.data(), headers.size() + body.size()};
-    else m.payload = whole.append(headers).append(body);
-    m.header_bytes = static_cast<std::int32_t>(headers.size());
-  }
-  m.producer = {home().index(), parts_.id};
-  m.origin = this;
-  parts_.account->shard(home().index()).publish(m, nullptr);
-  home().run_early_flushes();
-}
-
+/// In a message handler only: no message may be handled after the files are gone.
 void stream_actor::finish_if_done() {
-  if (!finishing_ || (!broken_ && (!answers_.idle() || waiting_messages_ > 0))) return;
+  if (!finishing_ || blocked_.files || (!broken_ && commits_ && !commits_->is_idle())) return;
+  bus_.flush_notices();
+  release_files();
   std::exchange(finishing_, std::nullopt)->deliver(caf::unit);
   quit(caf::exit_reason::user_shutdown);
 }
 
-// -- time
-// ------------------------------------------------------------------------------------------
+void stream_actor::release_files() {
+  turns_.stop();
+  alarm_.cancel();
+  sources_.reset();
+  consumers_.reset();
+  commits_.reset();
+  intake_.reset();
+  core_.reset();
+  log_.reset();
+  lane_.reset();
+}
 
-void stream_actor::advance_intake() {
-  const std::int64_t due = intake_.next_due();
-  if (due == never_due || broken_ || intake_blocked_ || finishing_) return;
+void stream_actor::on_exit() {
+  stop_serving();
+  release_files();
+  // CAF forgets the promises of an actor that ends.
+  const caf::error gone = caf::make_error(caf::sec::request_receiver_down);
+  for (auto& promise : std::exchange(awaiting_info_, {}))
+    promise.deliver(gone);
+  if (finishing_) std::exchange(finishing_, std::nullopt)->deliver(gone);
+}
+
+stream_info stream_actor::describe() {
+  if (consumers_) setup_.facts.consumers = static_cast<std::int64_t>(consumers_->public_count());
+  return make_stream_info(*core_, setup_.facts, observe::wall_nanoseconds());
+}
+
+caf::typed_response_promise<stream_info_ptr> stream_actor::describe_once_known() {
+  turns_.once_published([this] {
+    for (auto& promise : std::exchange(awaiting_info_, {}))
+      promise.deliver(std::make_shared<const stream_info>(describe()));
+  });
+  return awaiting_info_.emplace_back(make_response_promise<stream_info_ptr>());
+}
+
+stream_snapshot_ptr stream_actor::report(bool with_consumers) {
+  auto out = std::make_shared<observe::stream_snapshot>();
+  out->info = describe();
+  if (!with_consumers || !consumers_) return out;
+  for (const auto& [name, one] : consumers_->all())
+    if (!one.config().direct)
+      out->consumers.push_back(consumers_->find(name)->info(out->info.ts.unix_ns()));
+  return out;
+}
+
+// Messages.
+
+void stream_actor::take_message(const routing::message& m) {
+  held_answers& out = commits_->after_messages();
+  turns_.soon();
+  if (broken_) return intake_->refuse(m.reply, *broken_, out);
+  const std::uint64_t unwritten = core_->unwritten();
+  const stream_tools& tools = *setup_.tools;
+  if (unwritten > hold_bytes || waiting_messages_ > tools.most_waiting_messages / 4)
+    hold_publisher(m.producer);
+  // Local publishers are held back in time; only other servers may go on regardless.
+  if ((waiting_messages_ >= tools.most_waiting_messages && m.producer.is_remote())
+      || unwritten >= tools.most_waiting_bytes)
+    return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  ++waiting_messages_;
   const std::int64_t now = observe::wall_nanoseconds();
-  if (now < due) return;
-  // If the pool is full, the work stays due and the timer tries again.
-  if (blocking_work work = intake_.advance(now, answers_.open()))
-    intake_blocked_ = parts_.tools->readers->run(
-        [self = caf::actor_cast<stream_handle>(ctrl()), work = std::move(work)] {
-          work();
-          caf::anon_send(self, intake_unblocked{});
-        });
+  consumers_->set_time(now);
+  intake_->publish(published(m), now, out);
 }
 
-void stream_actor::arm_due_timer() {
-  const std::int64_t due = intake_.next_due();
-  if (due >= armed_for_ || broken_ || intake_blocked_ || !lane_) return;
-  armed_for_ = due;
+void stream_actor::take_copy(const routing::message& m) {
+  // The source notices the gap, and asks again.
+  if (broken_ || core_->unwritten() >= setup_.tools->most_waiting_bytes) return;
   const std::int64_t now = observe::wall_nanoseconds();
-  const nanos wait = std::min(nanos(std::max(due, now) - now), longest_due_wait);
-  home().timers().arm(due_timer_, home().now() + wait);
+  consumers_->set_time(now);
+  sources_->on_message(m.subject, published(m), now, commits_->after_messages());
+  turns_.soon();
 }
 
-void stream_actor::due_timer_fired(void* self, nanos) {
-  auto& stream = *static_cast<stream_actor*>(self);
-  stream.armed_for_ = never_due;
-  stream.work_at_turn_end();
+void stream_actor::hold_publisher(const routing::producer_ref& who) {
+  if (std::find(held_.rbegin(), held_.rend(), who) != held_.rend()) return;
+  held_.push_back(who);
+  setup_.tools->hubs[home().index()]->hold_producer_of(who);
 }
 
-void stream_actor::timer_fired(void* self, nanos now) {
-  static_cast<stream_actor*>(self)->on_timer(now);
+void stream_actor::release_publishers() {
+  for (const routing::producer_ref& who : std::exchange(held_, {}))
+    setup_.tools->hubs[home().index()]->release_producer_of(who);
 }
 
-void stream_actor::on_timer(nanos now) {
-  if (broken_) return reopen_elsewhere();
-  stream_core& core = *parts_.core;
-  core.set_disk_full(false); // the next message tries again
-  if (!rested_ && now - last_write_ >= rest_after) {
-    core.store().rest();
-    rested_ = true;
+// The end of a turn.
+
+void stream_actor::work() {
+  if (finishing_ || !consumers_) return;
+  try {
+    if (broken_) work_broken();
+    else work_sound();
+    bus_.flush_notices();
+  } catch (const std::exception&) {
+    stop_serving();
+    turns_.stop();
+    end_with(error_of(std::current_exception()));
   }
-  if (!rested_) home().timers().arm(timer_, now + rest_after);
-  work_at_turn_end();
+}
+
+void stream_actor::work_sound() {
+  const std::int64_t now = observe::wall_nanoseconds();
+  consumers_->set_time(now);
+  advance_intake(now);
+  if (!blocked_.requests)
+    follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
+  advance_sources(now);
+  run_consumers(now);
+  if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
+  write();
+  if (broken_) return;
+  compact();
+  alarm_.not_after(std::min(commits_->next_due(), blocked_.files ? nanos::max() : compact_at_));
+  if (!blocked_.intake) alarm_.not_after(intake_->next_due(), now);
+  if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), now);
+}
+
+void stream_actor::follow(const request_step& step, bool& blocked) {
+  if (step.what == request_step::outcome::again) turns_.next_turn();
+  if (step.what != request_step::outcome::needs_read) return;
+  blocked = true;
+  turns_.read_elsewhere(core_->store(), step.sequence, [&blocked] { blocked = false; });
+}
+
+void stream_actor::advance_intake(std::int64_t now) {
+  if (blocked_.intake || now < intake_->next_due()) return;
+  // If the pool is full, the work stays due and the alarm tries again.
+  if (blocking_work work = intake_->advance(now, commits_->after_messages()))
+    blocked_.intake = turns_.elsewhere(*setup_.tools->readers, std::move(work),
+                                       [this] { blocked_.intake = false; });
+}
+
+void stream_actor::advance_sources(std::int64_t now) {
+  if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
+  if (sources_->take_change()) subscribe();
+  if (sources_->checkpoint(now)) commits_->touch_log(home().now());
+}
+
+void stream_actor::run_consumers(std::int64_t now) {
+  if (!supervisor_.has_work()) return;
+  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) budget_ = turn_budget;
+  supervisor_.run(*consumers_, budget_, now);
+  commits_->touch_log(home().now());
+  setup_.manager->set_consumers(consumers_->public_count());
+  if (supervisor_.has_work()) turns_.next_turn();
+}
+
+// Writing.
+
+void stream_actor::write() {
+  std::optional<commit_unit> unit = commits_->take_unit(home().now());
+  if (unit && is_in_memory()) return on_written(*unit, unit->messages->run());
+  if (unit) setup_.tools->commits->submit(lane_, std::move(*unit));
+  after_commit();
+}
+
+void stream_actor::on_written(const commit_unit& unit, const result<void>& how) {
+  if (broken_) return;
+  if (!how) return on_failure(how.error());
+  commits_->on_committed(unit, home().now());
+  if (unit.messages) {
+    compact_at_ = compact_not_before_;
+    const bool is_full = unit.messages->disk_is_full();
+    if (std::exchange(was_full_, is_full) != is_full) {
+      setup_.manager->set_write_error(is_full ? disk_full_text : "");
+      if (is_full) log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
+    }
+  }
+  after_commit();
+}
+
+void stream_actor::after_commit() {
+  const stream_seq committed = commits_->committed();
+  core_->set_disk_full(commits_->is_disk_full());
+  if (waiting_messages_ > 0) waiting_messages_ = core_->store().state().last - committed;
+  if (!held_.empty() && core_->unwritten() < hold_bytes / 4
+      && waiting_messages_ <= setup_.tools->most_waiting_messages / 8)
+    release_publishers();
+  send_answers(commits_->take_ready());
+  if (std::exchange(announced_, committed) == committed) return;
+  consumers_->set_committed(committed);
+  supervisor_.on_committed();
+  if (supervisor_.has_work()) turns_.soon();
+}
+
+void stream_actor::send_answers(const held_answers& answers) {
+  const std::string refusal = broken_ ? intake_->refusal(*broken_) : std::string();
+  answers.for_each(
+      [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
+        if (broken_ && kind == answer_kind::only_if_committed) return;
+        bus_.answer(to, headers, broken_ && kind == answer_kind::stored ? refusal : body);
+      });
+}
+
+void stream_actor::compact() {
+  if (blocked_.files || home().now() < compact_at_) return;
+  compact_at_ = nanos::max(); // until the next write, which also puts a copy in place
+  compact_not_before_ = home().now() + compact_after;
+  const std::shared_ptr<storage::compaction> copy = core_->store().plan_compaction();
+  if (!copy) return;
+  const auto how = std::make_shared<result<void>>();
+  const auto install = [this, copy, how] {
+    blocked_.files = false;
+    if (broken_) return;
+    core_->store().compacted(*copy);
+    if (!*how) log::warn("{} is not compacted: {}", label_of(setup_), how->error().context);
+    compact_at_ = nanos::max();
+    compact_not_before_ = home().now() + (*how ? nanos{} : compact_after_failure);
+  };
+  blocked_.files = turns_.elsewhere(
+      *setup_.tools->compactors, [copy, how, files = setup_.files] { *how = copy->run(); },
+      install);
+}
+
+// Failures of the disk.
+
+void stream_actor::on_failure(const error& why) {
+  log::error("{}: writing failed: {}", label_of(setup_), why.context);
+  const bool is_full = why.code == errc::limit_exceeded;
+  broken_ = is_full ? make_api_error(api_errc::insufficient_resources)
+                    : make_api_error(api_errc::stream_store_failed, "the disk failed");
+  setup_.manager->set_write_error(is_full ? disk_full_text : why.context);
+  supervisor_.stop_all();
+  release_publishers();
+  send_answers(commits_->give_up());
+  turns_.soon();
+  if (why.code != errc::io_failed && !is_in_memory()) reopen_at_ = home().now() + reopen_after;
+  else
+    log::error("{} is stopped: the system's memory may differ from the disk. Restart the server "
+               "when the disk is sound",
+               label_of(setup_));
+}
+
+void stream_actor::work_broken() {
+  requests_.refuse_all(*broken_);
+  send_answers(commits_->give_up());
+  if (blocked_.files) return;
+  if (reopen_at_ <= home().now()) {
+    reopen_at_ = home().now() + reopen_after;
+    const auto opened = std::make_shared<result<stream_files>>(stream_files{});
+    const auto open = [opened, files = setup_.files, options = setup_.store,
+                       config = core_->config(), label = label_of(setup_)] {
+      *opened = open_stream_files(*files, options, config, label);
+    };
+    blocked_.files =
+        turns_.elsewhere(*setup_.tools->compactors, open, [this, opened] { on_reopened(*opened); });
+  }
+  alarm_.not_after(reopen_at_);
+}
+
+void stream_actor::on_reopened(result<stream_files>& files) {
+  blocked_.files = false;
+  if (finishing_) return;
+  if (!files)
+    return log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
+  send_answers(commits_->give_up());
+  const std::vector<storage::stored_consumer> before = consumers_->stored();
+  consumers_.reset();
+  core_->replace(std::move(files->messages));
+  log_ = std::move(files->consumers);
+  start_parts();
+  for (const storage::stored_consumer& one : before)
+    if (one.number == storage::consumer_number{}) consumers_->load(one);
+  broken_.reset();
+  reopen_at_ = nanos::max();
+  was_full_ = false;
+  setup_.manager->set_write_error("");
+  log::info("{} goes on with message {}", label_of(setup_), value(announced_) + 1);
 }
 
 } // namespace troupe::jetstream

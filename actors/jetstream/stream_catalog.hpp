@@ -14,8 +14,8 @@
 
 #include "actors/jetstream/account_share.hpp"
 #include "actors/jetstream/api_queue.hpp"
-#include "actors/jetstream/stream_actor.hpp"
 #include "actors/jetstream/stream_registry.hpp"
+#include "actors/jetstream/stream_spawn.hpp"
 #include "actors/jetstream/usage_meter.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/reactor/restart_budget.hpp"

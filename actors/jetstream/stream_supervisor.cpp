@@ -78,34 +78,28 @@ stream_supervisor::place_of(const storage::stream_meta& meta, const stream_confi
   return out;
 }
 
-result<void> stream_supervisor::spawn(const opening& what) const {
+result<void> stream_supervisor::spawn(opening& what) const {
   const storage::stream_meta& meta = what.stream->meta;
   auto link =
       std::make_shared<stream_link>(parts_.front, meta.account, meta.name, what.of->consumers);
   const stream_config& config = *what.of->registry.find(meta.name);
   const auto place = place_of(meta, config, what.files);
   if (!place) return place.error();
-  const auto reopen = [at = *place, window = config.duplicate_window] {
-    return open_store(*at.files, at.store, window, observe::wall_nanoseconds());
-  };
-  auto store = reopen();
-  if (!store) return store.error();
-  for (const std::string& note : store->store->recovery().notes)
-    log::warn("Stream '{} > {}': {}", meta.account, meta.name, note);
-  stream_parts p;
+  stream_setup p;
   p.tools = parts_.tools;
   p.account = what.of->it;
   p.manager = link;
   p.files = place->files;
-  p.core = std::make_unique<stream_core>(
-      config, std::move(*store),
-      std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage));
+  p.store = place->store;
+  p.config = config;
+  p.limits = limits_of(*what.of);
+  p.usage = std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage);
   p.facts = parts_.facts;
   p.facts.created = api_time::at(meta.created);
-  p.id = client_id{parts_.next_id->fetch_add(1)};
-  if (meta.id != 0) p.reopen = reopen;
-  stream_handle actor =
-      spawn_pinned<stream_actor, caf::lazy_init>(link->gate().home(), std::move(p));
+  auto spawned = spawn_stream(link->gate().home(), std::move(p));
+  if (!spawned) return spawned.error();
+  what.open_now = std::move(spawned->open_now);
+  stream_handle& actor = spawned->handle;
   actor->attach_functor([tell = on_failure_, system = parts_.system, account = meta.account,
                          name = meta.name, id = actor.id()](const caf::error& why) {
     if (why != caf::exit_reason::user_shutdown) tell({account, name, system->render(why), id});
@@ -135,11 +129,7 @@ void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
       asked.push_back(&one);
       continue;
     }
-    auto* direct =
-        static_cast<stream_actor*>(caf::actor_cast<caf::abstract_actor*>(one.stream->actor));
-    direct->home().enter();
-    direct->open();
-    reactor::leave();
+    one.open_now();
   }
   ask_streams<stream_info_ptr>(
       *parts_.system, actors, open_stream{}, caf::infinite,
@@ -191,6 +181,14 @@ void stream_supervisor::update_limits(const account_entry& of) const {
   const jetstream_limits* limits = limits_for(of.share, 1);
   of.usage->memory.limit = limits != nullptr ? limits->max_memory : 0;
   of.usage->disk.limit = limits != nullptr ? limits->max_storage : 0;
+  for (const auto& [name, stream] : of.streams)
+    if (stream.actor) caf::anon_send(stream.actor, limits_of(of));
+}
+
+consumer_limits stream_supervisor::limits_of(const account_entry& of) const {
+  const jetstream_limits* limits = limits_for(of.share, 1);
+  return {limits != nullptr ? *limits : jetstream_limits{}, catalog_.server_limits(),
+          catalog_.options.default_max_consumers};
 }
 
 result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream_config& config,

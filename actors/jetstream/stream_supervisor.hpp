@@ -34,7 +34,6 @@ struct manager_parts {
   std::shared_ptr<stream_catalog> catalog;
   std::shared_ptr<const stream_tools> tools;
   stream_facts facts; // common to all streams
-  std::atomic<std::uint64_t>* next_id = nullptr;
 };
 
 struct stream_place {
@@ -75,11 +74,13 @@ private:
     stream_entry* stream = nullptr;
     std::shared_ptr<storage::file_system> files{};
     stream_info_ptr info{}; // not in the starting phase
+    std::function<void()> open_now{};
   };
 
   void open(std::span<opening> streams, node_phase phase);
   /// Any thread, several at a time.
-  result<void> spawn(const opening& what) const;
+  result<void> spawn(opening& what) const;
+  consumer_limits limits_of(const account_entry& of) const;
   void set_offline(stream_entry& stream, const std::string& reason) const;
   void finish(std::span<const stream_handle> streams, bool deleted) const;
 

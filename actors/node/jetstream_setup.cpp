@@ -12,6 +12,8 @@
 #include "actors/auth/operator_accounts.hpp"
 #include "actors/jetstream/manager.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/session/client_hub.hpp"
+#include "config/feature_flags.hpp"
 #include "config/version.hpp"
 
 namespace troupe {
@@ -46,8 +48,10 @@ void warn_of_unimported_streams(const node_storage& storage,
 }
 
 std::shared_ptr<const jetstream::stream_tools>
-make_stream_tools(const config::jetstream_options& js, const std::shared_ptr<node_storage>& storage,
+make_stream_tools(const config::server_options& options, node_context& node,
+                  const std::shared_ptr<node_storage>& storage,
                   const std::vector<hub_handle>& hubs) {
+  const config::jetstream_options& js = options.js;
   // A stream that has just ended may outlive the engine; its tools keep their threads' objects.
   auto owner =
       std::make_shared<std::pair<jetstream::stream_tools, std::shared_ptr<node_storage>>>();
@@ -55,6 +59,10 @@ make_stream_tools(const config::jetstream_options& js, const std::shared_ptr<nod
   jetstream::stream_tools& tools = owner->first;
   tools.commits = storage->commits.get();
   tools.readers = storage->readers.get();
+  tools.compactors = storage->compactors.get();
+  tools.next_id = &node.next_client_id;
+  tools.max_payload = options.max_payload;
+  tools.long_ack_subjects = config::merged_feature_flags(options.feature_flags).at("js_ack_fc_v2");
   for (const hub_handle& hub : hubs)
     tools.hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
   tools.sync_interval = js.sync_interval;
@@ -95,9 +103,8 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
                               node.accounts->find(policy->system_account)},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
-  parts.tools = make_stream_tools(js, storage, env.hubs);
+  parts.tools = make_stream_tools(*policy->options, node, storage, env.hubs);
   parts.facts = make_stream_facts(*policy, node.cluster()->name);
-  parts.next_id = &node.next_client_id;
   parts.storage = std::move(storage);
   return parts;
 }

@@ -28,8 +28,8 @@ void delivery_batch::append_record(const message& m, bool plain, uint8_t hops,
   size_t queue_bytes = 0;
   for (std::string_view q : queues) queue_bytes += sizeof(uint32_t) + q.size();
   const bool by_reference = m.owner && m.payload.size() >= inline_payload_bytes;
-  size_t total = sizeof(record) + m.subject.size() + m.reply.size() + queue_bytes
-                 + (by_reference ? 0 : m.payload.size());
+  size_t total = sizeof(record) + m.subject.size() + m.reply.size() + m.stream_subject.size()
+                 + queue_bytes + (by_reference ? 0 : m.payload.size());
   total = (total + 7) & ~size_t{7};
 
   char* at = room(total);
@@ -50,6 +50,8 @@ void delivery_batch::append_record(const message& m, bool plain, uint8_t hops,
   r->payload = m.payload.data();
 
   char* p = put(put(at + sizeof(record), m.subject), m.reply);
+  r->stream_subject_bytes = static_cast<uint16_t>(m.stream_subject.size());
+  if (r->stream_subject_bytes != 0) p = put(p, m.stream_subject.substr(0, r->stream_subject_bytes));
   for (std::string_view q : queues) {
     auto n = static_cast<uint32_t>(q.size());
     std::memcpy(p, &n, sizeof n);

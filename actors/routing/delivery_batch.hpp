@@ -75,6 +75,7 @@ private:
     bool by_service;
     uint8_t hops;
     reactor_index producer_reactor;
+    uint16_t stream_subject_bytes;
     client_id producer;
     buffer* owner;  // one of owners_; nullptr: the payload is in the record
     const char* payload;
@@ -139,6 +140,8 @@ inline message delivery_batch::decode(const char*& at, remote_delivery& how) {
   p += r->subject_bytes;
   m.reply = {p, r->reply_bytes};
   p += r->reply_bytes;
+  m.stream_subject = {p, r->stream_subject_bytes};
+  p += r->stream_subject_bytes;
   how.plain = r->plain;
   how.hops = r->hops;
   how.queues.clear();

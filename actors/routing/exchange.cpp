@@ -245,8 +245,10 @@ bool exchange::deliver(subscription& sub, const message& m) {
     a.copied = std::string(m.payload);
   }
   const bool last = asked.response == config::response_type::single || m.payload.empty();
-  // The responder may ask back.
-  if (!m.reply.empty() && !m.reply.starts_with(acknowledgement_prefix)) {
+  if (m.reply.starts_with(acknowledgement_prefix)) {
+    a.reply = m.reply;
+    a.stream_subject = m.stream_subject;
+  } else if (!m.reply.empty()) {  // the responder asks back
     account_ptr exporter = asked.exporter.lock();
     waiting_request back{asked.exporter, asked.importer, std::string(m.reply), asked.response,
                          asked.patience, {}, nullptr, {}};
@@ -271,6 +273,7 @@ void exchange::at_turn_end() {
     message m;
     m.subject = a.subject;
     m.reply = a.reply;
+    m.stream_subject = a.stream_subject;
     m.payload = a.block ? a.payload : std::string_view(a.copied);
     m.header_bytes = a.header_bytes;
     m.owner = a.block.get();

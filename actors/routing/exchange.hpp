@@ -103,7 +103,7 @@ private:
   };
   struct answer {
     account_ptr to;
-    std::string subject, reply;
+    std::string subject, reply, stream_subject;
     std::string copied;  // the payload, unless it is `payload` in `block`
     buffer_ref block;
     std::string_view payload;

@@ -52,6 +52,11 @@ struct message {
   message_trace* trace = nullptr;
   /// Of one that came by a stream import: the filter that matched it where it was published.
   const std::string* traced_filter = nullptr;
+  /// A consumer's delivery is routed by its inbox and shows the subject that it has in the stream.
+  std::string_view stream_subject{};
+
+  /// The subject that the receiver sees.
+  std::string_view shown_subject() const { return stream_subject.empty() ? subject : stream_subject; }
 
   std::string_view headers() const {
     return payload.substr(0, header_bytes > 0 ? static_cast<size_t>(header_bytes) : 0);

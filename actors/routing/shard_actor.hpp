@@ -6,6 +6,8 @@
 // socket of this turn is flushed: see the causality rule in reactor.hpp.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <random>
@@ -84,8 +86,15 @@ public:
   /// What the account imports and maps from now on, and what carries its requests to others.
   void use(exchange* requests, std::shared_ptr<const account_links> links) {
     exchange_ = requests;
+    if (links_ == links) return;
     links_ = std::move(links);
+    for (const auto& [who, tell] : links_watchers_) tell();
   }
+  /// For subscribers that no hub tells of a reload: `tell` is called when the imports have changed.
+  void watch_links(const void* who, std::function<void()> tell) { links_watchers_[who] = std::move(tell); }
+  void forget_links_watcher(const void* who) { links_watchers_.erase(who); }
+  /// Makes the draws for queue groups repeatable, for the simulation.
+  void seed(uint64_t value) { random_ = value; }
   const std::shared_ptr<const account_links>& links() const { return links_; }
 
   // -- called by sessions of this reactor --------------------------------------------------------
@@ -157,6 +166,7 @@ private:
   shard_peers_ptr peers_;
   caf::strong_actor_ptr until_published_;  // itself, while the reactor has it among its hooks
   std::shared_ptr<const account_links> links_;
+  std::map<const void*, std::function<void()>> links_watchers_;
   exchange* exchange_ = nullptr;
   std::vector<delivery_batch_ptr> outgoing_;   // by target reactor
   std::vector<producer_list> contributors_;    // who filled each of them

@@ -49,8 +49,13 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   if (state_ != state::open) return false;
   if (m.origin == this && !core_.echo()) return false;
   if (static_cast<int64_t>(out_.pending()) > gate_.quick_limit() && drops_instead(m)) return false;
+  const std::string_view subject = m.shown_subject();
   if (guard_) [[unlikely]] {
-    if (filters_ && !guard_->may_deliver(m.subject, shard_->core().queue_of(sub))) return false;
+    if (filters_) {
+      const std::string_view queue = shard_->core().queue_of(sub);
+      if (!guard_->may_deliver(m.subject, queue)) return false;
+      if (!m.stream_subject.empty() && !guard_->may_deliver(subject, queue)) return false;
+    }
     if (!m.reply.empty() && guard_->tracks_replies())
       guard_->on_delivered(m.reply, home().now());
   }
@@ -65,13 +70,13 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   std::string_view sid = sub.sid();
   const bool copy = !m.owner || payload.size() < by_reference_bytes;
   buffer_pool& pool = home().buffers();
-  size_t room = msg_line_bound(m.subject.size(), sid.size(), m.reply.size())
+  size_t room = msg_line_bound(subject.size(), sid.size(), m.reply.size())
                 + (copy ? payload.size() + 2 : 0);
   char* out = out_.reserve(pool, room);
   char* p = out + (header_bytes > 0
-                     ? write_hmsg_line(out, m.subject, sid, m.reply,
+                     ? write_hmsg_line(out, subject, sid, m.reply,
                                        static_cast<size_t>(header_bytes), payload.size())
-                     : write_msg_line(out, m.subject, sid, m.reply, payload.size()));
+                     : write_msg_line(out, subject, sid, m.reply, payload.size()));
   if (core_.traced()) [[unlikely]]
     trace_delivery({out, static_cast<size_t>(p - out) - crlf.size()}, payload, header_bytes);
   if (copy) {

@@ -405,6 +405,8 @@ client_connection* client_hub::find(client_id id) const {
 
 void client_hub::pace(client_id producer, bool waits) {
   if (client_connection* c = find(producer)) waits ? c->hold() : c->release();
+  else if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end())
+    it->second(waits);
   else if (pace_remote_) pace_remote_(producer, waits);
 }
 

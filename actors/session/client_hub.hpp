@@ -81,6 +81,11 @@ public:
   void pace_remote_producers(std::function<void(client_id who, bool waits)> carry) {
     pace_remote_ = std::move(carry);
   }
+  /// The same for one producer inside the node, a consumer, until it is removed.
+  void add_internal_producer(client_id who, std::function<void(bool waits)> carry) {
+    internal_producers_.insert_or_assign(value(who), std::move(carry));
+  }
+  void remove_internal_producer(client_id who) { internal_producers_.erase(value(who)); }
 
 protected:
   behavior_type make_behavior() override;
@@ -150,6 +155,7 @@ private:
   timer unasked_timer_;
   std::vector<hub_handle> hubs_;
   std::function<void(client_id, bool)> pace_remote_;
+  std::unordered_map<uint64_t, std::function<void(bool)>> internal_producers_;
   std::map<uint64_t, client_connection*> clients_;  // by number: a report goes on where it stopped
   std::unordered_map<uint64_t, told_login> logins_told_;  // by number; of those who named somebody
   std::unordered_set<client_connection*> upgrading_;  // WebSocket, no clients yet

@@ -77,6 +77,17 @@ std::optional<ack_subject> parse_ack_subject(std::string_view subject) {
   return ack;
 }
 
+std::string_view take_stream_subject(std::string_view& reply) {
+  if (!reply.starts_with(ack_start)) return {};
+  std::string_view rest = reply;
+  for (size_t i = 1; i < short_tokens; ++i) // names may contain an @
+    take_name(rest);
+  const size_t mark = rest.find('@');
+  if (mark == rest.npos) return {};
+  reply.remove_suffix(rest.size() - mark);
+  return rest.substr(mark + 1);
+}
+
 std::string ack_prefix(std::string_view stream, std::string_view consumer) {
   std::string out{ack_start};
   for (const std::string_view token : {stream, consumer}) {
@@ -95,6 +106,10 @@ std::string ack_prefix(std::string_view domain, std::string_view account_hash,
     out += token_separator;
   }
   return out;
+}
+
+std::string flow_control_prefix(std::string_view ack_prefix) {
+  return std::string("$JS.FC.").append(ack_prefix.substr(ack_start.size()));
 }
 
 void append_ack_subject(std::string& out, std::string_view prefix, const ack_subject& message) {

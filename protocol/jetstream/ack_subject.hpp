@@ -31,10 +31,17 @@ struct ack_subject {
 /// Nothing if it has another shape.
 std::optional<ack_subject> parse_ack_subject(std::string_view subject);
 
+/// Between servers a delivery's reply is `<ack subject>@<subject in the stream>`. Cuts the latter
+/// off and returns it; empty for any other reply.
+std::string_view take_stream_subject(std::string_view& reply);
+
 /// What the subjects of a consumer's messages have in common, up to the deliveries: written once.
 std::string ack_prefix(std::string_view stream, std::string_view consumer);
 std::string ack_prefix(std::string_view domain, std::string_view account_hash,
                        std::string_view stream, std::string_view consumer);
+/// The same for the replies of flow control: $JS.FC instead of $JS.ACK.
+std::string flow_control_prefix(std::string_view ack_prefix);
+
 /// Appends `prefix` and the numbers of `message`.
 void append_ack_subject(std::string& out, std::string_view prefix, const ack_subject& message);
 

@@ -266,13 +266,4 @@ void set_required_api_level(consumer_config& config) {
   set_required_level(config.metadata, level);
 }
 
-std::string_view missing_feature(const consumer_config& config) {
-  if (config.num_replicas > 1) return "replicas";
-  if (config.sourcing || config.ack == ack_policy::flow_control)
-    return "consumers of mirrors and sources";
-  if (config.priority != priority_policy::none) return "priority groups";
-  if (config.is_push()) return "push consumers";
-  return {};
-}
-
 } // namespace troupe

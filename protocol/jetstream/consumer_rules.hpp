@@ -63,8 +63,4 @@ bool is_priority_group_name(std::string_view name);
 /// checks do that.
 void set_required_api_level(consumer_config& config);
 
-/// The first feature that `config` (a checked one) needs and that this server does not have yet, in
-/// words for a user.
-std::string_view missing_feature(const consumer_config& config);
-
 } // namespace troupe

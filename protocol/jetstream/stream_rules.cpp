@@ -347,8 +347,6 @@ bool is_same_stream(const stream_config& asked, const stream_config& existing) {
 }
 
 std::string_view missing_feature(const stream_config& config) {
-  if (config.mirror) return "mirrors";
-  if (!config.sources.empty()) return "sources";
   if (config.num_replicas > 1) return "replicas";
   if (config.allow_msg_schedules) return "message schedules";
   if (config.allow_msg_counter) return "message counters";
@@ -358,8 +356,6 @@ std::string_view missing_feature(const stream_config& config) {
   if (config.republish) return "republishing";
   if (config.subject_delete_marker_ttl > 0ns) return "subject delete markers";
   if (config.allow_msg_ttl) return "per-message TTL";
-  if (config.retention != retention_policy::limits) return "interest and work-queue retention";
-  if (config.persist == persist_mode::async) return "async persist mode";
   if (config.compression != store_compression::none) return "compression";
   return {};
 }

@@ -122,8 +122,8 @@ TEST_CASE("stream rules: features to come are named") {
   CHECK(missing_feature(config).empty());
   config.allow_msg_counter = true;
   CHECK(missing_feature(config) == "message counters");
-  config.mirror.emplace();
-  CHECK(missing_feature(config) == "mirrors");
+  config.num_replicas = 3;
+  CHECK(missing_feature(config) == "replicas");
 }
 
 TEST_CASE("consumer rules: limits of the account and the server") {

@@ -1,0 +1,95 @@
+#include "actors/jetstream/consumer/ack_ledger.hpp"
+
+#include <algorithm>
+
+namespace troupe::jetstream {
+
+using storage::consumer_seq;
+
+ack_ledger::ack_ledger(storage::consumer_log* log, storage::consumer_number number,
+                       const storage::consumer_state& state)
+    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor) {
+  for (const message& m : state.pending) {
+    if (m.time == 0) exhausted_.emplace(m.stream, m);
+    else pending_.add(m);
+  }
+  if (!state.pending.empty() && state.pending.front().time == 0) raise_floor();
+}
+
+stream_seq ack_ledger::first_unacked() const {
+  const stream_seq first = pending_.empty() ? stream_seq{UINT64_MAX} : pending_.first()->stream;
+  return exhausted_.empty() ? first : std::min(first, exhausted_.begin()->first);
+}
+
+storage::consumer_state ack_ledger::state() const {
+  storage::consumer_state out{delivered_, floor_, {}};
+  for (const auto& [seq, m] : exhausted_)
+    out.pending.push_back(m);
+  pending_.for_each([&](const message& m) { out.pending.push_back(m); });
+  std::inplace_merge(out.pending.begin(), out.pending.begin() + exhausted_.size(),
+                     out.pending.end(),
+                     [](const message& a, const message& b) { return a.stream < b.stream; });
+  // A stored floor lies before all unacked messages.
+  if (first_unacked() <= floor_.stream)
+    out.ack_floor = {consumer_seq{value(out.pending.front().consumer) - 1}, first_unacked() - 1};
+  return out;
+}
+
+void ack_ledger::deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t now) {
+  delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, std::max(delivered_.stream, seq)};
+  if (deliveries == 1) pending_.add({seq, delivered_.consumer, now, 1});
+  else pending_.restart(seq, now, deliveries);
+  if (log_ != nullptr) log_->delivered(number_, seq, delivered_.consumer, now, deliveries);
+}
+
+void ack_ledger::deliver_without_ack(stream_seq seq) {
+  floor_ = delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, seq};
+  if (log_ != nullptr) log_->acked_up_to(number_, seq, delivered_.consumer);
+}
+
+void ack_ledger::restart_wait(message m, std::int64_t time) {
+  pending_.restart(m.stream, time, m.deliveries);
+  if (log_ != nullptr) log_->delivered(number_, m.stream, m.consumer, time, m.deliveries);
+}
+
+void ack_ledger::exhaust(message m) {
+  m.time = 0;
+  exhausted_.emplace(m.stream, m);
+  remove_pending(m.stream);
+  if (log_ != nullptr) log_->delivered(number_, m.stream, m.consumer, m.time, m.deliveries);
+}
+
+bool ack_ledger::ack(stream_seq seq) {
+  if (pending_.find(seq) != nullptr) remove_pending(seq);
+  else if (exhausted_.erase(seq) == 0) return false;
+  if (log_ != nullptr) log_->acked(number_, seq);
+  return true;
+}
+
+void ack_ledger::remove_pending(stream_seq seq) {
+  const bool was_first = pending_.first()->stream == seq;
+  pending_.remove(seq);
+  if (was_first) raise_floor();
+}
+
+void ack_ledger::raise_floor() {
+  const message* first = pending_.first();
+  if (first == nullptr) floor_ = delivered_;
+  else floor_ = {consumer_seq{value(first->consumer) - 1}, first->stream - 1};
+}
+
+void ack_ledger::pass(stream_seq seq) {
+  if (seq <= floor_.stream) return;
+  floor_.stream = seq;
+  delivered_.stream = std::max(delivered_.stream, seq);
+  if (log_ != nullptr) log_->acked_up_to(number_, seq, floor_.consumer);
+}
+
+void ack_ledger::reset(stream_seq seq) {
+  pending_.clear();
+  exhausted_.clear();
+  floor_ = delivered_ = {consumer_seq{}, seq};
+  if (log_ != nullptr) log_->reset(number_, state());
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,62 @@
+// How far a consumer has come: deliveries, acks and the ack floor. Each change is staged in the
+// stream's consumer log, if the consumer is stored.
+//
+// A message beyond `max_deliver` is *exhausted*: it is not pending any more, but it stays in a work
+// queue until a late ack or a deletion. The log keeps it as a pending message with the time 0.
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "actors/jetstream/consumer/pending_table.hpp"
+#include "storage/consumer_log.hpp"
+
+namespace troupe::jetstream {
+
+class ack_ledger {
+public:
+  using message = pending_table::message;
+
+  /// `log` is nullptr for a consumer that is not stored.
+  ack_ledger(storage::consumer_log* log, storage::consumer_number number,
+             const storage::consumer_state& state);
+
+  const storage::consumer_position& delivered() const { return delivered_; }
+  const storage::consumer_position& floor() const { return floor_; }
+  pending_table& pending() { return pending_; }
+  const pending_table& pending() const { return pending_; }
+  std::size_t exhausted() const { return exhausted_.size(); }
+  /// Pending or exhausted.
+  bool is_unacked(stream_seq seq) const {
+    return pending_.find(seq) != nullptr || exhausted_.contains(seq);
+  }
+  /// The lowest such sequence; the highest number if there is none.
+  stream_seq first_unacked() const;
+  /// O(pending).
+  storage::consumer_state state() const;
+
+  void deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t now);
+  void deliver_without_ack(stream_seq seq);
+  /// A pending message counts as delivered at `time`.
+  void restart_wait(message m, std::int64_t time);
+  void exhaust(message m);
+  /// False if the message was not unacked.
+  bool ack(stream_seq seq);
+  /// The stream has no messages up to `seq` any more, and none of them is unacked.
+  void pass(stream_seq seq);
+  /// Forgets all deliveries; the next one comes after `seq`.
+  void reset(stream_seq seq);
+
+private:
+  void remove_pending(stream_seq seq);
+  void raise_floor();
+
+  storage::consumer_log* log_;
+  storage::consumer_number number_;
+  storage::consumer_position delivered_, floor_;
+  pending_table pending_;
+  std::map<stream_seq, message> exhausted_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,105 @@
+#include "actors/jetstream/consumer/consumer_actor.hpp"
+
+#include "actors/routing/shard_actor.hpp"
+#include "actors/session/client_hub.hpp"
+#include "config/version.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
+
+namespace troupe::jetstream {
+
+consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* tools,
+                               consumer_core* core, client_id id)
+    : pinned(cfg), tools_(*tools), core_(core), id_(id),
+      subscriptions_(tools->bus, [this](const routing::message& m) { on_message(m); }),
+      alarm_(home(), [this] { wake(); }) {}
+
+consumer_actor::behavior_type consumer_actor::make_behavior() {
+  return {[this](const message_was_read&) {
+    reading_ = false;
+    wake();
+  }};
+}
+
+void consumer_actor::start() {
+  const consumer_settings& s = tools_.settings;
+  const std::string& name = core_->name();
+  const std::string short_acks = ack_prefix(s.stream, name);
+  const std::string long_acks = ack_prefix(s.domain, s.account_hash, s.stream, name);
+  std::set<std::string> filters{"$JS.API.CONSUMER.MSG.NEXT." + s.stream + "." + name};
+  // Both forms, since a client may acknowledge a delivery from before a restart.
+  if (core_->config().ack != ack_policy::none) filters.insert({short_acks + ">", long_acks + ">"});
+  if (core_->config().flow_control)
+    filters.insert(flow_control_prefix(s.long_subjects ? long_acks : short_acks) + "*");
+  subscriptions_.set(filters);
+  tools_.hub.add_internal_producer(id_, [this](bool waits) {
+    if (waits) ++holds_;
+    else if (holds_ > 0 && --holds_ == 0) wake();
+  });
+  core_->wake_by([this] { wake(); });
+  watch_interest();
+  wake();
+}
+
+void consumer_actor::watch_interest() {
+  const consumer_config& config = core_->config();
+  if (!config.is_push()) return;
+  routing::shard_core& shard = tools_.bus.shard().core();
+  shard.clear_notification(interest_watch_);
+  interest_watch_ =
+      shard.register_notification(config.deliver_subject, config.deliver_group, [this](bool there) {
+        core_->set_bound(there || tools_.bus.is_imported(core_->config().deliver_subject),
+                         observe::wall_nanoseconds());
+      });
+}
+
+void consumer_actor::stop() {
+  tools_.bus.shard().core().clear_notification(interest_watch_);
+  tools_.hub.remove_internal_producer(id_);
+  subscriptions_.set({});
+  alarm_.cancel();
+  if (full_links_ != 0) home().stop_waiting(*this);
+  std::exchange(core_, nullptr)->wake_by(nullptr);
+  end_with(caf::exit_reason::user_shutdown);
+}
+
+void consumer_actor::wake() {
+  if (core_ != nullptr && !is_scheduled) tools_.schedule(*this);
+}
+
+void consumer_actor::on_message(const routing::message& m) {
+  const std::string_view body = m.payload.substr(m.headers().size());
+  const std::int64_t now = observe::wall_nanoseconds();
+  if (m.subject.starts_with("$JS.ACK.")) {
+    if (core_->on_ack(m.subject, m.reply, body, now)) tools_.confirm(m.reply);
+  } else if (m.subject.starts_with("$JS.FC.")) {
+    core_->on_flow_reply(m.subject, m.headers(), now);
+  } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
+    core_->on_pull(m.reply, body, now);
+  } else if (!m.reply.empty()) {
+    tools_.bus.post({std::string(m.reply), status_headers(pull_statuses::required_api_level)});
+  }
+}
+
+delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
+  delivery_step step;
+  if (holds_ == 0 && full_links_ == 0 && !reading_) {
+    step = core_->deliver(*this, budget, now);
+    reading_ = step.what == delivery_step::outcome::needs_read;
+  }
+  alarm_.not_after(core_->next_deadline(now), now);
+  return step;
+}
+
+void consumer_actor::pause_for_link(reactor_index target) {
+  const std::uint64_t link = std::uint64_t{1} << target;
+  if (core_ == nullptr || (full_links_ & link) != 0) return;
+  full_links_ |= link;
+  home().wait_for_link(target, *this);
+}
+
+void consumer_actor::link_opened(reactor_index target) {
+  full_links_ &= ~(std::uint64_t{1} << target);
+  wake();
+}
+
+} // namespace troupe::jetstream

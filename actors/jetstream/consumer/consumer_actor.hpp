@@ -1,0 +1,89 @@
+// Carries one consumer: its subscriptions, its timer and the back-pressure of its readers.
+//
+// Pinned to its stream's reactor, where the supervisor calls it directly. It touches nothing after
+// stop(), since the core and the stream may end before its exit message arrives.
+#pragma once
+
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_event_based_actor.hpp>
+
+#include <functional>
+#include <string>
+
+#include "actors/jetstream/consumer/consumer_core.hpp"
+#include "actors/jetstream/stream_bus.hpp"
+#include "actors/reactor/pinned_actor.hpp"
+
+namespace troupe {
+class client_hub;
+}
+
+namespace troupe::jetstream {
+
+struct message_was_read {};
+
+using consumer_handle = caf::typed_actor<
+    // The message that the consumer waits for is in the system's memory.
+    caf::reacts_to<message_was_read>>;
+
+class consumer_actor;
+
+/// Shared by the consumers of a stream.
+struct consumer_tools {
+  stream_bus& bus;
+  client_hub& hub;
+  consumer_settings settings;
+  /// Asks for a call of run().
+  std::function<void(consumer_actor&)> schedule;
+  /// Answers a double ack after the commit.
+  std::function<void(std::string_view reply)> confirm;
+};
+
+class consumer_actor final : public pinned<consumer_handle::base>,
+                             private delivery_sink,
+                             private routing::producer,
+                             private link_waiter {
+public:
+  consumer_actor(caf::actor_config& cfg, const consumer_tools* tools, consumer_core* core,
+                 client_id id);
+
+  const char* name() const override { return "consumer"; }
+  consumer_core& core() const { return *core_; }
+
+  void start();
+  /// Follows the interest in the deliver subject that the consumer has now.
+  void watch_interest();
+  /// One slice of deliveries, outside of any match.
+  delivery_step run(std::int64_t& budget, std::int64_t now);
+  void stop();
+
+  bool is_scheduled = false, awaits_commit = false; // in the supervisor's lists
+
+protected:
+  behavior_type make_behavior() override;
+
+private:
+  void on_message(const routing::message& m);
+  void wake();
+
+  bool send(const delivery& what) override { return tools_.bus.deliver(what, id_, *this); }
+  routing::requester_text describe_requester(const routing::requester_view&) const override {
+    return {};
+  }
+  void pause_for_link(reactor_index target) override;
+  void link_opened(reactor_index target) override;
+
+  const consumer_tools& tools_;
+  consumer_core* core_; // nullptr after stop()
+  client_id id_;
+  bus_subscriptions subscriptions_;
+  alarm_timer alarm_;
+  std::uint64_t interest_watch_ = 0;
+  std::uint64_t full_links_ = 0; // by reactor
+  unsigned holds_ = 0;           // readers whose backlog is too long
+  bool reading_ = false;
+};
+
+} // namespace troupe::jetstream
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::message_was_read)

@@ -1,0 +1,234 @@
+#include "actors/jetstream/consumer/consumer_api.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "config/version.hpp"
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/consumer_requests.hpp"
+#include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/source_header.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+consumer_answer refused(const consumer_call& call, const api_error& why) {
+  return {error_response(call.subject.call, why)};
+}
+
+consumer_answer after_reading(stream_seq seq) { return {{}, false, {}, seq}; }
+
+api_error absence_of(std::string_view name, const consumer_set& consumers) {
+  const auto offline = consumers.offline().find(name);
+  if (offline == consumers.offline().end()) return make_api_error(api_errc::consumer_not_found);
+  return make_api_error(api_errc::consumer_offline_reason, offline->second.reason);
+}
+
+/// Found, or needs a read.
+storage::search_result start_of(const consumer_config& config, const stream_core& stream) {
+  using outcome = storage::search_result::outcome;
+  const storage::stream_store& store = stream.store();
+  const storage::store_state state = store.state();
+  stream_seq start{};
+  switch (config.deliver) {
+  case deliver_policy::all:
+    break;
+  case deliver_policy::last_per_subject:
+    if (stream.config().max_msgs_per_subject == 1) break;
+    start = state.last;
+    for (const std::string& filter : config.filters())
+      for_each_subject(store, filter, [&](std::string_view, const storage::subject_state& one) {
+        start = std::min(start, one.last);
+      });
+    break;
+  case deliver_policy::last:
+    if (config.filters().empty()) start = state.last;
+    for (const std::string& filter : config.filters())
+      start = std::max(start, store.last(filter).value_or(start));
+    break;
+  case deliver_policy::new_messages:
+    start = state.last + 1;
+    break;
+  case deliver_policy::by_start_sequence:
+    start = stream_seq{std::min(config.opt_start_seq, highest_start)};
+    break;
+  case deliver_policy::by_start_time:
+    const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
+    if (first.what == outcome::needs_read) return first;
+    start = first.what == outcome::found ? first.sequence : state.last + 1;
+    break;
+  }
+  return {outcome::found, std::max(start, state.first)};
+}
+
+/// A mirror or a source does not know its origin's retention. Where acks remove messages it gets a
+/// durable consumer, which keeps them until they are copied; elsewhere a new one for each attempt.
+void fit_sourcing(consumer_config& config, consumer_set& consumers) {
+  if (config.direct && !config.name.empty()) {
+    if (consumers.stream().config().retention == retention_policy::limits) {
+      config.name += "-" + consumers.unused_name();
+      return;
+    }
+    config.direct = false;
+    config.durable_name = config.name;
+    config.ack = ack_policy::flow_control;
+    config.ack_wait = config.inactive_threshold = {};
+    config.max_deliver = 0;
+    set_required_api_level(config);
+  }
+  if (const consumer_core* old = consumers.find(config.durable_name)) {
+    config.deliver = old->config().deliver;
+    config.opt_start_seq = old->config().opt_start_seq;
+    config.opt_start_time = old->config().opt_start_time;
+  }
+}
+
+std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
+                                     const consumer_set& consumers, const consumer_core* old) {
+  const stream_config& stream = consumers.stream().config();
+  consumer_rules_context context{call.limits.account, call.limits.server, false, asked.pedantic};
+  if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
+    context.account.max_consumers = call.limits.default_max_consumers;
+  if (auto why = check_consumer_config(asked.config, stream, context)) return why;
+  std::vector<consumer_beside> others;
+  others.reserve(consumers.all().size());
+  for (const auto& [name, other] : consumers.all())
+    others.push_back({name, &other.config()});
+  if (old == nullptr)
+    return check_new_consumer(asked.config, asked.action, stream, others, context);
+  return check_consumer_update(old->config(), asked.config, asked.action, stream, others,
+                               old->is_bound() && !asked.config.sourcing);
+}
+
+consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
+  create_consumer_request asked;
+  if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
+  if (auto why = check_consumer_request(call.subject, asked, false)) return refused(call, *why);
+  consumer_config& config = asked.config;
+  std::string headers;
+  if (config.direct || config.sourcing) {
+    const std::string identity = stream_identity(call.facts.created);
+    const std::string_view expected =
+        find_header(call.headers, stream_identity_header).value_or("");
+    if (!expected.empty() && expected != identity)
+      return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
+    headers = header_builder{}.add(stream_identity_header, identity).finish();
+  }
+  if (config.sourcing) fit_sourcing(config, consumers);
+  if (consumers.offline().contains(config.name))
+    return refused(call, absence_of(config.name, consumers));
+  consumer_core* consumer = consumers.find(config.name);
+  if (auto why = check_rules(call, asked, consumers, consumer)) return refused(call, *why);
+  if (consumer != nullptr) {
+    consumers.update(*consumer, config);
+    if (config.sourcing) consumers.reset(*consumer, consumer->ack_floor() + 1);
+  } else {
+    const storage::search_result start = start_of(config, consumers.stream());
+    if (start.what != storage::search_result::outcome::found) return after_reading(start.sequence);
+    if (config.name.empty()) config.name = consumers.unused_name();
+    consumer = &consumers.create(config.name, config, start.sequence);
+  }
+  return {consumer_response(call.subject.call, consumer->info(call.now)), consumer->is_stored(),
+          std::move(headers)};
+}
+
+consumer_answer list_consumers(const consumer_call& call, consumer_set& consumers) {
+  consumer_list_request asked;
+  if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
+  const bool names_only = call.subject.call == api_call::consumer_names;
+  std::vector<std::string> names;
+  std::map<std::string, std::string> offline;
+  for (const auto& [name, one] : consumers.all())
+    if (!one.config().direct) names.push_back(name);
+  for (const auto& [name, one] : consumers.offline()) {
+    offline[name] = one.reason;
+    names.insert(std::ranges::lower_bound(names, name), name);
+  }
+  const auto total = static_cast<std::int64_t>(names.size());
+  const api_page page{total, std::min(asked.page.offset, total),
+                      names_only ? names_per_page : infos_per_page};
+  const auto shown =
+      std::span(names).subspan(page.offset, std::min(page.limit, total - page.offset));
+  if (names_only) return {consumer_names_response(shown, page)};
+  std::vector<consumer_info> infos;
+  for (const std::string& name : shown)
+    if (consumer_core* one = consumers.find(name)) infos.push_back(one->info(call.now));
+  return {consumer_list_response(infos, page, offline)};
+}
+
+consumer_answer pause_consumer(const consumer_call& call, consumer_set& consumers,
+                               consumer_core& consumer) {
+  consumer_pause_request asked;
+  if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
+  const api_time until = asked.pause_until.utc();
+  consumer_config config = consumer.config();
+  config.pause_until = until.is_zero() ? std::nullopt : std::optional{until};
+  set_required_api_level(config);
+  consumers.update(consumer, std::move(config));
+  const std::chrono::nanoseconds left{std::max(until.unix_ns(), call.now) - call.now};
+  return {consumer_pause_response(until, left), true};
+}
+
+consumer_answer unpin_consumer(const consumer_call& call, consumer_core& consumer) {
+  consumer_unpin_request asked;
+  if (auto why = read_request(call.body, asked)) return refused(call, *why);
+  if (std::ranges::count(consumer.config().priority_groups, asked.group) == 0)
+    return refused(call, make_api_error(api_errc::consumer_invalid_priority_group));
+  consumer.unpin("admin", call.now);
+  return {R"({"type":")" + response_type(call.subject.call) + R"("})"};
+}
+
+consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumers,
+                               consumer_core& consumer) {
+  consumer_reset_request asked;
+  if (auto why = read_request(call.body, asked)) return refused(call, *why);
+  const auto invalid = [&](std::string_view why) {
+    return refused(call, make_api_error(api_errc::consumer_invalid_reset, why));
+  };
+  const consumer_config& config = consumer.config();
+  stream_seq from{std::min(asked.seq, highest_start)};
+  if (asked.seq == 0) {
+    from = consumer.ack_floor() + 1;
+  } else if (config.deliver == deliver_policy::by_start_sequence) {
+    if (asked.seq < config.opt_start_seq) return invalid("below start seq");
+  } else if (config.deliver == deliver_policy::by_start_time) {
+    const storage::search_result start = start_of(config, consumers.stream());
+    if (start.what != storage::search_result::outcome::found) return after_reading(start.sequence);
+    if (from < start.sequence) return invalid("below start time");
+  } else if (config.deliver != deliver_policy::all) {
+    return invalid("not allowed");
+  }
+  consumers.reset(consumer, from);
+  consumer_answer out{consumer_reset_response(consumer.info(call.now), value(from)), true};
+  if (find_header(call.headers, stream_identity_header))
+    out.headers =
+        header_builder{}.add(stream_identity_header, stream_identity(call.facts.created)).finish();
+  return out;
+}
+
+} // namespace
+
+consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& consumers) {
+  if (auto why = check_required_api_level(call.headers, config::jetstream_api_level))
+    return refused(call, *why);
+  const api_call what = call.subject.call;
+  if (what == api_call::consumer_create || what == api_call::consumer_durable_create)
+    return create_consumer(call, consumers);
+  if (what == api_call::consumer_names || what == api_call::consumer_list)
+    return list_consumers(call, consumers);
+  if (what == api_call::consumer_leader_stepdown)
+    return refused(call, make_api_error(api_errc::cluster_required));
+  if (what == api_call::consumer_info || what == api_call::consumer_delete)
+    if (auto why = check_empty_request(call.body)) return refused(call, *why);
+  if (what == api_call::consumer_delete && consumers.remove(call.subject.consumer))
+    return {success_response(what), true};
+  consumer_core* consumer = consumers.find(call.subject.consumer);
+  if (consumer == nullptr) return refused(call, absence_of(call.subject.consumer, consumers));
+  if (what == api_call::consumer_pause) return pause_consumer(call, consumers, *consumer);
+  if (what == api_call::consumer_unpin) return unpin_consumer(call, *consumer);
+  if (what == api_call::consumer_reset) return reset_consumer(call, consumers, *consumer);
+  return {consumer_response(what, consumer->info(call.now))};
+}
+
+} // namespace troupe::jetstream

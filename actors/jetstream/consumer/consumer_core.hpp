@@ -1,0 +1,168 @@
+// One consumer: which message goes to which client next, and what acks and the time change.
+//
+// Place in the flow: consumer_actor hands in pull requests and acks as they come, in the middle of
+// a match, and calls deliver() in slices outside of one. consumer_set reports the stream's changes.
+//
+// Pure; times are nanoseconds since 1970. Owned by the stream's reactor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/consumer/ack_ledger.hpp"
+#include "actors/jetstream/consumer/consumer_events.hpp"
+#include "actors/jetstream/consumer/consumer_host.hpp"
+#include "actors/jetstream/consumer/delivery_pace.hpp"
+#include "actors/jetstream/consumer/message_cursor.hpp"
+#include "actors/jetstream/consumer/pull_queue.hpp"
+#include "actors/jetstream/consumer/push_window.hpp"
+#include "protocol/jetstream/consumer_info.hpp"
+
+namespace troupe::jetstream {
+
+/// The stored format has no higher sequences.
+inline constexpr std::uint64_t highest_start = INT64_MAX;
+
+struct delivery {
+  std::string_view to, subject, reply, headers, body;
+};
+
+class delivery_sink {
+public:
+  /// False if nobody took it. Changes neither the stream nor its consumers.
+  virtual bool send(const delivery& what) = 0;
+
+protected:
+  ~delivery_sink() = default;
+};
+
+struct delivery_step {
+  enum class outcome : std::uint8_t {
+    waits,       // for a message, a request, an ack or next_deadline()
+    more,        // the budget is spent
+    untaken,     // nobody took the delivery: try again in the next turn
+    uncommitted, // the next message waits for the disk
+    needs_read,  // another thread has to read `sequence`
+    damaged,     // `sequence` cannot be read and was passed over
+  };
+  outcome what = outcome::waits;
+  stream_seq sequence{};
+};
+
+class consumer_core {
+public:
+  /// Beside its bytes, a delivery takes this much of a budget.
+  static constexpr std::int64_t cost_of_message = 512;
+
+  /// `log` is nullptr for a consumer that is not stored. `from.config` is not used.
+  consumer_core(consumer_host& host, storage::consumer_log* log, consumer_config config,
+                const storage::stored_consumer& from, std::int64_t now);
+  consumer_core(const consumer_core&) = delete;
+  consumer_core& operator=(const consumer_core&) = delete;
+
+  const std::string& name() const { return name_; }
+  const consumer_config& config() const { return config_; }
+  const message_cursor& cursor() const { return cursor_; }
+  stream_seq ack_floor() const { return ledger_.floor().stream; }
+  bool is_stored() const { return log_ != nullptr; }
+  bool is_bound() const { return bound_; }
+  consumer_info info(std::int64_t now);
+  storage::stored_consumer stored() const;
+  consumer_events events(std::int64_t now) const { return {host_, name_, now}; }
+  /// `wake` is called when deliver() or next_deadline() may have something new to say.
+  void wake_by(std::function<void()> wake) { wake_ = std::move(wake); }
+  void wake() const {
+    if (wake_) wake_();
+  }
+
+  // Clients.
+
+  void on_pull(std::string_view reply, std::string_view body, std::int64_t now);
+  /// True if the client waits for an empty answer, once the change is committed.
+  bool on_ack(std::string_view subject, std::string_view reply, std::string_view body,
+              std::int64_t now);
+  void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now);
+  /// Whether a push consumer's subject has a subscriber.
+  void set_bound(bool bound, std::int64_t now);
+
+  // The API. Changes are staged in the log.
+
+  void update(consumer_config config, std::int64_t now);
+  /// Forgets all deliveries and goes on with `from`.
+  void reset(stream_seq from);
+  void unpin(std::string_view reason, std::int64_t now);
+  void on_deleted(std::int64_t now);
+  void on_stream_deleted() { pulls_.end_all(pull_statuses::consumer_deleted); }
+
+  // The stream. Calls about one message come for matching subjects only.
+
+  void on_append(stream_seq seq);
+  /// `advise`: a pending message is reported as terminated.
+  void on_remove(stream_seq seq, bool advise, std::int64_t now);
+  void on_remove_before(stream_seq seq);
+  /// A purge has left no message before `first`.
+  void on_purged(stream_seq first);
+  /// For retention.
+  bool needs(stream_seq seq) const { return seq >= cursor_.position() || ledger_.is_unacked(seq); }
+
+  // Work.
+
+  /// Timeouts and heartbeats. False: it has been unused for `inactive_threshold`.
+  bool on_time(std::int64_t now);
+  delivery_step deliver(delivery_sink& out, std::int64_t& budget, std::int64_t now);
+  std::int64_t next_deadline(std::int64_t now) const;
+
+private:
+  using message = storage::pending_message;
+
+  void apply_config();
+  void seek(stream_seq from);
+  bool may_deliver(std::int64_t now) const;
+  bool has_most_pending() const;
+  /// These three return nothing if the next message may follow.
+  std::optional<delivery_step> deliver_next(delivery_sink& out, std::int64_t& budget,
+                                            std::int64_t now);
+  std::optional<delivery_step> send(const storage::message_view& m, std::uint32_t deliveries,
+                                    delivery_sink& out, std::int64_t now);
+  std::optional<delivery_step> on_unreadable(stream_seq seq, const error& why);
+  void note_delivery(stream_seq seq, std::uint32_t deliveries, std::int64_t bytes,
+                     std::int64_t now);
+  void pin(waiting_pull& request, std::int64_t now);
+  void request_flow_control();
+  std::string heartbeat() const;
+  std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
+  void acknowledge(stream_seq seq, std::int64_t now);
+  void redeliver(message m, std::int64_t now);
+  bool is_in_use(std::int64_t now);
+  std::int64_t inactive_at() const;
+
+  consumer_host& host_;
+  storage::consumer_log* log_;
+  storage::consumer_number number_;
+  std::string name_;
+  std::int64_t created_;
+  consumer_config config_;
+  std::function<void()> wake_;
+
+  ack_ledger ledger_;
+  message_cursor cursor_;
+  pull_queue pulls_;
+  push_window window_;
+  delivery_pace pace_;
+  struct pinned_client {
+    std::string id, group;
+    std::int64_t since = 0, until = never;
+  } pin_;
+
+  std::string ack_prefix_, ack_subject_;
+  stream_seq untaken_{}; // nobody took its last delivery
+  bool bound_ = false;
+  std::int64_t sample_percent_ = 0, sample_credit_ = 0;
+  std::int64_t last_delivery_ = 0, last_ack_ = 0, last_use_, last_heartbeat_ = 0, last_sweep_ = 0;
+  std::int64_t paused_until_ = 0, paced_until_ = 0;
+};
+
+} // namespace troupe::jetstream

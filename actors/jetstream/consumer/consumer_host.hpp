@@ -1,0 +1,31 @@
+// The stream, as its consumers see it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "actors/jetstream/stream_port.hpp"
+#include "protocol/nuid.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+struct consumer_settings {
+  std::string stream, domain, account_hash;
+  bool long_subjects = false; // acks and flow control name domain and account: js_ack_fc_v2
+  std::int64_t max_payload = 1 << 20;
+};
+
+struct consumer_host {
+  consumer_settings settings;
+  const storage::stream_store& store;
+  stream_port& port;
+  /// A consumer needs this message no longer. Retention may remove it within the call.
+  std::function<void(stream_seq)> release;
+  /// Later messages may still be lost in a crash, so consumers do not get them.
+  stream_seq committed{};
+  nuid ids{};
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,235 @@
+#include "actors/jetstream/consumer/consumer_set.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+/// Up to so many removed messages are told one by one; for more, consumers count anew.
+constexpr std::uint64_t removals_told_singly = 1024;
+constexpr std::size_t cleaned_at_once = 2048;
+constexpr std::size_t generated_name_bytes = 8;
+
+} // namespace
+
+consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
+                           consumer_settings settings, stream_port& port,
+                           consumer_listener& listener)
+    : stream_(stream), log_(log),
+      listener_(listener), host_{std::move(settings), stream.store(), port,
+                                 [this](stream_seq seq) { release(seq); },
+                                 stream.store().state().last} {
+  stream_.store().observe(this);
+  stream_.set_interest([this](std::string_view subject) {
+    return !offline_.empty() || !by_filter_.match(subject).empty();
+  });
+}
+
+consumer_set::~consumer_set() {
+  stream_.store().observe(nullptr);
+  stream_.set_interest(nullptr);
+}
+
+consumer_core* consumer_set::find(std::string_view name) {
+  const auto at = consumers_.find(name);
+  return at == consumers_.end() ? nullptr : &at->second;
+}
+
+std::vector<storage::stored_consumer> consumer_set::stored() const {
+  std::vector<storage::stored_consumer> out;
+  for (const auto& [name, one] : consumers_)
+    if (!one.config().direct) out.push_back(one.stored());
+  for (const auto& [name, one] : offline_)
+    out.push_back(one.stored);
+  return out;
+}
+
+std::string consumer_set::unused_name() {
+  for (;;) {
+    std::string name = host_.ids.next();
+    name.erase(0, name.size() - generated_name_bytes);
+    if (!consumers_.contains(name) && !offline_.contains(name)) return name;
+  }
+}
+
+consumer_core& consumer_set::add(consumer_config config, const storage::stored_consumer& from) {
+  storage::consumer_log* log = from.number == storage::consumer_number{} ? nullptr : log_;
+  consumer_core& added =
+      consumers_.try_emplace(from.name, host_, log, std::move(config), from, now_).first->second;
+  if (added.config().direct) ++direct_;
+  by_filter_.add(added.cursor().filters(), &added);
+  listener_.on_added(added);
+  return added;
+}
+
+void consumer_set::erase(consumer_core& consumer) {
+  listener_.on_removed(consumer);
+  by_filter_.remove(consumer.cursor().filters(), &consumer);
+  if (consumer.config().direct) --direct_;
+  consumers_.erase(consumers_.find(consumer.name()));
+}
+
+void consumer_set::load(const storage::stored_consumer& from) {
+  remove(from.name); // damage to the log may have cost the removal of a predecessor
+  result<consumer_config> config = read_consumer_config(from.config);
+  if (config) add(std::move(*config), from);
+  else offline_[from.name] = {from, "unsupported configuration: " + config.error().context};
+}
+
+consumer_core& consumer_set::create(const std::string& name, consumer_config config,
+                                    stream_seq first) {
+  storage::stored_consumer from;
+  from.name = name;
+  from.created = now_;
+  from.state.delivered.stream = from.state.ack_floor.stream = first - 1;
+  if (log_ != nullptr && !config.mem_storage && !config.direct) {
+    from.number = log_->create(name, to_json(config), now_);
+    log_->reset(from.number, from.state);
+  }
+  consumer_core& added = add(std::move(config), from);
+  const consumer_config& its = added.config();
+  if (!its.direct) added.events(now_).created();
+  if (its.pause_until && now_ < its.pause_until->unix_ns())
+    added.events(now_).paused(*its.pause_until);
+  return added;
+}
+
+void consumer_set::update(consumer_core& consumer, consumer_config config) {
+  if (config.filters() != consumer.config().filters()) sweep();
+  by_filter_.remove(consumer.cursor().filters(), &consumer);
+  consumer.update(std::move(config), now_);
+  by_filter_.add(consumer.cursor().filters(), &consumer);
+  listener_.on_updated(consumer);
+}
+
+void consumer_set::reset(consumer_core& consumer, stream_seq from) {
+  if (from > consumer.ack_floor() + 1) sweep();
+  consumer.reset(from);
+}
+
+bool consumer_set::remove(std::string_view name) {
+  if (consumer_core* consumer = find(name)) {
+    consumer->on_deleted(now_);
+    erase(*consumer);
+  } else if (const auto at = offline_.find(name); at != offline_.end()) {
+    if (log_ != nullptr) log_->remove(at->second.stored.number);
+    offline_.erase(at);
+  } else {
+    return false;
+  }
+  sweep();
+  return true;
+}
+
+void consumer_set::restart(consumer_core& consumer, std::string_view offline_reason) {
+  const storage::stored_consumer state = consumer.stored();
+  erase(consumer);
+  if (offline_reason.empty()) load(state);
+  else offline_[state.name] = {state, std::string(offline_reason)};
+}
+
+void consumer_set::on_stream_deleted() {
+  while (!consumers_.empty()) {
+    consumers_.begin()->second.on_stream_deleted();
+    erase(consumers_.begin()->second);
+  }
+}
+
+// Changes of the store.
+
+void consumer_set::on_append(stream_seq seq, std::string_view subject) {
+  if (consumers_.empty()) return;
+  for (consumer_core* consumer : by_filter_.match(subject))
+    consumer->on_append(seq);
+}
+
+void consumer_set::on_remove(stream_seq seq, std::string_view subject) {
+  if (consumers_.empty()) return;
+  for (consumer_core* consumer : by_filter_.match(subject))
+    consumer->on_remove(seq, !purging_, now_);
+}
+
+void consumer_set::before_remove_before(stream_seq seq) {
+  if (consumers_.empty()) return;
+  const storage::stream_store& store = stream_.store();
+  const auto next_from = [&](stream_seq from) {
+    const storage::search_result next = store.next(any_tail, from, 1);
+    return next.what == storage::search_result::outcome::found ? next.sequence : seq;
+  };
+  // Each message is told once, so all of them have to be readable before the first one is.
+  std::uint64_t count = 0;
+  stream_seq at = next_from({});
+  while (at < seq && ++count <= removals_told_singly && store.read(at))
+    at = next_from(at + 1);
+  if (at < seq) {
+    for (auto& [name, consumer] : consumers_)
+      consumer.on_remove_before(seq);
+    return;
+  }
+  for (at = next_from({}); at < seq; at = next_from(at + 1))
+    if (const auto message = store.read(at)) on_remove(at, message->subject);
+}
+
+void consumer_set::end_purge() {
+  purging_ = false;
+  const stream_seq first = stream_.store().state().first;
+  for (auto& [name, consumer] : consumers_)
+    consumer.on_purged(first);
+}
+
+// Retention.
+
+void consumer_set::release(stream_seq seq) {
+  if (!remove_if_unneeded(seq)) released_.push_back(seq);
+}
+
+bool consumer_set::remove_if_unneeded(stream_seq seq) {
+  const retention_policy retention = stream_.config().retention;
+  if (retention == retention_policy::limits) return true;
+  // The interest of an offline consumer is unknown.
+  if (retention == retention_policy::interest && !offline_.empty()) return true;
+  const auto message = stream_.store().read(seq);
+  if (!message) return message.error().code != errc::unavailable;
+  subject_ = message->subject;
+  if (std::ranges::none_of(by_filter_.match(subject_),
+                           [seq](const consumer_core* one) { return one->needs(seq); }))
+    stream_.remove_acked(seq, subject_);
+  return true;
+}
+
+void consumer_set::sweep() {
+  if (stream_.config().retention != retention_policy::interest) return;
+  sweep_from_ = {};
+  sweep_end_ = stream_.store().state().last + 1;
+}
+
+request_step consumer_set::clean() {
+  using outcome = request_step::outcome;
+  std::size_t left = cleaned_at_once;
+  for (; !released_.empty(); released_.pop_front()) {
+    if (--left == 0) return {outcome::again};
+    if (!remove_if_unneeded(released_.front())) return {outcome::needs_read, released_.front()};
+  }
+  if (sweep_from_ >= sweep_end_ || stream_.config().retention != retention_policy::interest)
+    return {};
+  if (consumers_.empty() && offline_.empty()) {
+    stream_.store().remove_before(sweep_end_);
+    stream_.note_removals();
+  }
+  for (const auto& [name, consumer] : consumers_)
+    if (consumer.cursor().takes_all())
+      sweep_end_ = std::min(sweep_end_, consumer.cursor().position());
+  for (; left > 0; --left) {
+    const storage::search_result next = stream_.store().next(any_tail, sweep_from_, 1);
+    if (next.what != storage::search_result::outcome::found || next.sequence >= sweep_end_) {
+      sweep_end_ = {};
+      return {};
+    }
+    if (!remove_if_unneeded(next.sequence)) return {outcome::needs_read, next.sequence};
+    sweep_from_ = next.sequence + 1;
+  }
+  return {outcome::again};
+}
+
+} // namespace troupe::jetstream

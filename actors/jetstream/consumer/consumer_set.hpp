@@ -1,0 +1,114 @@
+// The consumers of one stream: tells them of the store's changes, and applies interest and
+// work-queue retention, by which a message goes once no consumer needs it.
+//
+// Pure. Owned by the stream's reactor.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/consumer/consumer_core.hpp"
+#include "actors/jetstream/consumer/filter_index.hpp"
+#include "actors/jetstream/stream_core.hpp"
+#include "actors/jetstream/stream_requests.hpp"
+
+namespace troupe::jetstream {
+
+/// Carries consumers: hears when one begins, gets another configuration, and is about to end.
+class consumer_listener {
+public:
+  virtual void on_added(consumer_core& consumer) = 0;
+  virtual void on_updated(consumer_core& consumer) = 0;
+  virtual void on_removed(consumer_core& consumer) = 0;
+
+protected:
+  ~consumer_listener() = default;
+};
+
+/// A consumer that is kept, but not served.
+struct offline_consumer {
+  storage::stored_consumer stored;
+  std::string reason;
+};
+
+class consumer_set final : private storage::store_observer {
+public:
+  template <class T>
+  using by_name = std::map<std::string, T, std::less<>>;
+
+  /// `log` is nullptr for a stream in memory.
+  consumer_set(stream_core& stream, storage::consumer_log* log, consumer_settings settings,
+               stream_port& port, consumer_listener& listener);
+  ~consumer_set();
+  consumer_set(const consumer_set&) = delete;
+  consumer_set& operator=(const consumer_set&) = delete;
+
+  const stream_core& stream() const { return stream_; }
+  const consumer_settings& settings() const { return host_.settings; }
+  const by_name<consumer_core>& all() const { return consumers_; }
+  const by_name<offline_consumer>& offline() const { return offline_; }
+  consumer_core* find(std::string_view name);
+  /// Without the direct ones, which serve mirrors and sources.
+  std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
+  std::vector<storage::stored_consumer> stored() const;
+  /// Eight characters that no consumer has as its name.
+  std::string unused_name();
+
+  /// The time of the store's next changes, for advisories.
+  void set_time(std::int64_t now) { now_ = now; }
+  void set_committed(stream_seq last) { host_.committed = last; }
+
+  /// Serves a consumer from its stored state. One with the number 0 is not in the log.
+  void load(const storage::stored_consumer& from);
+  /// `config` is checked. `first`: where it begins.
+  consumer_core& create(const std::string& name, consumer_config config, stream_seq first);
+  void update(consumer_core& consumer, consumer_config config);
+  void reset(consumer_core& consumer, stream_seq from);
+  /// False if there is none of that name.
+  bool remove(std::string_view name);
+  /// After a failure: builds the consumer anew from its state, or takes it offline for a reason.
+  void restart(consumer_core& consumer, std::string_view offline_reason);
+  void on_stream_deleted();
+
+  /// Removals in between are no terminations, and consumers move to the first message that is left.
+  void begin_purge() { purging_ = true; }
+  void end_purge();
+
+  /// Interest may have ended for any message: clean() looks at all of them.
+  void sweep();
+  /// A bounded part of the removals that retention has left.
+  request_step clean();
+
+private:
+  consumer_core& add(consumer_config config, const storage::stored_consumer& from);
+  void erase(consumer_core& consumer);
+  void release(stream_seq seq);
+  /// False if the message has to be read first.
+  bool remove_if_unneeded(stream_seq seq);
+
+  void on_append(stream_seq seq, std::string_view subject) override;
+  void on_remove(stream_seq seq, std::string_view subject) override;
+  void before_remove_before(stream_seq seq) override;
+
+  stream_core& stream_;
+  storage::consumer_log* log_;
+  consumer_listener& listener_;
+  consumer_host host_;
+  by_name<consumer_core> consumers_;
+  by_name<offline_consumer> offline_;
+  filter_index<consumer_core> by_filter_;
+  std::size_t direct_ = 0;
+  std::int64_t now_ = 0;
+  bool purging_ = false;
+
+  std::deque<stream_seq> released_; // their subjects are on the disk only
+  stream_seq sweep_from_{}, sweep_end_{};
+  std::string subject_; // scratch
+};
+
+} // namespace troupe::jetstream

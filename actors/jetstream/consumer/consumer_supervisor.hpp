@@ -1,0 +1,57 @@
+// The actors of a stream's consumers: starts and ends them with their cores, gives them slices in
+// turn, and restarts one that fails. After five failures in a minute a consumer goes offline; the
+// stream and its other consumers go on.
+//
+// Part of the stream's actor.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "actors/jetstream/consumer/consumer_actor.hpp"
+#include "actors/jetstream/consumer/consumer_set.hpp"
+#include "actors/jetstream/stream_spawn.hpp"
+#include "actors/reactor/restart_budget.hpp"
+
+namespace troupe::jetstream {
+
+class consumer_supervisor final : public consumer_listener {
+public:
+  consumer_supervisor(const stream_setup& stream, stream_bus& bus, stream_turns& turns,
+                      std::function<void(std::string_view reply)> confirm);
+
+  const consumer_settings& settings() const { return tools_.settings; }
+  bool has_work() const { return !ready_.empty(); }
+  /// Runs consumers until the budget is spent.
+  void run(consumer_set& consumers, std::int64_t& budget, std::int64_t now);
+  void on_committed();
+  void stop_all();
+
+  void on_added(consumer_core& consumer) override;
+  void on_updated(consumer_core& consumer) override;
+  void on_removed(consumer_core& consumer) override;
+
+private:
+  struct child {
+    consumer_handle handle;
+    consumer_actor* actor;
+  };
+
+  void schedule(consumer_actor& actor);
+  void run_slice(consumer_actor& actor, consumer_set& consumers, std::int64_t& budget,
+                 std::int64_t now);
+  std::string label(const consumer_core& consumer) const;
+
+  const stream_setup& stream_;
+  stream_turns& turns_;
+  consumer_tools tools_;
+  std::unordered_map<consumer_core*, child> children_;
+  std::deque<consumer_actor*> ready_;
+  std::vector<consumer_actor*> awaiting_commit_;
+  restart_budget restarts_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,134 @@
+#include "actors/jetstream/consumer/pull_queue.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+bool reaches_thresholds(const priority_request& wanted, const pull_offer& offer) {
+  const auto reached = [](std::int64_t least, std::uint64_t there) {
+    return least > 0 && std::cmp_less_equal(least, there);
+  };
+  return (wanted.min_pending <= 0 && wanted.min_ack_pending <= 0)
+         || reached(wanted.min_pending, offer.pending)
+         || reached(wanted.min_ack_pending, offer.ack_pending);
+}
+
+} // namespace
+
+std::uint64_t pull_queue::demand(std::uint64_t at_most) const {
+  std::uint64_t sum = 0;
+  for (auto it = waiting_.begin(); it != waiting_.end() && sum < at_most; ++it)
+    sum += static_cast<std::uint64_t>(std::max<std::int64_t>(it->left.batch, 0));
+  return std::min(sum, at_most);
+}
+
+void pull_queue::add(std::string_view reply, pull_request request, std::int64_t now) {
+  waiting_pull& added = waiting_.emplace_back();
+  added.reply = reply;
+  if (request.expires.count() != 0) added.expires = later_by(now, request.expires);
+  if (request.idle_heartbeat.count() > 0) added.heartbeat = later_by(now, request.idle_heartbeat);
+  has_no_wait_ = has_no_wait_ || request.no_wait;
+  added.left = std::move(request);
+  next_deadline_ = std::min({next_deadline_, added.expires, added.heartbeat});
+  move_behind_equals(std::prev(waiting_.end()));
+}
+
+void pull_queue::move_behind_equals(place request) {
+  auto before = waiting_.end();
+  for (; before != waiting_.begin(); --before) {
+    const auto other = std::prev(before);
+    if (other != request && other->left.priority.priority <= request->left.priority.priority) break;
+  }
+  waiting_.splice(before, waiting_, request);
+}
+
+pull_queue::place pull_queue::end(place request, const status_line& why) {
+  port_.post({std::move(request->reply),
+              status_headers(why, request->left.batch, request->left.max_bytes)});
+  return waiting_.erase(request);
+}
+
+waiting_pull* pull_queue::pick(const pull_offer& offer, std::int64_t now) {
+  for (auto it = waiting_.begin(); it != waiting_.end();) {
+    const pull_request& left = it->left;
+    if (it->expires <= now) {
+      it = end(it, pull_statuses::request_timeout);
+    } else if (left.priority.id != offer.pin) {
+      it = left.priority.id.empty() ? std::next(it) : end(it, pull_statuses::wrong_pin_id);
+    } else if (!reaches_thresholds(left.priority, offer)) {
+      ++it;
+    } else if (left.max_bytes > 0 && offer.bytes > left.max_bytes) {
+      it = end(it, pull_statuses::message_too_large);
+    } else if (std::exchange(it->checked_in, slice_) != slice_ && !port_.has_interest(it->reply)) {
+      it = waiting_.erase(it);
+    } else {
+      picked_ = it;
+      return &*it;
+    }
+  }
+  return nullptr;
+}
+
+void pull_queue::served(std::int64_t bytes, std::int64_t now) {
+  pull_request& left = picked_->left;
+  left.batch = std::max<std::int64_t>(left.batch, 1) - 1;
+  if (left.max_bytes > 0) {
+    left.max_bytes -= bytes;
+    if (left.max_bytes == 0) left.batch = 0;
+  }
+  if (left.batch > 0) {
+    picked_->was_served = true;
+    if (picked_->heartbeat != never) picked_->heartbeat = later_by(now, left.idle_heartbeat);
+    if (size() > 1) move_behind_equals(picked_);
+  } else if (left.max_bytes > 0) {
+    end(picked_, pull_statuses::batch_completed);
+  } else {
+    waiting_.erase(picked_);
+  }
+}
+
+void pull_queue::drop_abandoned() {
+  waiting_.remove_if([this](const waiting_pull& one) { return !port_.has_interest(one.reply); });
+}
+
+void pull_queue::on_time(std::int64_t now, const std::string& heartbeat) {
+  next_deadline_ = never;
+  for (auto it = waiting_.begin(); it != waiting_.end();) {
+    if (it->expires <= now) {
+      it = end(it, pull_statuses::request_timeout);
+      continue;
+    }
+    if (it->heartbeat <= now) {
+      if (!port_.has_interest(it->reply)) {
+        it = waiting_.erase(it);
+        continue;
+      }
+      port_.post({it->reply, heartbeat});
+      it->heartbeat = later_by(now, it->left.idle_heartbeat);
+    }
+    next_deadline_ = std::min({next_deadline_, it->expires, it->heartbeat});
+    ++it;
+  }
+}
+
+void pull_queue::on_drained() {
+  if (!std::exchange(has_no_wait_, false)) return;
+  waiting_.remove_if([this](const waiting_pull& one) {
+    if (!one.left.no_wait) return false;
+    // With a timeout it waits for its first message.
+    const bool ends = one.was_served || one.left.expires.count() == 0;
+    if (ends) port_.post({one.reply, status_headers(pull_statuses::no_messages)});
+    else has_no_wait_ = true;
+    return ends;
+  });
+}
+
+void pull_queue::end_all(const status_line& why) {
+  for (waiting_pull& one : std::exchange(waiting_, {}))
+    port_.post({std::move(one.reply), status_headers(why)});
+}
+
+} // namespace troupe::jetstream

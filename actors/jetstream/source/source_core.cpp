@@ -1,0 +1,284 @@
+#include "actors/jetstream/source/source_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/jetstream/wall_time.hpp"
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/value_text.hpp"
+#include "protocol/json/reader.hpp"
+#include "protocol/subject/account_functions.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto answer_patience = 5s, silence_patience = 10s, origin_heartbeat = 1s;
+constexpr auto first_pause = 20ms;
+constexpr unsigned most_doublings = 8; // some five seconds
+constexpr std::uint64_t near_the_end = 10;
+/// Leaves room below the highest sequence that can be stored, whatever an origin claims.
+constexpr std::uint64_t highest_origin_sequence = INT64_MAX / 2;
+
+struct consumer_created {
+  std::optional<api_error> error;
+  std::uint64_t starts_after = 0;
+  bool acks_by_flow_control = false;
+};
+
+std::optional<consumer_created> read_consumer_created(std::string_view json) {
+  json_reader reader;
+  const auto root = reader.read(json);
+  if (!root) return std::nullopt;
+  const auto get = [&](std::string_view pointer, auto& into) {
+    return root->at_pointer(pointer).get(into) == simdjson::SUCCESS;
+  };
+  consumer_created out;
+  std::uint64_t code = 0, number = 0;
+  std::string_view text;
+  if (get("/error/code", code)) {
+    get("/error/err_code", number);
+    get("/error/description", text);
+    out.error = {static_cast<std::uint16_t>(code), static_cast<std::uint16_t>(number),
+                 std::string(text)};
+    return out;
+  }
+  if (!get("/delivered/stream_seq", out.starts_after) || !get("/config/ack_policy", text)
+      || out.starts_after > highest_origin_sequence)
+    return std::nullopt;
+  out.acks_by_flow_control = text == "flow_control";
+  return out;
+}
+
+std::string below_prefix(const std::string& prefix, const std::string& rest) {
+  return prefix + (prefix.ends_with('.') ? "" : ".") + rest;
+}
+
+} // namespace
+
+source_core::source_core(source_host& host, stream_source config, bool is_mirror)
+    : host_(host), config_(std::move(config)), is_mirror_(is_mirror), at_{source_key(config_)},
+      consumer_name_(stable_name()) {
+  for (const transform_config& one : config_.subject_transforms)
+    if (!one.dest.empty())
+      if (auto made = subject_transform::make(one.src, one.dest))
+        transforms_.push_back(std::move(*made));
+}
+
+void source_core::resume_at(const source_position& at) {
+  at_.sequence = at.sequence;
+  at_.identity = at.identity;
+}
+
+stream_source_info source_core::info(std::int64_t now) const {
+  const std::chrono::nanoseconds active{last_heard_ == 0 ? -1 : now - last_heard_};
+  return {config_.name,           config_.external,          lag_, active, error_,
+          config_.filter_subject, config_.subject_transforms};
+}
+
+// Asking for a consumer.
+
+std::string source_core::api_subject(const std::string& call) const {
+  const bool is_external = config_.external && !config_.external->api.empty();
+  return below_prefix(is_external ? config_.external->api : "$JS.API",
+                      "CONSUMER." + call + "." + config_.name);
+}
+
+/// The name that nats-server would choose, so that an imported store finds its consumer again.
+std::string source_core::stable_name() const {
+  const stream_config& stream = host_.stream.config();
+  std::string id = account_hash(stream.name + " " + host_.account
+                                + (host_.domain.empty() ? "" : " ") + host_.domain);
+  if (is_mirror_) return "JS_MIRROR_" + id;
+  if (std::ranges::count(stream.sources, config_.name, &stream_source::name) > 1)
+    id += " " + at_.key;
+  return "JS_SRC_" + account_hash(id);
+}
+
+consumer_config source_core::wanted_consumer() {
+  const bool has_prefix = config_.external && !config_.external->deliver.empty();
+  consumer_config c;
+  c.name = origin_is_old_ ? consumer_name_ + "_" + host_.ids.next() : consumer_name_;
+  c.deliver_subject = below_prefix(has_prefix ? config_.external->deliver : "$JS",
+                                   (is_mirror_ ? "M." : "S.") + host_.ids.next());
+  c.opt_start_seq = at_.sequence > 0 ? at_.sequence + 1 : config_.opt_start_seq;
+  if (c.opt_start_seq > 0) {
+    c.deliver = deliver_policy::by_start_sequence;
+  } else if (config_.opt_start_time) {
+    c.deliver = deliver_policy::by_start_time;
+    c.opt_start_time = config_.opt_start_time;
+  }
+  c.filter_subject = config_.filter_subject;
+  for (const transform_config& one : config_.subject_transforms)
+    c.filter_subjects.push_back(one.src.empty() ? ">" : one.src);
+  if (c.filter_subjects.size() == 1)
+    c.filter_subject = std::exchange(c.filter_subjects, {}).front();
+  c.max_deliver = 1;
+  c.idle_heartbeat = origin_heartbeat;
+  c.inactive_threshold = silence_patience;
+  c.flow_control = c.direct = true;
+  c.sourcing = !origin_is_old_;
+  const std::string role = is_mirror_ ? "_nats.mirror." : "_nats.src.";
+  c.metadata = {{role + "stream", host_.stream.config().name}, {role + "acc", host_.account}};
+  if (!host_.domain.empty()) c.metadata[role + "domain"] = host_.domain;
+  return c;
+}
+
+void source_core::ask(std::int64_t now) {
+  if (is_mirror_) at_.sequence = value(host_.stream.store().state().last);
+  phase_ = phase::asking;
+  deadline_ = later_by(now, answer_patience);
+  inbox_ = "$JSC.R." + host_.ids.next();
+  header_builder headers;
+  if (!is_mirror_) headers.add(stream_identity_header, at_.identity);
+  if (config_.consumer) {
+    deliver_subject_ = config_.consumer->deliver_subject;
+    return host_.port.post(
+        {api_subject("RESET") + "." + config_.consumer->name, headers.finish(), {}, inbox_, true});
+  }
+  const consumer_config wanted = wanted_consumer();
+  deliver_subject_ = wanted.deliver_subject;
+  if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
+  std::string subject = api_subject("CREATE");
+  if (!wanted.filter_subject.empty()) subject += "." + wanted.name + "." + wanted.filter_subject;
+  host_.port.post({subject, headers.finish(),
+                   to_json(create_consumer_request{config_.name, wanted}), inbox_, true});
+}
+
+void source_core::on_siblings_changed() {
+  if (consumer_name_ == stable_name()) return;
+  // The old consumer keeps the origin's messages until the new one is there.
+  former_name_ = std::exchange(consumer_name_, stable_name());
+  retry({}, 0);
+}
+
+void source_core::delete_consumer(const std::string& name) {
+  if (!config_.consumer)
+    host_.port.post({api_subject("DELETE") + "." + name, {}, {}, "$JSC.R." + host_.ids.next()});
+}
+
+void source_core::on_answer(const published_message& m, std::int64_t now) {
+  if (m.body.empty()) return retry(setup_error("no responders for " + api_subject("CREATE")), now);
+  const std::optional<consumer_created> made = read_consumer_created(m.body);
+  if (!made) return retry(setup_error("invalid consumer create response"), now);
+  if (made->error) return on_refusal(*made->error, now);
+  if (config_.consumer && !made->acks_by_flow_control)
+    return retry(make_api_error(is_mirror_ ? api_errc::mirror_consumer_requires_ack_fc
+                                           : api_errc::source_consumer_requires_ack_fc),
+                 now);
+  const std::string_view identity = find_header(m.headers, stream_identity_header).value_or("");
+  if (!is_mirror_ && !identity.empty() && is_valid_subject(identity)) {
+    if (!at_.identity.empty() && at_.identity != identity) at_.sequence = 0;
+    at_.identity = identity;
+  }
+  storage::stream_store& store = host_.stream.store();
+  const storage::store_state state = store.state();
+  if (is_mirror_ && made->starts_after > value(state.last))
+    store.skip(made->starts_after - value(state.last), state.last_time);
+  at_.sequence = std::max(at_.sequence, made->starts_after);
+  deliveries_ = last_delivered_ = 0;
+  error_.reset();
+  if (!former_name_.empty()) delete_consumer(std::exchange(former_name_, {}));
+  inbox_ = deliver_subject_;
+  phase_ = phase::copying;
+  deadline_ = later_by(now, silence_patience);
+}
+
+void source_core::on_refusal(api_error why, std::int64_t now) {
+  const auto code = static_cast<api_errc>(why.err_code);
+  if (code == api_errc::consumer_stream_identity_mismatch) at_ = {at_.key}; // a new origin
+  origin_is_old_ = code == api_errc::required_api_level || code == api_errc::invalid_json;
+  retry(std::move(why), now);
+}
+
+api_error source_core::setup_error(std::string_view why) const {
+  return make_api_error(is_mirror_ ? api_errc::mirror_consumer_setup_failed
+                                   : api_errc::source_consumer_setup_failed,
+                        why);
+}
+
+void source_core::retry(std::optional<api_error> why, std::int64_t now) {
+  error_ = std::move(why);
+  phase_ = phase::pausing;
+  inbox_.clear();
+  deadline_ = later_by(now, first_pause * (1 << failures_));
+  failures_ = std::min(failures_ + 1, most_doublings);
+}
+
+void source_core::on_time(std::int64_t now) {
+  if (now < deadline_) return;
+  if (phase_ == phase::pausing) return ask(now);
+  retry(setup_error(phase_ == phase::asking
+                        ? "no answer to " + api_subject(config_.consumer ? "RESET" : "CREATE")
+                        : "no heartbeat on " + deliver_subject_),
+        now);
+}
+
+// Copying.
+
+void source_core::on_message(const published_message& m, std::int64_t now, held_answers& out) {
+  if (phase_ == phase::asking) return on_answer(m, now);
+  if (phase_ != phase::copying) return;
+  last_heard_ = now;
+  deadline_ = later_by(now, silence_patience);
+  if (const auto about = parse_ack_subject(m.reply)) on_delivery(m, *about, now, out);
+  else if (m.headers.starts_with("NATS/1.0 100")) on_status(m, now, out);
+}
+
+void source_core::on_status(const published_message& m, std::int64_t now, held_answers& out) {
+  if (const auto sent = find_header(m.headers, "Nats-Last-Consumer")) {
+    if (parse_sequence_text(*sent) != deliveries_) return retry({}, now);
+    caught_up_ = caught_up_ || lag_ < near_the_end;
+    failures_ = 0;
+  }
+  const std::string_view reply = find_header(m.headers, "Nats-Consumer-Stalled").value_or(m.reply);
+  // The origin must not make this stream publish to any other subject.
+  const bool is_flow_control = reply.starts_with("$JS.FC.") || reply.starts_with("_R_.");
+  if (!is_flow_control || !is_valid_publish_subject(reply)) return;
+  header_builder done;
+  done.add("Nats-Last-Consumer", std::to_string(deliveries_));
+  done.add("Nats-Last-Stream", std::to_string(last_delivered_));
+  out.add(answer_kind::only_if_committed, reply, done.finish(), {});
+}
+
+void source_core::on_delivery(const published_message& m, const ack_subject& about,
+                              std::int64_t now, held_answers& out) {
+  if (about.consumer_seq != deliveries_ + 1 || about.stream_seq > highest_origin_sequence)
+    return retry({}, now);
+  if (about.stream_seq > at_.sequence) {
+    publish_result how = copy(m, about, now, out);
+    const bool needs_read = how.what == publish_result::outcome::needs_read;
+    if (needs_read) host_.wanted_read = how.seq;
+    if (needs_read || how.what == publish_result::outcome::refused) {
+      lag_ = about.pending + 1;
+      return retry(std::move(how.why), now);
+    }
+    at_.sequence = about.stream_seq;
+    failures_ = 0;
+  }
+  ++deliveries_;
+  last_delivered_ = about.stream_seq;
+  lag_ = about.pending;
+  caught_up_ = caught_up_ || lag_ < near_the_end;
+}
+
+publish_result source_core::copy(const published_message& m, const ack_subject& about,
+                                 std::int64_t now, held_answers& out) {
+  std::optional<std::string> transformed;
+  for (auto it = transforms_.begin(); it != transforms_.end() && !transformed; ++it)
+    transformed = it->match(m.subject, static_cast<std::uint64_t>(now));
+  const std::string_view subject = transformed ? *transformed : m.subject;
+  std::string headers;
+  if (!m.headers.empty())
+    headers = remove_headers_with_prefix(remove_headers_with_prefix(m.headers, "Nats-Expected-"),
+                                         "Nats-Batch-");
+  if (is_mirror_)
+    return host_.stream.append_mirrored(stream_seq{about.stream_seq}, about.time_ns, subject,
+                                        headers, m.body, out);
+  headers = add_header(remove_header(headers, stream_source_header), stream_source_header,
+                       write_source_header({at_.key, about.stream_seq, at_.identity}, m.subject));
+  return host_.stream.append_sourced(subject, headers, m.body, now, out);
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,92 @@
+// Follows one origin of a stream, as its mirror or as one of its sources: asks for a consumer
+// there, copies what it delivers, and asks again after a gap, a refusal or ten silent seconds.
+//
+// Flow control is answered after the commit, so a work queue gives up a message only when its copy
+// is safe. Pure; times are nanoseconds since 1970.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/stream_intake.hpp"
+#include "actors/jetstream/stream_port.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/consumer_config.hpp"
+#include "protocol/jetstream/source_header.hpp"
+#include "protocol/nuid.hpp"
+#include "protocol/subject/transform.hpp"
+
+namespace troupe::jetstream {
+
+/// The stream, as its sources see it.
+struct source_host {
+  stream_core& stream;
+  stream_port& port;
+  std::string account, domain;
+  nuid ids{};
+  std::optional<stream_seq> wanted_read{}; // a copy was put off until this message is in memory
+};
+
+class source_core {
+public:
+  source_core(source_host& host, stream_source config, bool is_mirror);
+
+  const stream_source& config() const { return config_; }
+  /// The last message that it has copied or passed.
+  const source_position& position() const { return at_; }
+  void resume_at(const source_position& at);
+  /// Where it expects the API's answer or the deliveries; empty between two attempts.
+  const std::string& inbox() const { return inbox_; }
+  /// It has been near the end of its origin.
+  bool has_caught_up() const { return caught_up_; }
+  stream_source_info info(std::int64_t now) const;
+
+  /// `m` came to the inbox, with the subject that it has in the origin. `out` is published after
+  /// the commit.
+  void on_message(const published_message& m, std::int64_t now, held_answers& out);
+  std::int64_t next_deadline() const { return deadline_; }
+  void on_time(std::int64_t now);
+  /// It ends for good: a work queue must not keep messages for it.
+  void end() { delete_consumer(consumer_name_); }
+  /// The name of its consumer depends on whether another source has the same origin.
+  void on_siblings_changed();
+
+private:
+  enum class phase : std::uint8_t { pausing, asking, copying };
+
+  std::string api_subject(const std::string& call) const;
+  std::string stable_name() const;
+  consumer_config wanted_consumer();
+  void delete_consumer(const std::string& name);
+  void ask(std::int64_t now);
+  void on_answer(const published_message& m, std::int64_t now);
+  void on_refusal(api_error why, std::int64_t now);
+  void on_status(const published_message& m, std::int64_t now, held_answers& out);
+  void on_delivery(const published_message& m, const ack_subject& about, std::int64_t now,
+                   held_answers& out);
+  publish_result copy(const published_message& m, const ack_subject& about, std::int64_t now,
+                      held_answers& out);
+  api_error setup_error(std::string_view why) const;
+  void retry(std::optional<api_error> why, std::int64_t now);
+
+  source_host& host_;
+  stream_source config_;
+  bool is_mirror_;
+  std::vector<subject_transform> transforms_;
+  source_position at_;
+  std::string consumer_name_, former_name_;
+
+  phase phase_ = phase::pausing;
+  std::int64_t deadline_ = 0, last_heard_ = 0;
+  std::string inbox_, deliver_subject_;
+  std::uint64_t deliveries_ = 0, last_delivered_ = 0, lag_ = 0;
+  unsigned failures_ = 0;
+  bool origin_is_old_ = false; // it does not know `sourcing`, which came with nats-server 2.14
+  bool caught_up_ = false;
+  std::optional<api_error> error_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,150 @@
+#include "actors/jetstream/source/source_set.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/value_text.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t scanned_at_once = 4096;
+constexpr std::chrono::milliseconds checkpoint_delay{100};
+
+} // namespace
+
+void source_set::configure() {
+  const stream_config& config = host_.stream.config();
+  std::map<std::string, const stream_source*> wanted;
+  if (config.mirror) wanted[""] = &*config.mirror;
+  for (const stream_source& one : config.sources)
+    wanted[source_key(one)] = &one;
+  if (wanted.empty() && sources_.empty()) return;
+  for (auto it = sources_.begin(); it != sources_.end();) {
+    if (wanted.contains(it->first)) {
+      (it++)->second.on_siblings_changed();
+      continue;
+    }
+    it->second.end();
+    std::erase_if(by_inbox_, [&](const auto& one) { return one.second == &it->second; });
+    unplaced_.erase(it->first);
+    it = sources_.erase(it);
+  }
+  for (const auto& [key, one] : wanted) {
+    if (!sources_.try_emplace(key, host_, *one, key.empty()).second || key.empty()) continue;
+    unplaced_.insert(key);
+    scan_from_ = {};
+    scan_end_ = host_.stream.store().state().last + 1;
+  }
+  deadline_ = 0;
+}
+
+void source_set::load(const storage::stored_consumer& checkpoint) {
+  checkpoint_number_ = checkpoint.number;
+  std::istringstream lines(checkpoint.config);
+  std::string line;
+  std::getline(lines, line);
+  const stream_seq written_at{parse_sequence_text(line)};
+  if (written_at >= scan_end_) return; // a power cut has taken messages that it counts
+  scan_from_ = written_at + 1;
+  while (std::getline(lines, line))
+    note_position(line);
+}
+
+bool source_set::checkpoint(std::int64_t now) {
+  if (checkpoint_at_ == never || now < checkpoint_at_) return false;
+  checkpoint_at_ = never;
+  if (log_ == nullptr || !unplaced_.empty() || sources_.contains("")) return false;
+  std::string text = std::to_string(value(host_.stream.store().state().last));
+  for (const auto& [key, source] : sources_)
+    text.append("\n").append(write_source_header(source.position(), any_tail));
+  if (checkpoint_number_ == storage::consumer_number{})
+    checkpoint_number_ = log_->create(checkpoint_name, text, 0);
+  else log_->update(checkpoint_number_, text);
+  return true;
+}
+
+void source_set::note_position(std::string_view header) {
+  const std::optional<source_position> at = read_source_header(header);
+  if (!at) return;
+  for (auto key = unplaced_.lower_bound(at->key);
+       key != unplaced_.end() && (*key == at->key || key->starts_with(at->key + " ")); ++key)
+    sources_.at(*key).resume_at(*at);
+}
+
+request_step source_set::scan() {
+  const storage::stream_store& store = host_.stream.store();
+  for (std::size_t n = 0; n < scanned_at_once; ++n) {
+    const storage::search_result next = store.next(any_tail, scan_from_, 1);
+    if (next.what != storage::search_result::outcome::found || next.sequence >= scan_end_) {
+      unplaced_.clear();
+      deadline_ = checkpoint_at_ = 0;
+      return {};
+    }
+    const auto message = store.read(next.sequence);
+    if (!message && message.error().code != errc::malformed)
+      return {request_step::outcome::needs_read, next.sequence};
+    if (message) note_position(find_header(message->headers, stream_source_header).value_or(""));
+    scan_from_ = next.sequence + 1;
+  }
+  return {request_step::outcome::again};
+}
+
+void source_set::on_stream_deleted() {
+  for (auto& [key, source] : sources_)
+    source.end();
+}
+
+void source_set::on_message(std::string_view to, const published_message& m, std::int64_t now,
+                            held_answers& out) {
+  const auto at = by_inbox_.find(to);
+  if (at == by_inbox_.end() || at->second->inbox() != to) return;
+  source_core& source = *at->second;
+  const std::uint64_t before = source.position().sequence;
+  const bool had_caught_up = source.has_caught_up();
+  source.on_message(m, now, out);
+  if (source.inbox() != to || source.has_caught_up() != had_caught_up) deadline_ = 0;
+  if (source.position().sequence != before)
+    checkpoint_at_ = std::min(checkpoint_at_, later_by(now, checkpoint_delay));
+}
+
+request_step source_set::advance(std::int64_t now) {
+  if (const auto seq = std::exchange(host_.wanted_read, std::nullopt))
+    return {request_step::outcome::needs_read, *seq};
+  const request_step step = unplaced_.empty() ? request_step{} : scan();
+  if (now < deadline_) return step;
+  deadline_ = never;
+  changed_ = true;
+  by_inbox_.clear();
+  for (auto& [key, source] : sources_) {
+    if (unplaced_.contains(key)) continue;
+    source.on_time(now);
+    deadline_ = std::min(deadline_, source.next_deadline());
+    if (!source.inbox().empty()) by_inbox_[source.inbox()] = &source;
+  }
+  return step;
+}
+
+std::set<std::string> source_set::inboxes() const {
+  std::set<std::string> out;
+  for (const auto& [inbox, source] : by_inbox_)
+    out.insert(inbox);
+  return out;
+}
+
+bool source_set::serves_direct_gets() const {
+  const auto mirror = sources_.find("");
+  return mirror != sources_.end() && host_.stream.config().mirror_direct
+         && mirror->second.has_caught_up();
+}
+
+void source_set::describe(stream_info& info, std::int64_t now) const {
+  for (const auto& [key, source] : sources_) {
+    if (key.empty()) info.mirror = source.info(now);
+    else info.sources.push_back(source.info(now));
+  }
+}
+
+} // namespace troupe::jetstream

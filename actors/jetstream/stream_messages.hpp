@@ -1,0 +1,77 @@
+// The typed interface of a stream's actor.
+#pragma once
+
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_actor.hpp>
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "actors/jetstream/consumer/consumer_limits.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
+#include "protocol/jetstream/stream_info.hpp"
+#include "storage/consumer_state.hpp"
+
+namespace troupe::storage {
+class stream_store;
+}
+
+namespace troupe::jetstream {
+
+struct open_stream {};
+struct change_stream {
+  stream_config config;
+};
+struct report_stream {
+  bool with_consumers = false;
+};
+struct finish_stream {
+  bool deleted = false; // its consumers and sources end for good
+};
+
+/// A stream's content, for the time of one call on its reactor.
+struct stream_view {
+  const storage::stream_store& store;
+  stream_seq committed;
+  std::function<stream_info()> info;
+  /// A pending message with the time 0 has reached `max_deliver`.
+  std::function<std::vector<storage::stored_consumer>()> consumers;
+};
+struct inspect_stream {
+  std::function<void(const stream_view&)> call;
+};
+struct work_done {
+  std::function<void()> then;
+};
+
+using change_stream_ptr = std::shared_ptr<const change_stream>;
+using stream_info_ptr = std::shared_ptr<const stream_info>;
+using stream_snapshot_ptr = std::shared_ptr<const observe::stream_snapshot>;
+
+using stream_handle = caf::typed_actor<
+    // These two are answered when publishers on all reactors know the stream's subjects.
+    caf::replies_to<open_stream>::with<stream_info_ptr>,
+    caf::replies_to<change_stream_ptr>::with<stream_info_ptr>,
+    // For the API and for monitoring.
+    caf::replies_to<report_stream>::with<stream_snapshot_ptr>,
+    // Hold for consumers that are created or updated from now on.
+    caf::reacts_to<consumer_limits>,
+    // For snapshots; answered after the call.
+    caf::replies_to<inspect_stream>::with<caf::unit_t>,
+    // The commit thread or a reader has finished work of this stream.
+    caf::reacts_to<work_done>,
+    // The stream takes no more messages, writes what it has, answers and ends.
+    caf::replies_to<finish_stream>::with<caf::unit_t>>;
+
+} // namespace troupe::jetstream
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::open_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::change_stream_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::report_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::consumer_limits)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::inspect_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::work_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_info_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_snapshot_ptr)

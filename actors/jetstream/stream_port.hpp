@@ -1,0 +1,29 @@
+// The account's subjects, as the cores of a stream's consumers and sources see them.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace troupe::jetstream {
+
+/// A status, an advisory or a request.
+struct notice {
+  std::string to;
+  std::string headers{};
+  std::string body{};
+  std::string reply{};
+  bool wants_no_responders = false;
+};
+
+/// Both calls are allowed in the middle of a match.
+class stream_port {
+public:
+  virtual bool has_interest(std::string_view subject) const = 0;
+  /// Publishes in this turn, after the slice of deliveries that is under way.
+  virtual void post(notice what) = 0;
+
+protected:
+  ~stream_port() = default;
+};
+
+} // namespace troupe::jetstream
