@@ -16,6 +16,7 @@
 #include "actors/main/process_windows.hpp"
 #include "actors/main/send_signal.hpp"
 #include "actors/main/service_notify.hpp"
+#include "actors/main/store_command.hpp"
 #include "actors/main/subject_warnings.hpp"
 #include "actors/main/system_hooks.hpp"
 #include "actors/node/node.hpp"
@@ -199,6 +200,7 @@ int main(int argc, char** argv) {
   using namespace troupe;
   std::vector<std::string> args(argv + 1, argv + argc);
   hide_arguments(argc, argv);
+  if (!args.empty() && args[0] == "store") return run_store_command(std::span{args}.subspan(1));
   config::cli_result cli = config::parse_command_line(args, environment());
   if (!cli.output.empty()) std::fputs(cli.output.c_str(), stdout);
   if (!cli.diagnostics.empty()) std::fputs(cli.diagnostics.c_str(), stderr);

@@ -87,6 +87,8 @@ Common Options:
         --help_tls                   Show help on TLS
         --help_config                Show all options of the configuration file, as a page
 
+`troupe store --help` shows how to check, dump and import the streams of a stopped server.
+
 )";
 
 } // namespace

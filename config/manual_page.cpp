@@ -42,13 +42,28 @@ std::string flag_entry(const flag_help& flag) {
 constexpr std::string_view command_intro = R"(.SH SYNOPSIS
 .B troupe
 .RI [ options ]
+.br
+.B troupe store
+.I command
 .SH DESCRIPTION
 .B troupe
 is a messaging server that speaks NATS. It takes the flags and configuration files of nats\-server.
 Flags win over the file, the file over defaults. A flag takes one dash or two, and its value after a blank or "=".
 )";
 
-constexpr std::string_view command_rest = R"(.SH SIGNALS
+constexpr std::string_view command_rest = R"(.SH STORE COMMANDS
+They work on the store_dir of a stopped server. With \fB\-c\fR \fIfile\fR they take the key of an encrypted store from
+its configuration file. They end with 1 after damage or an error, with 2 after wrong use.
+.TP
+.BI "troupe store check " dir
+Read every record and name what is damaged. Changes nothing.
+.TP
+.BI "troupe store dump " "dir \fR[\fPstream\fR]"
+Print streams, consumers and messages, a line of JSON for each. Changes nothing.
+.TP
+.BI "troupe store import " "from \fR[\fPdir\fR]"
+Copy the streams and consumers of nats\-server, whose files stay as they are.
+.SH SIGNALS
 .TP
 .BR INT ", " TERM
 End, after clients were sent what they are owed.

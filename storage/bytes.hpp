@@ -11,6 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/result.hpp"
+
 namespace troupe::storage::format {
 
 static_assert(std::endian::native == std::endian::little, "files are little endian");
@@ -69,6 +71,11 @@ constexpr uint64_t at_distance(uint64_t from, uint64_t n) {
 
 inline bool all_zero(std::string_view bytes) {
   return bytes.empty() || (bytes[0] == 0 && bytes.substr(1) == bytes.substr(0, bytes.size() - 1));
+}
+
+inline error newer_format(uint16_t version, uint16_t known) {
+  return {errc::unavailable, "the file has format " + std::to_string(version)
+                                 + ", this release reads formats up to " + std::to_string(known)};
 }
 
 /// Takes fields from the front. After the first that is missing, all are 0 or empty.

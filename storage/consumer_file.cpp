@@ -40,14 +40,15 @@ bool is_full(const result<void>& how) { return !how && how.error().code == errc:
 
 } // namespace
 
-std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt) {
+std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
+                            const data_key* key) {
   std::string log(format::log_header_bytes, '\0');
   consumer_changes changes;
   std::string record;
   const auto end_record = [&] {
     record = changes.take(std::move(record));
     if (record.empty()) return;
-    format::seal_log_record(record, salt, 0);
+    format::seal_log_record(record, salt, 0, key);
     log += record;
   };
   for (const stored_consumer& consumer : consumers) {
@@ -63,6 +64,7 @@ std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t
   }
   format::log_header header;
   header.salt = salt;
+  header.cipher = key != nullptr ? 1 : 0;
   header.snapshot_bytes = log.size();
   log.replace(0, format::log_header_bytes, format::encode_log_header(header));
   return log;
@@ -71,28 +73,35 @@ std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t
 consumer_file::consumer_file(file_system& files, const std::string& directory)
     : files_(files), directory_(directory), path_(directory + "/consumers.log") {}
 
+std::shared_ptr<consumer_file::life> consumer_file::new_life() const {
+  auto fresh = std::make_shared<life>();
+  fresh->path = path_;
+  fresh->salt = randombytes_random();
+  return fresh;
+}
+
 // Opening.
 
 result<consumer_file::opened> consumer_file::open(file_system& files, const std::string& directory,
-                                                  stream_seq last) {
+                                                  stream_seq last, data_key_ptr key) {
   opened into;
   into.file.reset(new consumer_file{files, directory});
+  into.file->key_ = std::move(key);
   if (auto done = into.file->recover(into, last); !done) return done.error();
   return into;
 }
 
 result<void> consumer_file::recover(opened& into, stream_seq last) {
-  now_ = std::make_shared<life>();
-  now_->salt = randombytes_random();
+  now_ = new_life();
   const auto log = read_file(files_, path_);
   if (!log) {
     if (log.error().code != errc::not_found) return log.error();
-    waiting_ = encode_snapshot({}, now_->salt);
+    waiting_ = encode_snapshot({}, now_->salt, key_.get());
     now_->limit = limit_after(waiting_.size());
     return {};
   }
   consumer_replay replay;
-  if (auto done = replay.run(*log); !done)
+  if (auto done = replay.run(*log, key_.get()); !done)
     return error{done.error().code, path_ + ": " + done.error().context};
   into.consumers = replay.take();
   for (const std::string& note : replay.notes())
@@ -103,31 +112,28 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
     if (auto done = replace_file(files_, path_ + ".damaged", *log); !done) return done;
   for (stored_consumer& consumer : into.consumers)
     is_changed |= forget_after(consumer.state, last);
-  if (is_changed) return replace(into.consumers);
-
-  auto handle = files_.open(path_);
-  if (!handle) return handle.error();
   const format::log_header& header = replay.header();
-  *now_ = {std::move(*handle),
-           replay.end(),
-           replay.durable(),
-           log->size(),
-           limit_after(header.snapshot_bytes),
-           header.salt,
-           true};
+  if (is_changed || (key_ && header.cipher == 0)) return replace(into.consumers);
+
+  now_->end = replay.end();
+  now_->durable = replay.durable();
+  now_->allocated = replay.is_torn() ? now_->end : log->size();
+  now_->limit = limit_after(header.snapshot_bytes);
+  now_->salt = header.salt;
+  now_->named = true;
   if (!replay.is_torn()) return {};
-  now_->allocated = now_->end;
-  if (auto done = now_->handle->truncate(now_->end); !done) return done;
-  return now_->handle->sync_data();
+  const auto handle = files_.open(path_);
+  if (!handle) return handle.error();
+  if (auto done = (*handle)->truncate(now_->end); !done) return done;
+  return (*handle)->sync_data();
 }
 
 result<void> consumer_file::replace(std::span<const stored_consumer> consumers) {
-  const std::string snapshot = encode_snapshot(consumers, now_->salt);
+  const std::string snapshot = encode_snapshot(consumers, now_->salt, key_.get());
   if (auto done = replace_file(files_, path_, snapshot); !done) return done;
-  auto handle = files_.open(path_);
-  if (!handle) return handle.error();
-  const uint64_t size = snapshot.size();
-  *now_ = {std::move(*handle), size, size, size, limit_after(size), now_->salt, true};
+  now_->end = now_->durable = now_->allocated = snapshot.size();
+  now_->limit = limit_after(snapshot.size());
+  now_->named = true;
   return {};
 }
 
@@ -135,9 +141,11 @@ result<void> consumer_file::replace(std::span<const stored_consumer> consumers) 
 
 result<consumer_file::written> consumer_file::write(std::string& record) {
   if (!record.empty()) {
-    format::seal_log_record(record, now_->salt, now_->durable);
+    format::seal_log_record(record, now_->salt, now_->durable, key_.get());
     waiting_ += record;
   }
+  if (now_->named)
+    if (auto done = now_->open(files_); !done) return done.error();
   // One that has no name yet is still to replace the last one.
   if (now_->named && now_->end + waiting_.size() > now_->limit) {
     const auto done = write_snapshot();
@@ -157,7 +165,7 @@ result<std::vector<stored_consumer>> consumer_file::read_again() {
   log.resize(*got);
   log += waiting_;
   consumer_replay replay;
-  if (auto done = replay.run(log); !done) return done.error();
+  if (auto done = replay.run(log, key_.get()); !done) return done.error();
   std::vector<stored_consumer> consumers = replay.take();
   // The owner's states are right, but the next start would not find them.
   if (replay.is_damaged() || replay.end() != log.size())
@@ -168,9 +176,8 @@ result<std::vector<stored_consumer>> consumer_file::read_again() {
 result<void> consumer_file::write_snapshot() {
   const auto consumers = read_again();
   if (!consumers) return consumers.error();
-  auto next = std::make_shared<life>();
-  next->salt = randombytes_random();
-  const std::string snapshot = encode_snapshot(*consumers, next->salt);
+  auto next = new_life();
+  const std::string snapshot = encode_snapshot(*consumers, next->salt, key_.get());
   next->end = next->allocated = snapshot.size();
   next->limit = limit_after(snapshot.size());
   auto created = files_.create(path_ + ".new");
@@ -208,14 +215,14 @@ result<void> consumer_file::append() {
 }
 
 result<void> consumer_file::sync(const written& what, bool now) {
-  if (!what.in || (what.in->named && !now) || what.in->durable == what.in->end) return {};
-  if (auto done = what.in->handle->sync_data(); !done) return done;
-  what.in->durable = what.in->end;
-  return {};
+  if (!what.in || (what.in->named && !now)) return {};
+  return what.in->sync(files_);
 }
 
 result<void> consumer_file::finish(const written& what) {
-  if (!what.in || what.in->named) return {};
+  if (!what.in) return {};
+  what.in->close_unless_permitted(files_, file_use::consumers);
+  if (what.in->named) return {};
   if (auto done = files_.rename(path_ + ".new", path_); !done) return done;
   what.in->named = true;
   return files_.sync_directory(directory_);

@@ -17,12 +17,15 @@
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
 #include "storage/consumer_state.hpp"
+#include "storage/data_key.hpp"
 #include "storage/file_system.hpp"
+#include "storage/shared_file.hpp"
 
 namespace troupe::storage {
 
 /// The content of a log that has these consumers and nothing else.
-std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt);
+std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
+                            const data_key* key = nullptr);
 
 class consumer_file {
 public:
@@ -32,14 +35,11 @@ public:
     std::vector<std::string> notes;
   };
   /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
-  static result<opened> open(file_system& files, const std::string& directory, stream_seq last);
+  static result<opened> open(file_system& files, const std::string& directory, stream_seq last,
+                             data_key_ptr key);
 
   /// One life of the file, from a snapshot to the next.
-  struct life {
-    std::shared_ptr<file> handle; // null until a job creates it
-    uint64_t end = 0;
-    uint64_t durable = 0;
-    uint64_t allocated = 0;
+  struct life : shared_file {
     uint64_t limit = 0; // a log of this size is replaced
     uint32_t salt = 0;
     bool named = false; // false while it stands beside the one that it replaces
@@ -59,6 +59,7 @@ public:
 private:
   consumer_file(file_system& files, const std::string& directory);
 
+  std::shared_ptr<life> new_life() const;
   result<void> recover(opened& into, stream_seq last);
   result<void> replace(std::span<const stored_consumer> consumers);
   result<std::vector<stored_consumer>> read_again();
@@ -68,6 +69,7 @@ private:
   file_system& files_;
   std::string directory_;
   std::string path_;
+  data_key_ptr key_;
   std::shared_ptr<life> now_;
   std::string waiting_; // records that are not in the file, as they will stand there
 };

@@ -26,6 +26,7 @@ std::string encode_log_header(const log_header& header) {
   put(to + 8, header.version);
   put(to + 10, header.lowest_reader);
   put(to + 12, static_cast<uint16_t>(log_header_bytes));
+  put(to + 14, header.cipher);
   put(to + 16, header.salt);
   put(to + 24, header.snapshot_bytes);
   put(to + log_header_bytes - 4, crc32c({to, log_header_bytes - 4}));
@@ -42,19 +43,20 @@ result<log_header> decode_log_header(std::string_view bytes) {
   if (get<uint32_t>(bytes.data() + end) != crc32c(bytes.substr(0, end))) return damaged;
   header.version = get<uint16_t>(bytes.data() + 8);
   header.lowest_reader = get<uint16_t>(bytes.data() + 10);
-  if (header.lowest_reader > current_log)
-    return error{errc::unavailable, "the file has format " + std::to_string(header.version)
-                                        + ", this release reads formats up to "
-                                        + std::to_string(current_log)};
+  if (header.lowest_reader > current_log) return newer_format(header.version, current_log);
+  header.cipher = get<uint8_t>(bytes.data() + 14);
   header.salt = get<uint32_t>(bytes.data() + 16);
   header.snapshot_bytes = get<uint64_t>(bytes.data() + 24);
   return header;
 }
 
-void seal_log_record(std::span<char> record, uint32_t salt, uint64_t durable) {
+void seal_log_record(std::string& record, uint32_t salt, uint64_t durable, const data_key* key) {
+  if (key != nullptr) key->encrypt_from(record, log_record_bytes, log_context);
+  const auto kind = key != nullptr ? log_record_kind::encrypted : log_record_kind::changes;
   char* const to = record.data();
   std::memcpy(to, record_magic.data(), record_magic.size());
-  put(to + 8, static_cast<uint32_t>(record.size() - log_record_bytes));
+  put(to + 8,
+      static_cast<uint32_t>(record.size() - log_record_bytes) | static_cast<uint32_t>(kind) << 28);
   put(to + 12, salt);
   put(to + 16, durable);
   put(to + 4, crc32c({to + 8, record.size() - 8}));

@@ -1,4 +1,5 @@
-// How consumers.log is written: a header, then records of changes. docs/storage.md has the bytes.
+// How consumers.log is written: a header, then records of changes. docs/storage-format.md has the
+// bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved
 // bytes, as kinds of records, or behind a higher `lowest_reader`.
@@ -15,6 +16,7 @@
 
 #include "protocol/result.hpp"
 #include "storage/bytes.hpp"
+#include "storage/data_key.hpp"
 
 namespace troupe::storage::format {
 
@@ -22,10 +24,13 @@ inline constexpr uint16_t current_log = 1; // written, and the highest that is r
 inline constexpr size_t log_header_bytes = 64;
 inline constexpr size_t log_record_bytes = 24;
 
+inline constexpr std::string_view log_context = "consumers"; // of the encryption
+
 struct log_header {
   uint16_t version = current_log;
   uint16_t lowest_reader = 1;        // a reader that does not know this format refuses the file
   uint16_t bytes = log_header_bytes; // where the first record begins
+  uint8_t cipher = 0;                // 1: the changes are encrypted
   uint32_t salt = 0;                 // random; tells the lives of the file apart
   uint64_t snapshot_bytes = 0;       // the file was durable up to here before it got its name
 };
@@ -36,6 +41,7 @@ result<log_header> decode_log_header(std::string_view bytes);
 
 enum class log_record_kind : uint8_t {
   changes = 0,
+  encrypted = 1, // changes, followed by a seal
   // A reader passes over kinds from 8 on that it does not know, and refuses the others.
   optional = 8,
 };
@@ -46,8 +52,10 @@ struct log_record {
   std::string_view body;
 };
 
-/// Fills in the head of a record of changes, the first log_record_bytes of `record`.
-void seal_log_record(std::span<char> record, uint32_t salt, uint64_t durable);
+/// Fills in the head of a record of changes, the first log_record_bytes of `record`. A key encrypts
+/// the changes.
+void seal_log_record(std::string& record, uint32_t salt, uint64_t durable,
+                     const data_key* key = nullptr);
 /// Nothing if the bytes do not begin with an intact record of the file with that salt.
 std::optional<log_record> decode_log_record(std::string_view bytes, uint32_t salt);
 /// The next place at or after `from` where an intact record begins; npos if there is none.

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/journal.hpp"
+
 namespace troupe::storage {
 
 // Jobs.
@@ -15,6 +17,10 @@ result<void> consumer_job::write() {
   if (!done) return done.error();
   written_ = std::move(*done);
   return {};
+}
+
+void consumer_job::offer(journal& shared) {
+  if (sync_ && written_.in && written_.in->named) shared.offer(*written_.in);
 }
 
 result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
@@ -29,9 +35,10 @@ result<void> consumer_job::run() {
 
 // The log.
 
-result<std::unique_ptr<consumer_log>>
-consumer_log::open(file_system& files, const std::string& directory, stream_seq last) {
-  auto opened = consumer_file::open(files, directory, last);
+result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
+                                                         const std::string& directory,
+                                                         stream_seq last, data_key_ptr key) {
+  auto opened = consumer_file::open(files, directory, last, std::move(key));
   if (!opened) return opened.error();
   std::unique_ptr<consumer_log> log{new consumer_log};
   log->file_ = std::move(opened->file);

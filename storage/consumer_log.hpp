@@ -32,6 +32,7 @@ namespace troupe::storage {
 class consumer_job {
 public:
   result<void> write();
+  void offer(journal& shared);
   result<void> sync();
   result<void> finish();
   /// All three.
@@ -61,9 +62,10 @@ public:
   /// the messages that get these sequences next.
   ///
   /// Damage is no error but a note; consumers that it hit start again behind their ack floor.
-  /// `unavailable`: a newer release wrote the file; the text names file and format.
-  static result<std::unique_ptr<consumer_log>> open(file_system& files,
-                                                    const std::string& directory, stream_seq last);
+  /// `unavailable`: a newer release wrote the file; the text names file and format. `key` is
+  /// stream_meta::key.
+  static result<std::unique_ptr<consumer_log>>
+  open(file_system& files, const std::string& directory, stream_seq last, data_key_ptr key = {});
 
   /// What open() found, in the order of the numbers. Gives it away: the log does not keep it.
   std::vector<stored_consumer> take_consumers() { return std::move(consumers_); }

@@ -149,7 +149,8 @@ size_t consumer_replay::vouched(std::string_view log, size_t at) const {
   return durable;
 }
 
-result<void> consumer_replay::run(std::string_view log) {
+result<void> consumer_replay::run(std::string_view log, const data_key* key) {
+  std::string plain;
   if (auto done = read_header(log); !done) return done;
   while (end_ < log.size()) {
     const std::string_view rest = log.substr(end_);
@@ -166,8 +167,13 @@ result<void> consumer_replay::run(std::string_view log) {
       continue;
     }
     durable_ = std::max<size_t>(durable_, record->durable);
-    if (record->kind == format::log_record_kind::changes) {
-      const outcome how = apply(record->body);
+    const bool is_encrypted = record->kind == format::log_record_kind::encrypted;
+    if (is_encrypted && key == nullptr)
+      return error{errc::unauthorized, "the file is encrypted, and its stream has no key"};
+    if (is_encrypted && !key->decrypt_all(plain.assign(record->body), format::log_context)) {
+      note(end_, ": changes cannot be decrypted");
+    } else if (is_encrypted || record->kind == format::log_record_kind::changes) {
+      const outcome how = apply(is_encrypted ? plain : record->body);
       if (how == outcome::unknown) return too_new();
       if (how == outcome::malformed) note(end_, ": a change makes no sense");
     } else if (record->kind < format::log_record_kind::optional) {

@@ -48,8 +48,9 @@ private:
 
 class consumer_replay {
 public:
-  /// The whole content of a log. Fails only if a newer release wrote it: `unavailable`.
-  result<void> run(std::string_view log);
+  /// The whole content of a log. Fails only if a newer release wrote it (`unavailable`), or if it
+  /// needs a key and there is none (`unauthorized`).
+  result<void> run(std::string_view log, const data_key* key = nullptr);
 
   const format::log_header& header() const { return header_; }
   /// Where the next record belongs.

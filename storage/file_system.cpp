@@ -25,11 +25,25 @@ result<std::string> read_file(file_system& files, const std::string& path) {
   if (!opened) return opened.error();
   const auto size = (*opened)->size();
   if (!size) return size.error();
-  std::string content(*size, '\0');
-  const auto got = (*opened)->read_at(content.data(), content.size(), 0, wait_mode::may_wait);
+  return read_part(**opened, 0, *size);
+}
+
+result<std::string> read_part(file& from, uint64_t offset, size_t size) {
+  std::string content(size, '\0');
+  const auto got = from.read_at(content.data(), size, offset, wait_mode::may_wait);
   if (!got) return got.error();
   content.resize(*got);
   return content;
+}
+
+result<void> write_part(file& to, uint64_t offset, std::string_view bytes) {
+  const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};
+  return to.write_at({&piece, 1}, offset);
+}
+
+result<void> remove_file(file_system& files, const std::string& path) {
+  auto done = files.remove(path);
+  return !done && done.error().code == errc::not_found ? result<void>{} : done;
 }
 
 result<void> replace_file(file_system& files, const std::string& path, std::string_view content) {
@@ -37,8 +51,7 @@ result<void> replace_file(file_system& files, const std::string& path, std::stri
   {
     auto created = files.create(fresh);
     if (!created) return created.error();
-    const iovec piece{const_cast<char*>(content.data()), content.size()};
-    if (auto done = (*created)->write_at({&piece, 1}, 0); !done) return done;
+    if (auto done = write_part(**created, 0, content); !done) return done;
     if (auto done = (*created)->sync_data(); !done) return done;
   }
   if (auto done = files.rename(fresh, path); !done) return done;

@@ -51,6 +51,10 @@ struct directory_entry {
   bool is_directory = false;
 };
 
+/// How many files may be kept open at most when one more of this use wants to be.
+enum class file_use : uint16_t { consumers = 128, appending = 256, reading = 384 };
+using open_permit = std::shared_ptr<const void>;
+
 class file_system {
 public:
   virtual ~file_system() = default;
@@ -71,7 +75,21 @@ public:
   /// Nobody else gets the lock until the returned value is gone; the error is
   /// `unavailable` if somebody has it.
   virtual result<std::shared_ptr<void>> lock(const std::string& path) = 0;
+
+  /// A file stays open between its uses only with a permit; null if too many are out.
+  open_permit permit(file_use use) const {
+    return permits_.use_count() <= static_cast<long>(use) ? permits_ : nullptr;
+  }
+
+private:
+  open_permit permits_ = std::make_shared<char>();
 };
+
+/// Fewer bytes only at the end of the file.
+result<std::string> read_part(file& from, uint64_t offset, size_t size);
+result<void> write_part(file& to, uint64_t offset, std::string_view bytes);
+/// A missing file is no error.
+result<void> remove_file(file_system& files, const std::string& path);
 
 /// The number in a name such as "12.seg"; 0 if the name is another one.
 uint64_t file_number(std::string_view name, std::string_view suffix);

@@ -18,9 +18,16 @@ result<message_view> place::read(std::string& buffer, wait_mode mode) const {
     if (*got < size_ && mode == wait_mode::no_wait) return error{errc::unavailable, "would wait"};
     bytes = {buffer.data(), *got};
   }
-  const auto found = format::decode_record(bytes);
-  if (!found || found->message.sequence != sequence_ || found->kind != format::record_kind::message)
-    return error{errc::malformed, "message " + std::to_string(value(sequence_)) + " is damaged"};
+  return read_message(bytes, sequence_, key_.get(), buffer);
+}
+
+result<message_view> read_message(std::string_view record, stream_seq sequence, const data_key* key,
+                                  std::string& buffer) {
+  if (key != nullptr && record.data() != buffer.data()) record = buffer.assign(record);
+  auto found = format::decode_record(record);
+  if (!found || found->message.sequence != sequence
+      || !format::open_message(*found, buffer.data(), key))
+    return error{errc::malformed, "message " + std::to_string(value(sequence)) + " is damaged"};
   return found->message;
 }
 

@@ -12,6 +12,7 @@
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
+#include "storage/data_key.hpp"
 #include "storage/file_system.hpp"
 
 namespace troupe::storage {
@@ -33,13 +34,21 @@ struct block {
   size_t used = 0;
 };
 
+/// Checks a record; with a key it is decrypted into `buffer`, which may hold it already.
+result<message_view> read_message(std::string_view record, stream_seq sequence, const data_key* key,
+                                  std::string& buffer);
+
 class place {
 public:
   place() = default;
-  place(std::shared_ptr<const block> in, size_t offset, size_t size, stream_seq sequence)
-      : block_(std::move(in)), offset_(offset), size_(size), sequence_(sequence) {}
-  place(std::shared_ptr<file> in, uint64_t offset, size_t size, stream_seq sequence)
-      : file_(std::move(in)), offset_(offset), size_(size), sequence_(sequence) {}
+  place(std::shared_ptr<const block> in, size_t offset, size_t size, stream_seq sequence,
+        data_key_ptr key)
+      : block_(std::move(in)), offset_(offset), size_(size), sequence_(sequence),
+        key_(std::move(key)) {}
+  place(std::shared_ptr<file> in, uint64_t offset, size_t size, stream_seq sequence,
+        data_key_ptr key)
+      : file_(std::move(in)), offset_(offset), size_(size), sequence_(sequence),
+        key_(std::move(key)) {}
 
   stream_seq sequence() const { return sequence_; }
   /// True if reading takes no system call.
@@ -58,6 +67,7 @@ private:
   uint64_t offset_ = 0;
   size_t size_ = 0;
   stream_seq sequence_{};
+  data_key_ptr key_;
 };
 
 } // namespace troupe::storage

@@ -16,13 +16,23 @@ uint64_t message_index::accounted(size_t record_size, bool has_headers) const {
   return texts + 30 + (has_headers ? 4 : 0);
 }
 
-message_index::spot message_index::slot_of(stream_seq sequence) const {
+uint64_t message_index::accounted(const spot& at) const {
+  const size_t seal = at.in->has_encrypted_records() ? seal_bytes : 0;
+  return accounted(at.in->index.size(at.slot) - seal, at.in->index.has_headers(at.slot));
+}
+
+std::deque<std::shared_ptr<segment>>::const_iterator
+message_index::segment_from(stream_seq sequence) const {
   auto at = segments.end();
   if (segments.empty() || sequence < segments.back()->index.first())
     at = std::upper_bound(segments.begin(), segments.end(), sequence,
                           [](stream_seq s, const auto& in) { return s < in->index.first(); });
-  if (at == segments.begin()) return {};
-  segment* const in = std::prev(at)->get();
+  return at == segments.begin() ? at : std::prev(at);
+}
+
+message_index::spot message_index::slot_of(stream_seq sequence) const {
+  if (segments.empty()) return {};
+  segment* const in = segment_from(sequence)->get();
   const size_t slot = in->index.find(sequence);
   return slot == segment_index::none ? spot{} : spot{in, slot};
 }
@@ -35,10 +45,7 @@ message_index::spot message_index::find(stream_seq sequence) const {
 
 stream_seq message_index::next_live(stream_seq from) const {
   from = std::max(from, marks.live);
-  auto at = std::upper_bound(segments.begin(), segments.end(), from,
-                             [](stream_seq s, const auto& in) { return s < in->index.first(); });
-  if (at != segments.begin()) --at;
-  for (; at != segments.end(); ++at) {
+  for (auto at = segment_from(from); at != segments.end(); ++at) {
     if ((*at)->messages == 0) continue;
     const segment_index& index = (*at)->index;
     for (size_t slot = index.find_from(from); slot < index.slots(); ++slot)
@@ -62,17 +69,24 @@ stream_seq message_index::next_of_subject(stream_seq sequence) const {
   return at ? at.in->index.next_of_subject(at.slot) : stream_seq{};
 }
 
-void message_index::add(const message_view& message, uint64_t offset, size_t record_size) {
+void message_index::add_slot(stream_seq sequence, uint64_t offset, size_t record_size,
+                             bool has_headers) {
   segment& in = *segments.back();
-  const bool has_headers = !message.headers.empty();
-  const uint64_t size = accounted(record_size, has_headers);
-  in.index.push(message.sequence, offset, record_size, has_headers);
+  const uint64_t size =
+      accounted(record_size - (in.has_encrypted_records() ? seal_bytes : 0), has_headers);
+  in.index.push(sequence, offset, record_size, has_headers);
   ++in.messages;
   in.bytes += size;
   in.record_bytes += size;
-  in.last_time = std::max(in.last_time, message.time);
+  in.live_record_bytes += record_size;
   ++messages_;
   bytes_ += size;
+}
+
+void message_index::add(const message_view& message, uint64_t offset, size_t record_size) {
+  add_slot(message.sequence, offset, record_size, !message.headers.empty());
+  segment& in = *segments.back();
+  in.last_time = std::max(in.last_time, message.time);
   marks.next = message.sequence + 1;
   marks.last_time = message.time;
 
@@ -129,7 +143,8 @@ void message_index::find_last(entry& e) const {
 }
 
 void message_index::take_off(const spot& at) {
-  const uint64_t size = accounted(at.in->index.size(at.slot), at.in->index.has_headers(at.slot));
+  const uint64_t size = accounted(at);
+  at.in->live_record_bytes -= at.in->index.size(at.slot);
   --at.in->messages;
   at.in->bytes -= size;
   --messages_;
@@ -169,6 +184,7 @@ removed message_index::remove_before(stream_seq sequence) {
     if (whole || sequence >= marks.next) {
       messages_ -= std::exchange(in.messages, 0);
       bytes_ -= std::exchange(in.bytes, 0);
+      in.live_record_bytes = 0;
       continue;
     }
     for (size_t slot = in.index.find_from(marks.live);
@@ -227,35 +243,34 @@ void message_index::drop_ghosts() {
 }
 
 void message_index::mark_removed(sequence_range range) {
-  const stream_seq end = range.first + range.count;
-  for (const auto& in : segments) {
-    if (in->index.first() >= end) break;
-    for (size_t slot = in->index.find_from(range.first);
-         slot < in->index.slots() && in->index.sequence(slot) < end; ++slot)
-      if (in->index.live(slot)) {
-        take_off({in.get(), slot});
-        in->index.remove(slot, true);
-      }
-  }
+  visit_slots(range, [&](segment& in, size_t slot) {
+    if (!in.index.live(slot)) return;
+    take_off({&in, slot});
+    in.index.remove(slot, false);
+  });
 }
 
-void message_index::recount() {
+removed message_index::remove_unreadable(stream_seq sequence) {
+  const removed gone{1, accounted(find(sequence))};
+  mark_removed({sequence, 1});
   std::vector<std::pair<std::string, entry>> changed;
   subjects_.visit("", [&](std::string_view subject, entry e) {
-    const uint32_t before = e.messages;
+    const entry before = e;
     recount(e);
-    if (e.messages != before) changed.emplace_back(subject, e);
+    if (e.messages != before.messages || e.first != before.first || e.last != before.last)
+      changed.emplace_back(subject, e);
     return true;
   });
   for (const auto& [subject, e] : changed)
     if (e.messages > 0) subjects_.put(subject, e);
     else subjects_.erase(subject);
+  find_first();
+  return gone;
 }
 
-void message_index::begin_at(stream_seq live) {
+void message_index::find_first() {
   marks.live = messages_ == 0 ? marks.next : next_live(marks.live);
   forget_if_empty();
-  remove_before(std::min(live, marks.next));
 }
 
 void message_index::recount(entry& e) {

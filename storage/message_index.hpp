@@ -73,19 +73,35 @@ public:
   bool settle(size_t at_most);
   bool is_unsettled() const { return unsettled_; }
 
-  /// While a stream is opened: messages that were removed; their subjects still count them.
-  void mark_removed(sequence_range range);
-  /// Puts the subjects in order after that.
-  void recount();
-  /// Ends the opening: what is before `live` is gone.
-  void begin_at(stream_seq live);
+  /// visit(segment, slot) for all slots in a range, also dead ones.
+  template <class F>
+  void visit_slots(sequence_range range, F&& visit) const {
+    for (auto in = segment_from(range.first);
+         in != segments.end() && (*in)->index.first() < end_of(range); ++in) {
+      const segment_index& index = (*in)->index;
+      for (size_t slot = index.find_from(range.first);
+           slot < index.slots() && index.sequence(slot) < end_of(range); ++slot)
+        visit(**in, slot);
+    }
+  }
+  /// Removes a message whose subject is unknown. O(messages).
+  removed remove_unreadable(stream_seq sequence);
   /// Lets go of segments at the front whose file is removed.
   void drop_ghosts();
 
   /// What a record counts.
   uint64_t accounted(size_t record_size, bool has_headers) const;
+  uint64_t accounted(const spot& at) const;
 
 private:
+  friend class index_builder;
+
+  /// The last one that does not begin behind the sequence, or else the first.
+  std::deque<std::shared_ptr<segment>>::const_iterator segment_from(stream_seq sequence) const;
+  void add_slot(stream_seq sequence, uint64_t offset, size_t record_size, bool has_headers);
+  /// Their subjects count them until recount().
+  void mark_removed(sequence_range range);
+  void find_first();
   spot slot_of(stream_seq sequence) const;
   void take_off(const spot& at);
   /// The same in steps: an entry that is not done yet begins before marks.live.

@@ -1,108 +1,103 @@
 #include "storage/meta_format.hpp"
 
-#include <cstring>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "protocol/compress/crc32c.hpp"
+#include "storage/bytes.hpp"
 
 namespace troupe::storage {
 namespace {
 
 constexpr std::string_view stream_magic{"TRPstr\r\n", 8};
+constexpr std::string_view encrypted_magic{"TRPenc\r\n", 8};
 constexpr std::string_view store_magic{"TRPsto\r\n", 8};
 constexpr uint16_t meta_format = 1;
-constexpr size_t head_bytes = 16; // magic, format, lowest reader, sum of the rest
-
-template <class T>
-void add(std::string& out, T number) {
-  char bytes[sizeof number];
-  std::memcpy(bytes, &number, sizeof number);
-  out.append(bytes, sizeof number);
-}
-
-void add_text(std::string& out, std::string_view text) {
-  add(out, static_cast<uint32_t>(text.size()));
-  out.append(text);
-}
-
-template <class T>
-bool take(std::string_view& rest, T& number) {
-  if (rest.size() < sizeof number) return false;
-  std::memcpy(&number, rest.data(), sizeof number);
-  rest.remove_prefix(sizeof number);
-  return true;
-}
-
-bool take_meta_text(std::string_view& rest, std::string& text) {
-  uint32_t size = 0;
-  if (!take(rest, size) || rest.size() < size) return false;
-  text = rest.substr(0, size);
-  rest.remove_prefix(size);
-  return true;
-}
+constexpr size_t meta_salt_bytes = 16;
 
 std::string with_head(std::string_view magic, std::string_view body) {
   std::string out{magic};
-  add(out, meta_format);
-  add(out, meta_format); // the lowest format that a reader has to know
-  add(out, crc32c(body));
+  format::put_fixed(out, meta_format);
+  format::put_fixed(out, meta_format); // the lowest format that a reader has to know
+  format::put_fixed(out, crc32c(body));
   return out.append(body);
 }
 
 error damaged_meta() { return {errc::malformed, "the file is damaged"}; }
 
 result<std::string_view> body_of(std::string_view bytes, std::string_view magic) {
-  if (!bytes.starts_with(magic) || bytes.size() < head_bytes) return damaged_meta();
-  std::string_view head = bytes.substr(magic.size());
-  uint16_t format = 0, lowest = 0;
-  uint32_t sum = 0;
-  take(head, format);
-  take(head, lowest);
-  take(head, sum);
-  const std::string_view body = bytes.substr(head_bytes);
-  if (sum != crc32c(body)) return damaged_meta();
-  if (lowest > meta_format)
-    return error{errc::unavailable, "the file has format " + std::to_string(format)
-                                        + ", this release reads formats up to "
-                                        + std::to_string(meta_format)};
-  return body;
+  format::byte_reader in{bytes};
+  const bool has_magic = in.bytes(magic.size()) == magic;
+  const auto version = in.fixed<uint16_t>();
+  const auto lowest = in.fixed<uint16_t>();
+  const auto sum = in.fixed<uint32_t>();
+  if (!has_magic || !in.ok() || sum != crc32c(in.rest())) return damaged_meta();
+  if (lowest > meta_format) return format::newer_format(version, meta_format);
+  return in.rest();
+}
+
+result<stream_meta> take_meta_fields(format::byte_reader& in) {
+  stream_meta meta;
+  meta.id = in.fixed<uint64_t>();
+  meta.created = in.fixed<int64_t>();
+  for (std::string* text : {&meta.account, &meta.name, &meta.config})
+    *text = in.bytes(in.fixed<uint32_t>());
+  if (!in.ok()) return damaged_meta();
+  return meta;
 }
 
 } // namespace
 
-std::string encode_stream_meta(const stream_meta& meta) {
-  std::string body;
-  add(body, meta.id);
-  add(body, meta.created);
-  add_text(body, meta.account);
-  add_text(body, meta.name);
-  add_text(body, meta.config);
-  return with_head(stream_magic, body);
+std::string encode_stream_meta(const stream_meta& meta, const store_keys& keys) {
+  const std::string salt = meta.key ? random_bytes(meta_salt_bytes) : "";
+  std::string body = salt;
+  if (meta.key) format::put_sized(body, meta.key->secret());
+  format::put_fixed(body, meta.id);
+  format::put_fixed(body, meta.created);
+  for (const std::string* text : {&meta.account, &meta.name, &meta.config}) {
+    format::put_fixed(body, static_cast<uint32_t>(text->size()));
+    body += *text;
+  }
+  if (!meta.key) return with_head(stream_magic, body);
+  data_key{salt + keys.key, keys.cipher}.encrypt_from(body, salt.size(), "meta");
+  return with_head(encrypted_magic, body);
 }
 
-result<stream_meta> decode_stream_meta(std::string_view bytes) {
-  auto body = body_of(bytes, stream_magic);
+result<stream_meta> decode_stream_meta(std::string_view bytes, const store_keys& keys) {
+  const bool is_encrypted = bytes.starts_with(encrypted_magic);
+  const auto body = body_of(bytes, is_encrypted ? encrypted_magic : stream_magic);
   if (!body) return body.error();
-  stream_meta meta;
-  if (take(*body, meta.id) && take(*body, meta.created) && take_meta_text(*body, meta.account)
-      && take_meta_text(*body, meta.name) && take_meta_text(*body, meta.config))
+  format::byte_reader in{*body};
+  if (!is_encrypted) return take_meta_fields(in);
+  if (keys.key.empty())
+    return error{errc::unauthorized, "the stream is encrypted: set `key` in the jetstream block"};
+  const std::string salt{in.bytes(meta_salt_bytes)};
+  for (const std::string* key : {&keys.key, &keys.previous}) {
+    std::string plain{in.rest()};
+    if (key->empty() || !data_key{salt + *key, keys.cipher}.decrypt_all(plain, "meta")) continue;
+    format::byte_reader fields{plain};
+    const std::string secret{fields.sized()};
+    auto meta = take_meta_fields(fields);
+    if (meta) meta->key = std::make_shared<data_key>(secret, keys.cipher);
     return meta;
-  return damaged_meta();
+  }
+  return error{errc::unauthorized,
+               "the stream is encrypted with another key: set that one as `key` "
+               "in the jetstream block, or as `prev_key` to replace it"};
 }
 
 std::string encode_store_meta(uint64_t id) {
   std::string body;
-  add(body, id);
+  format::put_fixed(body, id);
   return with_head(store_magic, body);
 }
 
 result<uint64_t> decode_store_meta(std::string_view bytes) {
-  auto body = body_of(bytes, store_magic);
+  const auto body = body_of(bytes, store_magic);
   if (!body) return body.error();
-  uint64_t id = 0;
-  if (!take(*body, id)) return damaged_meta();
-  return id;
+  if (body->size() < sizeof(uint64_t)) return damaged_meta();
+  return format::get<uint64_t>(body->data());
 }
 
 } // namespace troupe::storage

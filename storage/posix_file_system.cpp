@@ -143,8 +143,7 @@ private:
 };
 
 result<std::shared_ptr<file>> open_file(const std::string& path, int flags) {
-  const int fd =
-      uninterrupted([&] { return ::open(path.c_str(), flags | O_RDWR | O_CLOEXEC, 0600); });
+  const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
   if (fd < 0) return failure((flags & O_CREAT) != 0 ? "creating" : "opening", path);
   return std::shared_ptr<file>{std::make_shared<posix_file>(fd, path)};
 }
@@ -152,11 +151,11 @@ result<std::shared_ptr<file>> open_file(const std::string& path, int flags) {
 } // namespace
 
 result<std::shared_ptr<file>> posix_file_system::create(const std::string& path) {
-  return open_file(path, O_CREAT | O_TRUNC);
+  return open_file(path, O_RDWR | O_CREAT | O_TRUNC);
 }
 
 result<std::shared_ptr<file>> posix_file_system::open(const std::string& path) {
-  return open_file(path, 0);
+  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR);
 }
 
 result<void> posix_file_system::rename(const std::string& from, const std::string& to) {
@@ -216,8 +215,8 @@ result<void> posix_file_system::sync_directory(const std::string& path) {
 }
 
 result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {
-  auto held =
-      std::make_shared<descriptor>(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  const int flags = access_ == file_access::read_only ? O_RDONLY : O_RDWR | O_CREAT;
+  auto held = std::make_shared<descriptor>(::open(path.c_str(), flags | O_CLOEXEC, 0600));
   if (held->fd < 0) return failure("opening", path);
   if (uninterrupted([&] { return ::flock(held->fd, LOCK_EX | LOCK_NB); }) == 0)
     return std::shared_ptr<void>{std::move(held)};

@@ -3,19 +3,37 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <utility>
 
+#include "storage/segment_format.hpp"
 #include "storage/segment_index.hpp"
-#include "storage/write_job.hpp"
+#include "storage/shared_file.hpp"
 
 namespace troupe::storage {
 
 struct segment {
-  segment(uint64_t n, stream_seq first) : number(n), last_number(n), index(first) {}
+  segment(const format::segment_header& header, std::string path)
+      : number(header.number), last_number(header.last_number), salt(header.salt),
+        file(std::make_shared<shared_file>()), index(header.first), last_time(header.last_time),
+        is_encrypted(header.cipher != 0), is_compressed(header.codec != 0),
+        is_copy(header.complete_bytes != 0) {
+    file->path = std::move(path);
+  }
+
+  /// The file has so many bytes, all durable.
+  void set_stored(uint64_t size) {
+    end = written = durable = file->end = file->durable = file->allocated = size;
+  }
+  bool has_encrypted_records() const { return is_encrypted && !is_compressed; }
+  /// Another thread may read its file as a whole.
+  bool is_settled() const { return file && durable >= end && !is_damaged; }
 
   uint64_t number;
   uint64_t last_number; // greater than `number` for a copy of several
   uint64_t salt = 0;
-  std::shared_ptr<shared_file> file; // null once it is removed; its slots may still lead on
+  std::shared_ptr<shared_file> file;      // null once it is removed; its slots may still lead on
+  std::shared_ptr<storage::file> unnamed; // a copy, until it has its name
   segment_index index;
 
   uint64_t end = 0;     // of what is staged
@@ -23,12 +41,15 @@ struct segment {
   uint64_t durable = 0; // up to here it survives a power cut
 
   uint64_t messages = 0;
-  uint64_t bytes = 0;        // of its messages, as they are accounted
-  uint64_t record_bytes = 0; // the same with removed ones that still lie in the file
+  uint64_t bytes = 0;             // of its messages, as they are accounted
+  uint64_t record_bytes = 0;      // the same with removed ones that still lie in the file
+  uint64_t live_record_bytes = 0; // of its messages, as they are stored
   int64_t last_time = 0;
 
   size_t erasures = 0;     // how often bytes in it were overwritten
   bool is_damaged = false; // cannot be copied
+  bool has_summary = false;
+  bool is_encrypted, is_compressed, is_copy;
 };
 
 /// Where a stream begins and ends; each frame carries it.

@@ -55,16 +55,13 @@ result<segment_header> decode_header(std::string_view bytes) {
   header.version = get<uint16_t>(at + 8);
   header.lowest_reader = get<uint16_t>(at + 10);
   header.bytes = static_cast<uint16_t>(size);
-  if (header.lowest_reader > current)
-    return error{errc::unavailable, "the file has format " + std::to_string(header.version)
-                                        + ", this release reads formats up to "
-                                        + std::to_string(current)};
+  if (header.lowest_reader > current) return newer_format(header.version, current);
   header.cipher = get<uint8_t>(at + 14);
   header.codec = get<uint8_t>(at + 15);
-  if (header.cipher != 0 || header.codec != 0)
+  if (header.cipher > 1 || header.codec > 1)
     return error{errc::unavailable, "the file has cipher " + std::to_string(header.cipher)
                                         + " and codec " + std::to_string(header.codec)
-                                        + ", this release knows none"};
+                                        + ", this release knows 0 and 1"};
   header.stream_id = get<uint64_t>(at + 16);
   header.number = get<uint64_t>(at + 24);
   header.last_number = get<uint64_t>(at + 32);
@@ -72,7 +69,8 @@ result<segment_header> decode_header(std::string_view bytes) {
   header.last_time = get<int64_t>(at + 48);
   header.salt = get<uint64_t>(at + 56);
   header.complete_bytes = get<uint64_t>(at + 64);
-  if (header.first > max_sequence) return damaged;
+  if (header.first > max_sequence || (header.codec != 0 && header.complete_bytes < size))
+    return damaged;
   return header;
 }
 
@@ -82,11 +80,18 @@ void encode_frame(const frame_header& frame, char* to) {
   put(to + 8, frame.body_bytes);
   put(to + 12, frame.records);
   put(to + 16, frame.durable);
-  // 20: kind and codec of the body, both 0; 22: reserved.
+  put(to + 20, static_cast<uint8_t>((frame.is_continued ? 1 : 0) | (frame.closes_segment ? 2 : 0)));
   put(to + 24, frame.salt);
   put(to + 32, value(frame.next));
   put(to + 40, value(frame.live));
   put(to + 4, crc32c({to + 8, frame_bytes - 8}));
+}
+
+void append_frame(std::string& out, frame_header frame, std::string_view records) {
+  frame.body_bytes = static_cast<uint32_t>(records.size());
+  out.append(frame_bytes, '\0');
+  encode_frame(frame, &out[out.size() - frame_bytes]);
+  out.append(records);
 }
 
 std::optional<frame_header> decode_frame(std::string_view bytes, uint64_t salt) {
@@ -98,6 +103,8 @@ std::optional<frame_header> decode_frame(std::string_view bytes, uint64_t salt) 
   frame.body_bytes = get<uint32_t>(at + 8);
   frame.records = get<uint32_t>(at + 12);
   frame.durable = get<uint32_t>(at + 16);
+  frame.is_continued = (at[20] & 1) != 0;
+  frame.closes_segment = (at[20] & 2) != 0;
   frame.salt = salt;
   frame.next = get_seq(at + 32);
   frame.live = get_seq(at + 40);
@@ -122,9 +129,9 @@ std::optional<uint64_t> guess_salt(std::string_view bytes) {
   return std::nullopt;
 }
 
-void encode_record(record_kind kind, const message_view& message, char* to) {
-  const size_t size =
-      record_bytes + message.subject.size() + message.headers.size() + message.body.size();
+void encode_record(record_kind kind, const message_view& message, char* to, const data_key* key) {
+  const size_t size = record_size(message, key);
+  if (key != nullptr) kind = record_kind::encrypted;
   put(to + 4, static_cast<uint32_t>(size) | static_cast<uint32_t>(kind) << 28);
   put(to + 8, value(message.sequence));
   put(to + 16, message.time);
@@ -135,16 +142,31 @@ void encode_record(record_kind kind, const message_view& message, char* to) {
     if (!text.empty()) std::memcpy(at, text.data(), text.size());
     at += text.size();
   }
+  if (key != nullptr)
+    key->encrypt({to + record_bytes, size - record_bytes}, {to + 4, record_bytes - 4});
   put(to, crc32c({to + 4, size - 4}));
 }
 
 void blank_record(std::span<char> bytes) {
+  put(bytes.data() + 4,
+      static_cast<uint32_t>(bytes.size()) | static_cast<uint32_t>(record_kind::skip) << 28);
   std::fill(bytes.begin() + record_bytes, bytes.end(), '\0');
   put(bytes.data(), crc32c({bytes.data() + 4, bytes.size() - 4}));
 }
 
-bool is_blank(const message_view& message) {
-  return message.subject.find_first_not_of('\0') == std::string_view::npos;
+void append_record(std::string& out, record_kind kind, const message_view& message,
+                   const data_key* key) {
+  const size_t at = out.size();
+  out.resize(at + record_size(message, key));
+  encode_record(kind, message, &out[at], key);
+}
+
+bool open_message(record& found, char* bytes, const data_key* key) {
+  if (key == nullptr) return found.kind == record_kind::message;
+  if (found.kind != record_kind::encrypted || found.message.body.size() < seal_bytes) return false;
+  found.message.body.remove_suffix(seal_bytes);
+  return key->decrypt({bytes + record_bytes, found.size - record_bytes},
+                      {bytes + 4, record_bytes - 4});
 }
 
 std::optional<record_claim> claim_of(std::string_view bytes) {

@@ -1,4 +1,5 @@
-// How a segment file is written: a header, then frames of records. docs/storage.md has the bytes.
+// How a segment file is written: a header, then frames of records. docs/storage-format.md has the
+// bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved
 // bytes, as record kinds, or behind a higher `lowest_reader`.
@@ -35,8 +36,8 @@ struct segment_header {
   uint16_t version = current;
   uint16_t lowest_reader = 1;    // a reader that does not know this format refuses the file
   uint16_t bytes = header_bytes; // where the first frame begins
-  uint8_t cipher = 0;            // 0: none
-  uint8_t codec = 0;             // 0: none
+  uint8_t cipher = 0;            // 1: messages are encrypted
+  uint8_t codec = 0;             // 1: the file is in compressed chunks
   uint64_t stream_id = 0;
   uint64_t number = 0;
   uint64_t last_number = 0;    // a copy of several segments replaces those up to this one
@@ -57,9 +58,12 @@ struct frame_header {
   uint64_t salt = 0;    // the segment's
   stream_seq next{};    // what the next message after this frame gets
   stream_seq live{};    // the stream's first message then: whatever is before it is gone for good
+  bool is_continued = false;   // its job goes on in the next frame
+  bool closes_segment = false; // the next frame is in the next segment
 };
 
 void encode_frame(const frame_header& frame, char* to);
+void append_frame(std::string& out, frame_header frame, std::string_view records);
 /// Nothing if there is no intact frame of the segment with that salt.
 std::optional<frame_header> decode_frame(std::string_view bytes, uint64_t salt);
 /// The next place at or after `from` where an intact frame begins; npos if there is none.
@@ -69,9 +73,10 @@ std::optional<uint64_t> guess_salt(std::string_view bytes);
 
 enum class record_kind : uint8_t {
   message = 0,
-  skip = 1,    // sequences up to this one were used up
-  removal = 2, // the body has the sequences of removed messages
-  erasure = 3, // the same, and their bytes are to be overwritten
+  skip = 1,      // sequences up to this one were used up
+  removal = 2,   // the body has the sequences of removed messages
+  erasure = 3,   // the same, and their bytes are to be overwritten
+  encrypted = 4, // a message whose texts are encrypted and followed by a seal
   // A reader passes over kinds from 8 on that it does not know, and refuses the others.
   optional = 8,
 };
@@ -82,14 +87,23 @@ struct record {
   message_view message;
 };
 
-/// Writes record_bytes and the three texts to `to`.
-void encode_record(record_kind kind, const message_view& message, char* to);
+inline size_t record_size(const message_view& message, const data_key* key) {
+  return record_bytes + message.subject.size() + message.headers.size() + message.body.size()
+         + (key != nullptr ? seal_bytes : 0);
+}
+/// Writes record_size() bytes to `to`. A key is for messages only, and makes their kind
+/// `encrypted`.
+void encode_record(record_kind kind, const message_view& message, char* to,
+                   const data_key* key = nullptr);
+void append_record(std::string& out, record_kind kind, const message_view& message,
+                   const data_key* key);
+/// True if the record is a message, an encrypted one if there is a key. That is decrypted in place:
+/// `bytes` is where the record was decoded from.
+bool open_message(record& found, char* bytes, const data_key* key);
 /// Nothing if the bytes do not begin with an intact record.
 std::optional<record> decode_record(std::string_view bytes);
-/// Overwrites the texts of a record with zeros and mends its sum; the rest stays as it is.
+/// Overwrites the texts of a record with zeros, makes it a skip and mends its sum.
 void blank_record(std::span<char> bytes);
-/// True for what blank_record() leaves.
-bool is_blank(const message_view& message);
 /// What a damaged record says of itself; the caller has to find out if it is true.
 struct record_claim {
   size_t size = 0;

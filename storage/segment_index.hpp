@@ -23,8 +23,9 @@ namespace troupe::storage {
 class segment_index {
 public:
   static constexpr size_t none = ~size_t{0};
-  /// Records begin below this offset.
-  static constexpr uint64_t max_offset = 1U << 25;
+  /// Records begin below this offset: twice the size of a segment, which grows when it is
+  /// encrypted.
+  static constexpr uint64_t max_offset = 1U << 26;
 
   /// `first`: no message in it is older.
   explicit segment_index(stream_seq first) : first_(first) {}
@@ -33,6 +34,7 @@ public:
   void push(stream_seq sequence, uint64_t offset, size_t size, bool has_headers);
   /// A message without bytes that only leads on to the next one of its subject.
   void push_bridge(stream_seq sequence, stream_seq next);
+  void reserve(size_t slots) { slots_.reserve(slots); }
   /// Nothing more comes: gives back spare memory.
   void seal();
 
@@ -70,16 +72,16 @@ public:
 
 private:
   struct slot {
-    uint64_t offset : 25;
+    uint64_t offset : 26;
     uint64_t gap : 8; // bytes between this record and the next one
     uint64_t live : 1;
     uint64_t headers : 1;
     uint64_t bridge : 1;
-    uint64_t next : 28; // how far the next message of the subject is
+    uint64_t next : 27; // how far the next message of the subject is
   };
   static_assert(sizeof(slot) == 8);
   static constexpr uint64_t wide_gap = 0xff;           // stands in gaps_
-  static constexpr uint64_t far_next = (1U << 28) - 1; // stands in far_
+  static constexpr uint64_t far_next = (1U << 27) - 1; // stands in far_
   static constexpr uint64_t filled_gap = 64;           // longer ones make the slots sparse
 
   void make_room(stream_seq sequence);

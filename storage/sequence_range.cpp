@@ -33,4 +33,20 @@ bool in_ranges(const std::vector<sequence_range>& joined, stream_seq sequence) {
   return after != joined.begin() && sequence < end_of(*std::prev(after));
 }
 
+std::vector<sequence_range> subtract_ranges(const std::vector<sequence_range>& all,
+                                            const std::vector<sequence_range>& others) {
+  std::vector<sequence_range> left;
+  auto other = others.begin();
+  for (const sequence_range& range : all) {
+    stream_seq from = range.first;
+    for (; other != others.end() && other->first < end_of(range); ++other) {
+      if (other->first > from) left.push_back({from, other->first - from});
+      from = std::max(from, end_of(*other));
+      if (from > end_of(range)) break;
+    }
+    if (from < end_of(range)) left.push_back({from, end_of(range) - from});
+  }
+  return left;
+}
+
 } // namespace troupe::storage

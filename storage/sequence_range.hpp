@@ -21,5 +21,8 @@ void extend_ranges(std::vector<sequence_range>& ranges, stream_seq sequence);
 /// Sorts the ranges, joins those that touch and drops empty ones.
 void join_ranges(std::vector<sequence_range>& ranges);
 bool in_ranges(const std::vector<sequence_range>& joined, stream_seq sequence);
+/// The sequences of `all` that are not in `others`; both are joined.
+std::vector<sequence_range> subtract_ranges(const std::vector<sequence_range>& all,
+                                            const std::vector<sequence_range>& others);
 
 } // namespace troupe::storage

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/journal.hpp"
+
 namespace troupe::storage {
 namespace {
 
@@ -29,12 +31,16 @@ std::string name_of(uint64_t id) {
 
 } // namespace
 
-result<std::unique_ptr<store_directory>> store_directory::open(file_system& files,
-                                                               const std::string& store_dir) {
+result<std::unique_ptr<store_directory>>
+store_directory::open(file_system& files, const std::string& store_dir, store_keys keys) {
   std::unique_ptr<store_directory> store{new store_directory{files, store_dir + "/troupe"}};
+  store->keys_ = std::move(keys);
   if (auto done = store->prepare(); !done) return done.error();
+  if (auto done = store->check_streams(); !done) return done.error();
   if (auto done = store->check_store_meta(); !done) return done.error();
+  if (auto done = replay_journal(files, store->path_); !done) return done.error();
   if (auto done = store->read_streams(); !done) return done.error();
+  if (auto done = store->apply_keys(); !done) return done.error();
   return store;
 }
 
@@ -62,6 +68,34 @@ result<void> store_directory::check_store_meta() {
   return replace_file(files_, path, encode_store_meta(random_id()));
 }
 
+/// Refuses a wrong key or a newer format before anything is changed.
+result<void> store_directory::check_streams() const {
+  const auto entries = files_.list(path_ + "/streams");
+  if (!entries) return entries.error();
+  for (const directory_entry& entry : *entries) {
+    const std::string path = path_ + "/streams/" + entry.name + "/meta";
+    const auto bytes = read_file(files_, path);
+    if (!bytes || entry.name.ends_with(removed_suffix)) continue;
+    const auto meta = decode_stream_meta(*bytes, keys_);
+    if (!meta && meta.error().code != errc::malformed)
+      return error{meta.error().code, path + ": " + meta.error().context};
+  }
+  return {};
+}
+
+data_key_ptr store_directory::new_key() const {
+  return keys_.key.empty() ? nullptr : std::make_shared<data_key>(random_bytes(32), keys_.cipher);
+}
+
+result<void> store_directory::apply_keys() {
+  for (stream_meta& meta : streams_) {
+    if (keys_.key.empty() || (meta.key && keys_.previous.empty())) continue;
+    if (!meta.key) meta.key = new_key();
+    if (auto done = update(meta); !done) return done;
+  }
+  return {};
+}
+
 result<void> store_directory::read_streams() {
   const auto entries = files_.list(path_ + "/streams");
   if (!entries) return entries.error();
@@ -84,14 +118,12 @@ result<void> store_directory::read_stream(const directory_entry& entry) {
                                       [](const auto& e) { return e.name == "meta.new"; });
     return is_empty ? remove_tree(files_, path) : put_away(path, "the file meta is missing");
   }
-  auto meta = decode_stream_meta(*bytes);
+  auto meta = decode_stream_meta(*bytes, keys_);
   if (meta && name_of(meta->id) == entry.name) {
     streams_.push_back(std::move(*meta));
     return {};
   }
   if (meta) return put_away(path, "the file meta is another stream's");
-  if (meta.error().code == errc::unavailable)
-    return error{errc::unavailable, path + "/meta: " + meta.error().context};
   return put_away(path, "meta: " + meta.error().context);
 }
 
@@ -115,7 +147,8 @@ result<void> store_directory::put_away(const std::string& path, std::string_view
 
 result<stream_meta> store_directory::create(std::string account, std::string name,
                                             std::string config, int64_t created) {
-  stream_meta meta{random_id(), std::move(account), std::move(name), std::move(config), created};
+  stream_meta meta{random_id(), std::move(account), std::move(name), std::move(config),
+                   created,     new_key()};
   if (auto done = files_.make_directory(directory_of(meta.id)); !done) return done.error();
   if (auto done = update(meta); !done) {
     (void)remove_tree(files_, directory_of(meta.id));
@@ -125,7 +158,9 @@ result<stream_meta> store_directory::create(std::string account, std::string nam
 }
 
 result<void> store_directory::update(const stream_meta& meta) {
-  return replace_file(files_, directory_of(meta.id) + "/meta", encode_stream_meta(meta));
+  if (!keys_.key.empty() && !meta.key)
+    return error{errc::unauthorized, "stream " + meta.name + " would lose its key"};
+  return replace_file(files_, directory_of(meta.id) + "/meta", encode_stream_meta(meta, keys_));
 }
 
 result<void> store_directory::remove(uint64_t id) {

@@ -4,6 +4,7 @@
 //   lock                   held while the store is open
 //   streams/<id>/meta      account, name, configuration and creation time of a stream
 //   streams/<id>/          its segments
+//   journal/               small writes that their files may not have yet
 //   quarantine/            what is damaged or unknown, moved here and never deleted
 //
 // Waits for the disk; not for reactors. One thread at a time.
@@ -24,9 +25,11 @@ namespace troupe::storage {
 class store_directory {
 public:
   /// Creates what is missing. `unavailable` if another process has the store open, or if a file's
-  /// format is newer than this release knows; the text says which.
-  static result<std::unique_ptr<store_directory>> open(file_system& files,
-                                                       const std::string& store_dir);
+  /// format is newer than this release knows; the text says which. `unauthorized` if a stream needs
+  /// another key: then nothing has changed. With a key, plain streams get one of their own, and are
+  /// encrypted when they are opened.
+  static result<std::unique_ptr<store_directory>>
+  open(file_system& files, const std::string& store_dir, store_keys keys = {});
 
   /// The streams that were there at open().
   const std::vector<stream_meta>& streams() const { return streams_; }
@@ -43,6 +46,8 @@ public:
   /// For a stream that cannot be opened: moves it away as it is. The reason goes to notes().
   result<void> quarantine(uint64_t id, std::string_view reason);
 
+  /// For the journal.
+  const std::string& path() const { return path_; }
   /// For store_options::directory.
   std::string directory_of(uint64_t id) const;
 
@@ -51,12 +56,16 @@ private:
 
   result<void> prepare();
   result<void> check_store_meta();
+  result<void> check_streams() const;
+  result<void> apply_keys();
+  data_key_ptr new_key() const;
   result<void> read_streams();
   result<void> read_stream(const directory_entry& entry);
   result<void> put_away(const std::string& path, std::string_view reason);
 
   file_system& files_;
   std::string path_;
+  store_keys keys_;
   std::shared_ptr<void> lock_;
   std::vector<stream_meta> streams_;
   std::vector<std::string> notes_;

@@ -1,7 +1,8 @@
 // Reads records on the store's thread without waiting, from blocks or from what the system has
 // cached.
 //
-// Records are mostly read in their order, so a read close behind the last one fetches many at once.
+// A read close behind an earlier one belongs to somebody who reads in order. Each such reader gets
+// a window, which grows while it reads on; any other read fetches its own record only.
 //
 // Owned by its store.
 #pragma once
@@ -11,43 +12,71 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "storage/file_system.hpp"
 #include "storage/message.hpp"
 #include "storage/message_index.hpp"
+#include "storage/segment_file.hpp"
 #include "storage/stream_writer.hpp"
 
 namespace troupe::storage {
 
 class stream_reader {
 public:
-  stream_reader(file_system& files, const message_index& index, const stream_writer& writer)
+  stream_reader(const stream_files& files, const message_index& index, const stream_writer& writer)
       : files_(files), index_(index), writer_(writer) {}
 
   /// Errors of place::read(), and `not_found`. The views live until the next call.
   result<message_view> read(stream_seq sequence);
   result<place> place_of(stream_seq sequence);
-  /// Lets go of memory and files.
-  void rest();
+  /// Closes the files of segments that are gone, so that their space is free.
+  void close_removed();
 
 private:
-  static constexpr size_t window_bytes = 64 * 1024;
-  static constexpr size_t max_open_files = 8;
+  static constexpr size_t min_window_bytes = 4 * 1024;
+  static constexpr size_t max_window_bytes = 64 * 1024;
+  static constexpr size_t max_windows = 256;
+  static constexpr size_t max_open_files = 64;
 
-  result<std::shared_ptr<file>> file_of(segment& in);
-  result<message_view> read_window(segment& in, uint64_t offset, size_t size, stream_seq sequence);
+  /// An offset plus its segment's salt: records of different files are far apart.
+  using position = uint64_t;
+  struct window {
+    uint64_t salt = 0;
+    uint64_t number = 0;
+    uint64_t offset = 0;
+    uint64_t used = 0; // on the clock of searches_
+    std::string bytes;
 
-  file_system& files_;
+    bool reaches(const segment& in, uint64_t at, size_t beyond) const {
+      return at - offset < bytes.size() + beyond && salt == in.salt && number == in.number;
+    }
+  };
+  struct open_file {
+    std::weak_ptr<shared_file> of;
+    const shared_file* known = nullptr;
+    std::shared_ptr<file> handle;
+    open_permit permit;
+  };
+
+  result<std::shared_ptr<file>> file_of(const segment& in);
+  result<std::string_view> fetch(const segment& in, uint64_t offset, size_t size);
+  window& window_for(const segment& in, uint64_t offset, size_t size);
+  size_t free_window();
+  bool follows_single_read(position begin, size_t size);
+
+  const stream_files& files_;
   const message_index& index_;
   const stream_writer& writer_;
-  std::string buffer_;
-  std::optional<place> held_; // keeps the block alive that the last views point into
-  uint64_t window_segment_ = 0;
-  uint64_t window_offset_ = 0; // of what the window holds
-  uint64_t last_end_ = 0;      // of the last record that was read from a file
-  std::string window_;
-  std::vector<std::shared_ptr<shared_file>> open_; // opened here, the last used at the end
+  std::string buffer_; // for a decrypted record
+  window single_;      // the last record that was read alone
+  std::vector<window> windows_;
+  size_t last_window_ = 0;
+  uint64_t searches_ = 0;
+  std::vector<position> single_ends_; // a ring
+  size_t oldest_single_ = 0;
+  std::vector<open_file> open_; // the oldest first
 };
 
 } // namespace troupe::storage

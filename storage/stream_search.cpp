@@ -36,7 +36,7 @@ store_state stream_store::state() const {
 
 uint64_t stream_store::size_of(stream_seq sequence) const {
   const auto at = index_.find(sequence);
-  return at ? index_.accounted(at.in->index.size(at.slot), at.in->index.has_headers(at.slot)) : 0;
+  return at ? index_.accounted(at) : 0;
 }
 
 int64_t stream_store::first_time() const {
@@ -207,7 +207,8 @@ void stream_store::count(count_request& request, size_t at_most) const {
       return;
     }
     request.messages += state.messages;
-    for (stream_seq at = state.first; at < request.from; at = index_.next_of_subject(at))
+    for (stream_seq at = state.first; at != stream_seq{} && at < request.from;
+         at = index_.next_of_subject(at))
       if (index_.find(at)) --request.messages;
   };
   request.done = !subjects(request.filter, request.next_subject, at_most, add);

@@ -29,7 +29,7 @@ store_options completed(store_options options) {
   const bool in_memory = options.kind == medium::memory;
   if (options.segment_bytes == 0)
     options.segment_bytes = in_memory ? memory_segment_bytes : disk_segment_bytes;
-  options.segment_bytes = std::min<size_t>(options.segment_bytes, segment_index::max_offset);
+  options.segment_bytes = std::min<size_t>(options.segment_bytes, disk_segment_bytes);
   if (in_memory) options.recent_bytes = 0;
   if (!options.random) options.random = system_random;
   return options;
@@ -38,7 +38,8 @@ store_options completed(store_options options) {
 } // namespace
 
 stream_store::stream_store(file_system& files, store_options options)
-    : files_(files), options_(completed(std::move(options))), index_(options_.kind) {}
+    : files_(std::make_shared<stream_files>(stream_files{&files, options.directory, options.key})),
+      options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() = default;
 
@@ -51,15 +52,16 @@ result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, sto
 
 result<void> stream_store::recover(const message_visitor& known) {
   index_.marks.next = index_.marks.live = options_.first;
-  stream_recovery recovery{files_, options_.directory, index_, known};
-  if (auto done = recovery.run(); !done) return done;
-  recovery_ = std::move(recovery.report);
+  auto report = recover_stream(*files_, options_.mode, index_, known);
+  if (!report) return report.error();
+  recovery_ = std::move(*report);
   writer_.emplace(files_,
-                  writer_options{options_.directory, options_.stream_id, options_.segment_bytes,
-                                 options_.recent_bytes, options_.random},
+                  writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
+                                 options_.random},
                   index_);
-  if (recovery.ends_in_damage) writer_->rotate();
-  reader_.emplace(files_, index_, *writer_);
+  if (recovery_.needs_new_segment) writer_->begin_segment();
+  if (!recovery_.is_vouched) writer_->vouch();
+  reader_.emplace(*files_, index_, *writer_);
   if (index_.messages() == 0) return {};
   std::string buffer;
   const auto first = reader_->place_of(index_.marks.live);
@@ -68,6 +70,7 @@ result<void> stream_store::recover(const message_visitor& known) {
     timed_ = message->sequence;
     first_time_ = message->time;
   }
+  rest();
   return {};
 }
 
@@ -77,7 +80,7 @@ stream_seq stream_store::append(std::string_view subject, std::string_view heade
                                 std::string_view body, int64_t time) {
   const message_view message{index_.marks.next, time, subject, headers, body};
   const uint64_t offset = writer_->append(format::record_kind::message, message);
-  index_.add(message, offset, format::record_bytes + subject.size() + headers.size() + body.size());
+  index_.add(message, offset, format::record_size(message, options_.key.get()));
   if (observer_) observer_->on_append(message.sequence, subject);
   return message.sequence;
 }
@@ -118,13 +121,11 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
   if (message) return remove_known(sequence, message->subject, erase);
   if (message.error().code != errc::malformed) return message.error();
   // Damaged since the store was opened: nothing says what its subject was.
-  const removed before{index_.messages(), index_.bytes()};
-  index_.mark_removed({sequence, 1});
-  index_.recount();
-  index_.begin_at(index_.marks.live);
+  if (erase) writer_->erase(*index_.find(sequence).in, index_.find(sequence).slot);
+  const removed gone = index_.remove_unreadable(sequence);
   writer_->removed(sequence);
   if (observer_) observer_->on_remove(sequence, {});
-  return removed{before.messages - index_.messages(), before.bytes - index_.bytes()};
+  return gone;
 }
 
 removed stream_store::remove_before(stream_seq sequence) {
@@ -182,7 +183,10 @@ std::shared_ptr<write_job> stream_store::take_job(durability when) {
   return writer_->take_job(when == durability::now);
 }
 
-void stream_store::committed(write_job& job) { writer_->committed(job); }
+void stream_store::committed(write_job& job) {
+  writer_->committed(job);
+  reader_->close_removed();
+}
 
 result<void> stream_store::commit_here() {
   const auto job = take_job();
@@ -194,20 +198,21 @@ result<void> stream_store::commit_here() {
 
 void stream_store::rest() {
   writer_->rest();
-  reader_->rest();
+  reader_.emplace(*files_, index_, *writer_);
 }
 
 std::shared_ptr<compaction> stream_store::plan_compaction() {
   if (writer_->is_replacing()) return nullptr;
-  return compaction::plan(files_, index_, options_.stream_id, options_.random(),
-                          options_.segment_bytes);
+  if (index_.segments.size() < 2) return nullptr;
+  auto copy = plan_copy(*files_, index_,
+                        {options_.stream_id, options_.random(), options_.segment_bytes, compress_});
+  if (copy || options_.kind == medium::memory) return copy;
+  return plan_summaries(*files_, index_);
 }
 
 void stream_store::compacted(const compaction& done) {
-  if (const auto copy = done.install(index_))
-    writer_->replace(done.new_path(), done.old_paths(), *copy);
-  else writer_->discard(done.new_path());
-  reader_->rest();
+  done.install(index_, *writer_);
+  writer_->vouch();
 }
 
 } // namespace troupe::storage

@@ -46,6 +46,8 @@ struct store_options {
   size_t recent_bytes = 1 << 20; // committed records that stay in memory for readers
   /// Tells the lives of files apart. Nothing: the system's randomness.
   std::function<uint64_t()> random;
+  data_key_ptr key; // stream_meta::key
+  open_mode mode = open_mode::serve;
 };
 
 struct store_state {
@@ -214,19 +216,23 @@ public:
     now,   // the job syncs what it writes, and what earlier jobs left unsynced
     later, // it does not, unless it removes files
   };
-  /// What was staged since the last job; null if that is nothing. Jobs run in their order.
+  /// What was staged since the last job; null if that is nothing. Jobs run in their order, and each
+  /// survives a crash as a whole or not at all.
   std::shared_ptr<write_job> take_job(durability when = durability::now);
   /// All jobs up to this one have succeeded. After one that failed, open the store anew instead.
   void committed(write_job& job);
   /// Takes a job and runs it on this thread, which waits for the disk.
   result<void> commit_here();
-  /// Call it after a second without writes: lets go of memory, and has the next job note that the
-  /// last one is durable, so that damage to it is told from a torn write.
+  /// Call it after a second without use: lets go of memory and files, and has the next job note
+  /// that the last one is durable, so that damage to it is told from a torn write.
   void rest();
 
-  /// Full segments that are mostly removed messages can be copied without them. Null if that is not
-  /// worth it. Another thread calls run(), however slowly; the next job after compacted() puts the
-  /// copy in place.
+  /// Full segments are compressed from now on, by compactions; those that are stay so.
+  void set_compression(bool on) { compress_ = on && options_.kind == medium::disk; }
+  /// Full segments are copied without their removed messages, compressed, and summarized for the
+  /// next start. Null if there is nothing to do, or the last one's job is not committed yet.
+  /// Another thread calls run(), however slowly; the next job after compacted() puts the file in
+  /// place.
   std::shared_ptr<compaction> plan_compaction();
   /// Also if run() has failed.
   void compacted(const compaction& done);
@@ -240,7 +246,8 @@ private:
   search_result next_literal(std::string_view subject, stream_seq from, size_t at_most) const;
   search_result first_in(const segment& in, int64_t time) const;
 
-  file_system& files_;
+  std::shared_ptr<const stream_files> files_;
+  bool compress_ = false;
   store_options options_;
   message_index index_;
   std::optional<stream_writer> writer_;

@@ -12,50 +12,44 @@ std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
   std::sort(sequences.begin(), sequences.end());
   std::vector<sequence_range> ranges;
   for (const stream_seq s : sequences)
-    if (!ranges.empty() && ranges.back().first + ranges.back().count == s) ++ranges.back().count;
-    else ranges.push_back({s, 1});
+    extend_ranges(ranges, s);
   return ranges;
 }
 
 } // namespace
 
-std::string segment_path(const std::string& directory, uint64_t number) {
-  return directory + "/" + std::to_string(number) + ".seg";
-}
-
-stream_writer::stream_writer(file_system& files, writer_options options, message_index& index)
-    : files_(files), options_(std::move(options)), index_(index) {
-  if (index_.segments.empty()) rotate();
+stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
+                             message_index& index)
+    : files_(std::move(files)), options_(std::move(options)), index_(index) {
+  if (index_.segments.empty()) begin_segment();
   else told_ = index_.marks;
 }
 
 // Encoding.
 
 void stream_writer::rotate() {
-  close_frame();
-  uint64_t number = 1;
-  if (!index_.segments.empty()) {
-    segment& full = active();
-    full.index.seal();
-    sealing_.push_back(index_.segments.back());
-    number = full.last_number + 1;
-  }
-  auto fresh = std::make_shared<segment>(number, index_.marks.next);
-  fresh->salt = options_.random();
-  fresh->last_time = index_.marks.last_time;
-  fresh->file = std::make_shared<shared_file>();
-  fresh->file->path = segment_path(options_.directory, number);
+  if (!frame_open_) open_frame(0);
+  close_frame(frame_end::segment);
+  active().index.seal();
+  sealing_.push_back(index_.segments.back());
+  begin_segment();
+}
+
+void stream_writer::begin_segment() {
+  format::segment_header header;
+  header.stream_id = options_.stream_id;
+  header.number = header.last_number = index_.segments.empty() ? 1 : active().last_number + 1;
+  header.first = index_.marks.next;
+  header.last_time = index_.marks.last_time;
+  header.salt = options_.random();
+  header.cipher = files_->key ? 1 : 0;
+  cover_ = !index_.segments.empty();
+  const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
   index_.segments.push_back(fresh);
   creating_.push_back(fresh);
   told_durable_ = told_end_ = 0;
 
   add_block(format::header_bytes);
-  format::segment_header header;
-  header.stream_id = options_.stream_id;
-  header.number = header.last_number = number;
-  header.first = index_.marks.next;
-  header.last_time = index_.marks.last_time;
-  header.salt = fresh->salt;
   block& in = *pieces_.back().data;
   format::encode_header(header, in.data.get());
   in.used = fresh->end = format::header_bytes;
@@ -82,14 +76,10 @@ char* stream_writer::reserve(size_t size, stream_seq sequence) {
     rotate();
   if (frame_open_) {
     const block& in = *pieces_.back().data;
-    if (in.used - frame_at_ + size > max_frame_bytes || in.used + size > in.capacity) close_frame();
+    if (in.used - frame_at_ + size > max_frame_bytes || in.used + size > in.capacity)
+      close_frame(frame_end::frame);
   }
-  if (!frame_open_) {
-    const size_t needed = format::frame_bytes + size;
-    if (pieces_.empty() || pieces_.back().data->capacity - pieces_.back().data->used < needed)
-      add_block(needed);
-    open_frame();
-  }
+  if (!frame_open_) open_frame(size);
   block& in = *pieces_.back().data;
   char* const at = in.data.get() + in.used;
   in.used += size;
@@ -99,7 +89,10 @@ char* stream_writer::reserve(size_t size, stream_seq sequence) {
   return at;
 }
 
-void stream_writer::open_frame() {
+void stream_writer::open_frame(size_t room) {
+  const size_t needed = format::frame_bytes + room;
+  if (pieces_.empty() || pieces_.back().data->capacity - pieces_.back().data->used < needed)
+    add_block(needed);
   block& in = *pieces_.back().data;
   frame_open_ = true;
   frame_records_ = 0;
@@ -109,7 +102,7 @@ void stream_writer::open_frame() {
   unwritten_ += format::frame_bytes;
 }
 
-void stream_writer::close_frame() {
+void stream_writer::close_frame(frame_end ends) {
   if (!frame_open_) return;
   frame_open_ = false;
   const block& in = *pieces_.back().data;
@@ -120,6 +113,8 @@ void stream_writer::close_frame() {
   frame.salt = active().salt;
   frame.next = index_.marks.next;
   frame.live = index_.marks.live;
+  cover_ = frame.is_continued = ends != frame_end::job;
+  frame.closes_segment = ends == frame_end::segment;
   format::encode_frame(frame, in.data.get() + frame_at_);
   if (frame_records_ > 0 || marks_changed()) told_end_ = active().end;
   told_ = index_.marks;
@@ -136,18 +131,19 @@ uint64_t stream_writer::durable_offset() const {
 }
 
 uint64_t stream_writer::append(format::record_kind kind, const message_view& message) {
-  const size_t size =
-      format::record_bytes + message.subject.size() + message.headers.size() + message.body.size();
+  const data_key* const key = kind == format::record_kind::message ? files_->key.get() : nullptr;
+  const size_t size = format::record_size(message, key);
   char* const at = reserve(size, message.sequence);
-  format::encode_record(kind, message, at);
+  format::encode_record(kind, message, at, key);
   return active().end - size;
 }
 
 void stream_writer::erase(segment& in, size_t slot) {
   ++in.erasures;
+  in.has_summary = false;
   const stream_seq sequence = in.index.sequence(slot);
   erased_.push_back(sequence);
-  erases_.push_back({in.file->path, in.index.offset(slot), in.index.size(slot), sequence});
+  erases_.push_back({in.number, in.index.offset(slot), in.index.size(slot), sequence});
 }
 
 void stream_writer::put_removals(format::record_kind kind, std::vector<stream_seq>& sequences) {
@@ -169,21 +165,20 @@ bool stream_writer::marks_changed() const {
 
 // Jobs.
 
-void stream_writer::replace(const std::string& copy, const std::vector<std::string>& old_paths,
-                            const segment& in) {
-  renamed_ = in.file;
-  renames_.emplace_back(copy, old_paths.front());
-  removals_.insert(removals_.end(), old_paths.begin() + 1, old_paths.end());
+void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in) {
+  rename(copy, in->file->path);
+  renamed_ = std::move(in);
 }
 
 std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   put_removals();
   if (index_.messages() == 0 && active().end > options_.segment_bytes / 4) rotate();
-  if (!frame_open_ && (marks_changed() || std::exchange(cover_, false))) {
+  if (!frame_open_ && (marks_changed() || cover_)) {
     reserve(0, index_.marks.next);
     frame_records_ = 0;
   }
-  close_frame();
+  close_frame(frame_end::job);
+  if (changes_files()) rename_job_ = jobs_ + 1;
 
   auto job = std::make_shared<write_job>();
   open_job ends;
@@ -196,10 +191,9 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
       && job->renames_.empty())
     return nullptr;
 
-  job->files_ = &files_;
-  job->directory_ = options_.directory;
+  job->files_ = files_;
+  job->active_ = active().file.get();
   job->number_ = ends.number = ++jobs_;
-  if (!job->renames_.empty()) rename_job_ = jobs_;
   job->last_ = index_.marks.next - 1;
   job->limit_ = options_.segment_bytes;
   job->bytes_ = ends.bytes;
@@ -245,7 +239,9 @@ void stream_writer::add_removals(write_job& job) {
   const auto& segments = index_.segments;
   for (size_t i = 0; i + 1 < segments.size(); ++i) {
     if (segments[i + 1]->index.first() > index_.marks.live) break;
-    if (segments[i]->file) job.removals_.push_back(segments[i]->file->path);
+    if (!segments[i]->file) continue;
+    job.removals_.push_back(segments[i]->file->path);
+    job.removals_.push_back(files_->summary_path(segments[i]->number));
   }
 }
 
@@ -278,30 +274,15 @@ void stream_writer::committed(write_job& job) {
       if (end.synced) end.in->durable = std::max(end.in->durable, end.end);
     }
     unwritten_ -= open_jobs_.front().bytes;
-    const open_job done = std::move(open_jobs_.front());
     open_jobs_.pop_front();
-    close_full_files(done);
   }
-  if (rename_job_ != 0 && rename_job_ <= job.number()) {
+  if (rename_job_ != 0 && rename_job_ <= job.number() && renames_.empty()) {
     rename_job_ = 0;
-    std::exchange(renamed_, nullptr)->handle = nullptr;
+    if (renamed_) std::exchange(renamed_, nullptr)->unnamed = nullptr;
   }
   job.writes_.clear(); // lets go of the blocks
+  job.syncs_.clear();
   trim(options_.recent_bytes);
-}
-
-/// Readers open them again when they need to; a large stream has more segments than a process may
-/// have files.
-void stream_writer::close_full_files(const open_job& done) {
-  for (const job_end& end : done.ends) {
-    const segment& in = *end.in;
-    const bool is_full = &in != &active() && in.file && in.durable >= in.end;
-    const bool is_used = std::any_of(open_jobs_.begin(), open_jobs_.end(), [&](const open_job& j) {
-      return std::any_of(j.ends.begin(), j.ends.end(),
-                         [&](const auto& e) { return e.in == end.in; });
-    });
-    if (is_full && !is_used) in.file->handle = nullptr;
-  }
 }
 
 void stream_writer::trim(size_t keep_bytes) {
@@ -320,24 +301,25 @@ void stream_writer::trim(size_t keep_bytes) {
 }
 
 void stream_writer::rest() {
-  cover_ = told_durable_ < told_end_ && told_end_ <= active().durable;
+  cover_ = cover_ || (told_durable_ < told_end_ && told_end_ <= active().durable);
   spare_.clear();
   next_block_ = min_block_bytes;
   if (frame_open_ || !open_jobs_.empty() || unwritten_ > 0) return;
   pieces_.clear();
+  active().file->close();
 }
 
-std::optional<place> stream_writer::recent(const segment& in, uint64_t offset, size_t size,
-                                           stream_seq s) const {
+const stream_writer::piece* stream_writer::recent(const segment& in, uint64_t offset,
+                                                  size_t size) const {
   auto at = std::upper_bound(pieces_.begin(), pieces_.end(), std::pair{in.number, offset},
                              [](const auto& wanted, const piece& p) {
                                return wanted < std::pair{p.in->number, p.offset};
                              });
-  if (at == pieces_.begin()) return std::nullopt;
+  if (at == pieces_.begin()) return nullptr;
   --at;
   // A copy has its segment's number, but not its offsets.
-  if (at->in.get() != &in || offset + size > at->offset + at->data->used) return std::nullopt;
-  return place{at->data, offset - at->offset, size, s};
+  if (at->in.get() != &in || offset + size > at->offset + at->data->used) return nullptr;
+  return &*at;
 }
 
 } // namespace troupe::storage

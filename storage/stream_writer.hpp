@@ -25,51 +25,41 @@
 namespace troupe::storage {
 
 struct writer_options {
-  std::string directory;
   uint64_t stream_id = 0;
   size_t segment_bytes = 0;
   size_t recent_bytes = 0;
   std::function<uint64_t()> random;
 };
 
-std::string segment_path(const std::string& directory, uint64_t number);
-
 class stream_writer {
 public:
-  stream_writer(file_system& files, writer_options options, message_index& index);
+  stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
+                message_index& index);
 
   /// Encodes a record behind the last one and returns its offset in the last segment.
   uint64_t append(format::record_kind kind, const message_view& message);
 
   /// Leaves the last segment as it is, and begins a new one.
-  void rotate();
+  void begin_segment();
 
   /// A message that was removed from the middle; a frame only tells what the first one is.
   void removed(stream_seq sequence) { removed_.push_back(sequence); }
   /// Overwrites its bytes once the removal is durable.
   void erase(segment& in, size_t slot);
 
-  /// The next job gives the copy the first of these names and removes the others.
-  void replace(const std::string& copy, const std::vector<std::string>& old_paths,
-               const segment& in);
+  /// The next job gives the copy the name of its segment.
+  void replace(const std::string& copy, std::shared_ptr<segment> in);
+  void rename(const std::string& from, const std::string& to) { renames_.emplace_back(from, to); }
   void discard(const std::string& path) { removals_.push_back(path); }
-  /// True until that has happened.
-  bool is_replacing() const { return !renames_.empty() || rename_job_ != 0; }
+  /// True until these, and erasures, have happened.
+  bool is_replacing() const { return changes_files() || rename_job_ != 0; }
 
   /// Null if there is nothing to do.
   std::shared_ptr<write_job> take_job(bool sync);
   void committed(write_job& job);
   void rest();
-
-  /// A record that is still in memory.
-  std::optional<place> recent(const segment& in, uint64_t offset, size_t size, stream_seq s) const;
-  uint64_t unwritten() const { return unwritten_; }
-
-private:
-  static constexpr size_t min_block_bytes = 4 * 1024;
-  static constexpr size_t max_block_bytes = 256 * 1024;
-  static constexpr size_t max_frame_bytes = 64 * 1024;
-  static constexpr size_t max_spare_blocks = 4;
+  /// The next job notes how far the stream is durable.
+  void vouch() { cover_ = true; }
 
   /// A block and where it stands in its segment.
   struct piece {
@@ -78,6 +68,16 @@ private:
     std::shared_ptr<block> data;
     size_t sent = 0; // given to jobs
   };
+  /// Null unless the record is still in memory.
+  const piece* recent(const segment& in, uint64_t offset, size_t size) const;
+  uint64_t unwritten() const { return unwritten_; }
+
+private:
+  static constexpr size_t min_block_bytes = 4 * 1024;
+  static constexpr size_t max_block_bytes = 256 * 1024;
+  static constexpr size_t max_frame_bytes = 64 * 1024;
+  static constexpr size_t max_spare_blocks = 4;
+
   struct job_end {
     std::shared_ptr<segment> in;
     uint64_t end = 0;
@@ -90,10 +90,13 @@ private:
   };
 
   segment& active() { return *index_.segments.back(); }
+  bool changes_files() const { return !renames_.empty() || !removals_.empty() || !erases_.empty(); }
+  void rotate();
   void add_block(size_t at_least);
   char* reserve(size_t size, stream_seq sequence);
-  void open_frame();
-  void close_frame();
+  void open_frame(size_t room);
+  enum class frame_end : uint8_t { frame, segment, job };
+  void close_frame(frame_end ends);
   uint64_t durable_offset() const;
   void put_removals();
   void put_removals(format::record_kind kind, std::vector<stream_seq>& sequences);
@@ -105,10 +108,9 @@ private:
   void add_syncs(write_job& job, open_job& ends);
   void add_removals(write_job& job);
   void drop_removed_files();
-  void close_full_files(const open_job& done);
   void trim(size_t keep_bytes);
 
-  file_system& files_;
+  std::shared_ptr<const stream_files> files_;
   writer_options options_;
   message_index& index_;
 
@@ -122,7 +124,7 @@ private:
   stream_marks told_; // by the last frame
   uint64_t told_durable_ = 0;
   uint64_t told_end_ = 0; // of the last frame that said something new
-  bool cover_ = false;    // the next job says how far the segment is durable
+  bool cover_ = false;    // the next job needs a frame, even without records
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;
@@ -135,8 +137,8 @@ private:
 
   std::deque<open_job> open_jobs_;
   uint64_t jobs_ = 0;
-  uint64_t rename_job_ = 0; // the one that puts a copy in place
-  std::shared_ptr<shared_file> renamed_;
+  uint64_t rename_job_ = 0; // the last one that renames, discards or erases
+  std::shared_ptr<segment> renamed_;
   uint64_t unwritten_ = 0;
 };
 

@@ -20,14 +20,6 @@ size_t read_length(const char*& at) {
   return wide;
 }
 
-size_t common_bytes(std::string_view a, std::string_view b) {
-  const size_t n = std::min(a.size(), b.size());
-  size_t i = 0;
-  while (i < n && a[i] == b[i])
-    ++i;
-  return i;
-}
-
 /// Cheap: only chooses a place among the recent ones.
 size_t place_of(std::string_view subject) {
   uint64_t end = 0;
@@ -43,6 +35,40 @@ size_t last_not_after(const std::vector<std::string>& heads, std::string_view su
 }
 
 } // namespace
+
+size_t common_bytes(std::string_view a, std::string_view b) {
+  const size_t n = std::min(a.size(), b.size());
+  size_t i = 0;
+  while (i < n && a[i] == b[i])
+    ++i;
+  return i;
+}
+
+void subject_table::appender::add(std::string_view subject, const entry& e) {
+  size_t shared = common_bytes(last_, subject);
+  const bool is_greater =
+      shared < subject.size()
+      && (shared == last_.size()
+          || static_cast<uint8_t>(subject[shared]) > static_cast<uint8_t>(last_[shared]));
+  if (table_.size_ > 0 && !is_greater) return;
+  last_ = subject;
+  leaf* in = &table_.levels_.back().leaves.back();
+  if (in->used > 0 && in->used + item_bytes(shared, subject.size() - shared) > leaf_bytes) {
+    const std::string_view separator = subject.substr(0, std::exchange(shared, 0) + 1);
+    if (table_.levels_.back().leaves.size() == level_leaves) {
+      table_.levels_.emplace_back();
+      table_.firsts_.emplace_back(separator);
+    }
+    table_.levels_.back().heads.emplace_back(separator);
+    in = &table_.levels_.back().leaves.emplace_back();
+    resize(*in, leaf_bytes);
+  }
+  const size_t used = in->used + item_bytes(shared, subject.size() - shared);
+  if (used > in->capacity) resize(*in, used);
+  table_.store(put_item(in->data + in->used, shared, subject.substr(shared)), e);
+  in->used = static_cast<uint32_t>(used);
+  ++table_.size_;
+}
 
 subject_table::subject_table() { clear(); }
 

@@ -20,6 +20,9 @@
 
 namespace troupe::storage {
 
+/// How many bytes at the front are equal.
+size_t common_bytes(std::string_view a, std::string_view b);
+
 class subject_table {
 public:
   struct entry {
@@ -48,6 +51,18 @@ public:
   void visit(std::string_view from, F&& visit) const;
 
   size_t memory() const;
+
+  /// Fills an empty table with subjects in ascending order; ignores one that is out of order.
+  class appender {
+  public:
+    /// No entry begins before `origin`.
+    appender(subject_table& table, stream_seq origin) : table_(table) { table.origin_ = origin; }
+    void add(std::string_view subject, const entry& e);
+
+  private:
+    subject_table& table_;
+    std::string last_;
+  };
 
 private:
   static constexpr size_t leaf_bytes = 1024;

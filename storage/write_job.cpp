@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/segment_format.hpp"
+#include "storage/journal.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -14,23 +14,6 @@ namespace {
 constexpr uint64_t reserved_bytes = 32 * 1024;
 
 } // namespace
-
-result<void> erase(file_system& files, const message_bytes& message) {
-  auto opened = files.open(message.path);
-  if (!opened) return opened.error().code == errc::not_found ? result<void>{} : opened.error();
-  file& in = **opened;
-  std::string record(message.size, '\0');
-  const auto got =
-      in.read_at(record.data(), format::record_bytes, message.offset, wait_mode::may_wait);
-  if (!got) return got.error();
-  // The file may have been replaced by a copy without the message.
-  const auto claim = format::claim_of(record);
-  if (!claim || claim->size != message.size || claim->sequence != message.sequence) return {};
-  format::blank_record(record);
-  const iovec piece{record.data(), record.size()};
-  if (auto done = in.write_at({&piece, 1}, message.offset); !done) return done;
-  return in.sync_data();
-}
 
 result<void> write_job::allocate(shared_file& target, uint64_t end) {
   if (end + reserved_bytes <= target.allocated) return {};
@@ -52,16 +35,17 @@ result<void> write_job::allocate(shared_file& target, uint64_t end) {
 result<void> write_job::write(const write_step& step) {
   shared_file& target = *step.target;
   if (step.create) {
-    auto created = files_->create(target.path);
+    auto created = files_->system->create(target.path);
     if (!created) return created.error();
     target.handle = std::move(*created);
   }
-  target.is_dirty = true;
+  if (auto done = target.open(*files_->system); !done) return done;
   if (!step.seal)
     if (auto done = allocate(target, step.end); !done) return done;
   if (!step.pieces.empty())
     if (auto done = target.handle->write_at(step.pieces, step.offset); !done) return done;
-  if (step.seal && target.allocated > step.end) {
+  target.end = step.end;
+  if (step.seal) {
     target.allocated = step.end;
     return target.handle->truncate(step.end);
   }
@@ -74,24 +58,43 @@ result<void> write_job::write() {
   return {};
 }
 
+void write_job::offer(journal& shared) {
+  journal_ = &shared;
+  for (const auto& target : syncs_)
+    if (target.get() == active_) shared.offer(*target);
+}
+
 result<void> write_job::sync() {
   for (const auto& target : syncs_)
-    if (std::exchange(target->is_dirty, false))
-      if (auto done = target->handle->sync_data(); !done) return done;
-  return sync_directory_ ? files_->sync_directory(directory_) : result<void>{};
+    if (auto done = target->sync(*files_->system); !done) return done;
+  return sync_directory_ ? files_->system->sync_directory(files_->directory) : result<void>{};
+}
+
+void write_job::close_files() {
+  const auto release = [&](shared_file& target) {
+    if (&target == active_) target.close_unless_permitted(*files_->system, file_use::appending);
+    else target.close();
+  };
+  for (const write_step& step : writes_)
+    release(*step.target);
+  for (const auto& target : syncs_)
+    release(*target);
 }
 
 result<void> write_job::finish() {
+  close_files();
+  file_system& system = *files_->system;
   for (const auto& [from, to] : renames_)
-    if (auto done = files_->rename(from, to); !done) return done;
+    if (auto done = system.rename(from, to); !done) return done;
   if (!renames_.empty())
-    if (auto done = files_->sync_directory(directory_); !done) return done;
+    if (auto done = system.sync_directory(files_->directory); !done) return done;
+  if (!erases_.empty() && journal_ != nullptr)
+    if (auto done = journal_->forget(files_->directory); !done) return done;
   // After the renames, since what is erased may stand in a copy.
   for (const message_bytes& message : erases_)
     if (auto done = erase(*files_, message); !done) return done;
   for (const std::string& path : removals_)
-    if (auto done = files_->remove(path); !done && done.error().code != errc::not_found)
-      return done;
+    if (auto done = remove_file(system, path); !done) return done;
   return {};
 }
 

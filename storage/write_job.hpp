@@ -5,6 +5,8 @@
 // fails, the later ones and all later jobs of that stream are left out; its owner opens the store
 // anew.
 //
+// After a crash a job is on the disk as a whole or not at all.
+//
 // Passed from the store's thread to the disk thread and back; used by one at a time.
 #pragma once
 
@@ -19,31 +21,19 @@
 #include "protocol/result.hpp"
 #include "storage/file_system.hpp"
 #include "storage/message.hpp"
+#include "storage/segment_file.hpp"
+#include "storage/shared_file.hpp"
 
 namespace troupe::storage {
 
-/// A file that a job creates, and that later jobs and readers use.
-struct shared_file {
-  std::string path;
-  std::shared_ptr<file> handle; // set by the job that creates it, before the store hears of its end
-  uint64_t allocated = 0;       // used by jobs only
-  bool is_dirty = false;        // used by jobs only: written since the last sync
-};
-
-/// Overwrites a message on the disk with zeros, durably; its sum is right afterwards. Does nothing
-/// if the message is not there. A crash in the middle leaves its size and sequence intact.
-struct message_bytes {
-  std::string path;
-  uint64_t offset = 0;
-  size_t size = 0;
-  stream_seq sequence{};
-};
-result<void> erase(file_system& files, const message_bytes& message);
+class journal;
 
 class write_job {
 public:
   /// Creates files and writes records. `limit_exceeded`: the disk is full.
   result<void> write();
+  /// Optional, before the journal's commit() and sync(): lets the journal take over small syncs.
+  void offer(journal& shared);
   /// Makes durable what was written. Does nothing for a job that may be synced later.
   result<void> sync();
   /// What had to wait for the sync: overwrites erased messages, removes superfluous files.
@@ -74,10 +64,11 @@ private:
   };
 
   result<void> write(const write_step& step);
+  void close_files();
   result<void> allocate(shared_file& target, uint64_t end);
 
-  file_system* files_ = nullptr;
-  std::string directory_;
+  std::shared_ptr<const stream_files> files_;
+  journal* journal_ = nullptr;
   std::vector<write_step> writes_;
   std::vector<std::shared_ptr<shared_file>> syncs_;
   bool sync_directory_ = false;
@@ -87,7 +78,8 @@ private:
   uint64_t number_ = 0;
   stream_seq last_{};
   size_t bytes_ = 0;
-  uint64_t limit_ = 0; // no file grows much beyond it
+  uint64_t limit_ = 0;                  // no file grows much beyond it
+  const shared_file* active_ = nullptr; // the others are closed at the end
   bool full_ = false;
 };
 

@@ -35,16 +35,31 @@ void commit_thread::work() {
       there_is_work_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
       if (waiting_.empty()) {
         done_ = UINT64_MAX;
-        return;
+        break;
       }
       jobs.swap(waiting_);
     }
-    commit(jobs);
+    for (std::span<entry> rest = jobs; !rest.empty();) {
+      const std::size_t size = group_size(rest);
+      commit(rest.first(size));
+      rest = rest.subspan(size);
+    }
     jobs.clear();
   }
+  // If this fails, the next start replays the journal.
+  if (journal_) static_cast<void>(journal_->clear());
 }
 
-void commit_thread::commit(std::vector<entry>& jobs) {
+std::size_t commit_thread::group_size(std::span<entry> jobs) {
+  std::size_t size = 0;
+  for (std::size_t lanes = 0; size < jobs.size() && lanes < max_lanes; ++size)
+    if (!std::exchange(jobs[size].lane->is_in_group, true)) ++lanes;
+  for (const entry& one : jobs.first(size))
+    one.lane->is_in_group = false;
+  return size;
+}
+
+void commit_thread::commit(std::span<entry> jobs) {
   const auto phase = [&](auto step) {
     for (entry& one : jobs) {
       if (one.lane->failed) continue;
@@ -54,13 +69,19 @@ void commit_thread::commit(std::vector<entry>& jobs) {
     }
   };
   phase([](auto& job) { return job.write(); });
+  if (journal_) {
+    phase([this](auto& job) {
+      job.offer(*journal_);
+      return result<void>{};
+    });
+    journal_->commit();
+  }
   phase([](auto& job) { return job.sync(); });
   phase([](auto& job) { return job.finish(); });
   // A job behind one that failed has the same fate.
   for (entry& one : jobs) {
     if (one.lane->failed && one.how) one.how = error{errc::unavailable, "an earlier write failed"};
-    if (one.lane->on_unit_done) one.lane->on_unit_done(std::move(one.unit), one.how);
-    else one.lane->on_done(std::move(one.unit.messages), one.how);
+    one.lane->on_unit_done(std::move(one.unit), one.how);
   }
 }
 

@@ -8,15 +8,19 @@
 #pragma once
 
 #include <condition_variable>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "protocol/result.hpp"
 #include "storage/consumer_log.hpp"
+#include "storage/journal.hpp"
 #include "storage/write_job.hpp"
 
 namespace troupe::jetstream {
@@ -32,22 +36,20 @@ struct commit_unit {
 struct write_lane {
   /// Called on the commit thread for each unit in turn; nothing: it is committed.
   std::function<void(commit_unit, const result<void>&)> on_unit_done;
-  /// Called instead if `on_unit_done` is empty.
-  std::function<void(std::shared_ptr<storage::write_job>, const result<void>&)> on_done;
-  bool failed = false; // only for the commit thread
+  bool failed = false;      // only for the commit thread
+  bool is_in_group = false; // the same
 };
 
 class commit_thread {
 public:
-  commit_thread() : thread_([this] { work(); }) {}
+  /// Without a journal each file has its own sync.
+  explicit commit_thread(std::unique_ptr<storage::journal> journal = nullptr)
+      : journal_(std::move(journal)), thread_([this] { work(); }) {}
   ~commit_thread() { stop(); }
   commit_thread(const commit_thread&) = delete;
   commit_thread& operator=(const commit_thread&) = delete;
 
   void submit(std::shared_ptr<write_lane> lane, commit_unit unit);
-  void submit(std::shared_ptr<write_lane> lane, std::shared_ptr<storage::write_job> job) {
-    submit(std::move(lane), commit_unit{0, std::move(job), nullptr});
-  }
   /// Waits until all that was submitted before is done. Any thread that may wait.
   void drain();
   /// Returns when all that was submitted has been written.
@@ -61,8 +63,13 @@ private:
   };
 
   void work();
-  static void commit(std::vector<entry>& jobs);
+  static std::size_t group_size(std::span<entry> jobs);
+  void commit(std::span<entry> jobs);
 
+  /// Of one group commit, which has all their files open.
+  static constexpr std::size_t max_lanes = 128;
+
+  std::unique_ptr<storage::journal> journal_;
   std::mutex mutex_; // of what follows
   std::condition_variable there_is_work_;
   std::vector<entry> waiting_;

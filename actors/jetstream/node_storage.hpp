@@ -12,6 +12,8 @@
 
 namespace troupe::jetstream {
 
+storage::store_keys store_keys_of(const config::jetstream_options& options);
+
 struct node_storage {
   /// Its errors keep the node from starting, or refuse a reload.
   static result<std::shared_ptr<node_storage>> open(const config::server_options& options);

@@ -14,8 +14,11 @@ result<stream_files> open_stream_files(storage::file_system& files,
   if (!messages) return messages.error();
   for (const std::string& note : messages->store->recovery().notes)
     log::warn("{}: {}", label, note);
-  auto consumers =
-      storage::consumer_log::open(files, options.directory, messages->store->state().last);
+  if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
+    log::info("{}: cut off {} bytes of an interrupted write", label, cut);
+  messages->store->set_compression(config.compression == store_compression::s2);
+  auto consumers = storage::consumer_log::open(files, options.directory,
+                                               messages->store->state().last, options.key);
   if (!consumers) return consumers.error();
   for (const std::string& note : (*consumers)->notes())
     log::warn("{}: {}", label, note);

@@ -66,6 +66,7 @@ stream_supervisor::place_of(const storage::stream_meta& meta, const stream_confi
                             std::shared_ptr<storage::file_system> memory) const {
   stream_place out{parts_.storage->disk, {}};
   out.store.stream_id = meta.id;
+  out.store.key = meta.key;
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
     out.store.directory = parts_.storage->directory->directory_of(meta.id);

@@ -356,7 +356,6 @@ std::string_view missing_feature(const stream_config& config) {
   if (config.republish) return "republishing";
   if (config.subject_delete_marker_ttl > 0ns) return "subject delete markers";
   if (config.allow_msg_ttl) return "per-message TTL";
-  if (config.compression != store_compression::none) return "compression";
   return {};
 }
 

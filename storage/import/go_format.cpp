@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "protocol/compress/s2.hpp"
+#include "protocol/jetstream/api_time.hpp"
+#include "protocol/json/reader.hpp"
+#include "protocol/json/writer.hpp"
 #include "storage/bytes.hpp"
 #include "storage/import/highway_hash.hpp"
 
@@ -154,6 +157,26 @@ result<void> read_go_block_index(std::string_view bytes, uint64_t number, go_ind
   return {};
 }
 
+result<go_meta> read_go_meta(std::string_view json) {
+  json_reader reader;
+  const auto document = reader.read(json);
+  simdjson::dom::object fields;
+  std::string_view created;
+  if (!document || document->get(fields) || fields["Created"].get(created)) return go_damage();
+  const auto time = parse_api_time(created);
+  if (!time) return go_damage();
+  go_meta meta{time->unix_ns(), {}};
+  json_writer w{meta.config};
+  w.begin_object();
+  for (const auto field : fields) {
+    if (field.key == "Created" || field.key == "Name") continue;
+    w.key(field.key);
+    w.raw(simdjson::minify(field.value));
+  }
+  w.end_object();
+  return meta;
+}
+
 result<consumer_state> read_go_consumer_state(std::string_view bytes) {
   consumer_state state;
   if (bytes.empty()) return state;
@@ -175,9 +198,13 @@ result<consumer_state> read_go_consumer_state(std::string_view bytes) {
       pending[stream] = {stream, consumer, time, 1};
   }
   for (count = in.number(); count > 0 && in.ok(); --count) {
-    const auto found = pending.find(state.ack_floor.stream + in.number());
+    const stream_seq stream = state.ack_floor.stream + in.number();
     const uint64_t repeats = std::min<uint64_t>(in.number(), 1U << 31);
-    if (found != pending.end()) found->second.deliveries = static_cast<uint32_t>(repeats + 1);
+    if (stream == stream_seq{} || stream > state.delivered.stream) continue;
+    const pending_message exhausted{stream, consumer_seq{value(state.ack_floor.consumer) + 1}, 0,
+                                    0};
+    pending.try_emplace(stream, exhausted).first->second.deliveries =
+        static_cast<uint32_t>(repeats + 1);
   }
   if (!in.ok()) return go_damage();
   for (const auto& entry : pending)

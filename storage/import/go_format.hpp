@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -37,7 +38,15 @@ result<void> read_go_stream_index(std::string_view bytes, std::string_view strea
 /// Adds the content of `msgs/<number>.idx` (2.9).
 result<void> read_go_block_index(std::string_view bytes, uint64_t number, go_index& into);
 
-/// `obs/<name>/o.dat`. An empty file is a consumer that has delivered nothing.
+struct go_meta {
+  int64_t created = 0;
+  std::string config; // for read_stream_config() or read_consumer_config()
+};
+/// `meta.inf` of a stream or a consumer.
+result<go_meta> read_go_meta(std::string_view json);
+
+/// `obs/<name>/o.dat`. An empty file is a consumer that has delivered nothing. Messages that have
+/// reached max_deliver are pending with the time 0.
 result<consumer_state> read_go_consumer_state(std::string_view bytes);
 
 } // namespace troupe::storage

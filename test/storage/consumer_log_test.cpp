@@ -188,7 +188,10 @@ TEST_CASE("consumer log: random changes end as in the model") {
     REQUIRE(files.make_directory("s"));
     consumer_driver driver{files, seed};
     for (int i = 0; i < 5; ++i) {
-      REQUIRE(driver.open() == stored(driver.model));
+      if (driver.pick(6) == 0)
+        driver.key =
+            std::make_shared<data_key>("k", i % 2 == 0 ? cipher_kind::aes : cipher_kind::chacha);
+      REQUIRE(driver.open() == as_stored(driver.model));
       REQUIRE(driver.log->notes().empty());
       for (uint64_t n = driver.pick(5000); n > 0; --n) {
         driver.change();

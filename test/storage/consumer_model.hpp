@@ -61,7 +61,7 @@ private:
 
 using consumer_model = std::map<consumer_number, model_consumer>;
 
-inline std::vector<stored_consumer> stored(const consumer_model& model) {
+inline std::vector<stored_consumer> as_stored(const consumer_model& model) {
   std::vector<stored_consumer> all;
   for (const auto& [number, c] : model)
     all.push_back({number, c.name, c.config, c.created, c.state()});
@@ -74,6 +74,8 @@ public:
 
   consumer_driver(file_system& files, uint64_t seed) : files_(files), random_(seed) {}
 
+  std::string directory = "s";
+  data_key_ptr key;
   consumer_model model;
   std::unique_ptr<consumer_log> log;
 
@@ -81,7 +83,7 @@ public:
 
   std::vector<stored_consumer> open(stream_seq last = no_limit) {
     log.reset();
-    auto opened = consumer_log::open(files_, "s", last);
+    auto opened = consumer_log::open(files_, directory, last, key);
     INFO((opened ? "" : opened.error().context));
     REQUIRE(opened);
     log = std::move(*opened);

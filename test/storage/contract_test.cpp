@@ -36,6 +36,8 @@ int run_at_random(file_system& files, store_options options, uint64_t seed, int 
     if (driver.pick(20) == 0) driver.compact();
     if (driver.pick(100) == 0) {
       driver.commit();
+      if (driver.pick(8) == 0) driver.compress = !driver.compress;
+      if (driver.pick(16) == 0) driver.options().key = test_key(3 + driver.pick(2));
       driver.open();
       REQUIRE(driver.store->recovery().lost.empty());
       REQUIRE(driver.store->recovery().notes.empty());

@@ -27,29 +27,30 @@ store_options small_segments() {
 
 /// Runs up to three jobs side by side, phase by phase, as the disk thread does. False after a
 /// failure.
-bool commit_some(stream_driver& driver, stream_model& confirmed) {
-  std::vector<std::pair<std::shared_ptr<write_job>, stream_model>> jobs;
+bool commit_some(stream_driver& driver, std::vector<stream_model>& possible) {
+  std::vector<std::shared_ptr<write_job>> jobs;
   for (uint64_t n = 1 + driver.pick(3); n > 0; --n) {
-    if (auto job = driver.store->take_job()) jobs.emplace_back(std::move(job), driver.model);
+    if (auto job = driver.store->take_job()) jobs.push_back(std::move(job));
+    possible.push_back(driver.model);
     for (uint64_t more = driver.pick(4); more > 0 && n > 1; --more)
       driver.change();
   }
-  for (const auto& [job, then] : jobs)
+  for (const auto& job : jobs)
     if (!job->write()) return false;
-  for (const auto& [job, then] : jobs)
+  for (const auto& job : jobs)
     if (!job->sync()) return false;
-  for (const auto& [job, then] : jobs) {
+  for (const auto& job : jobs) {
     if (!job->finish()) return false;
     driver.store->committed(*job);
-    confirmed = then;
   }
+  possible = {driver.model};
   return true;
 }
 
-/// Works until the disk stops. Returns the stream as of the last job that succeeded, which is what
-/// its owner may have confirmed.
-stream_model work(stream_driver& driver, int turns) {
-  stream_model confirmed = driver.model;
+/// Works until the disk stops. Returns the stream as of the last group commit that succeeded, which
+/// its owner may have confirmed, and as of each later job.
+std::vector<stream_model> work(stream_driver& driver, int turns) {
+  std::vector<stream_model> possible{driver.model};
   for (int i = 0; i < turns; ++i) {
     for (uint64_t n = driver.pick(12); n > 0; --n)
       driver.append();
@@ -60,36 +61,9 @@ stream_model work(stream_driver& driver, int turns) {
       driver.store->compacted(*copy);
       ++driver.compactions;
     }
-    if (!commit_some(driver, confirmed)) break;
+    if (!commit_some(driver, possible)) break;
   }
-  return confirmed;
-}
-
-void check_reopened(const stream_driver& driver, const stream_model& confirmed) {
-  const stream_store& store = *driver.store;
-  const auto is_lost = [&](stream_seq s) {
-    for (const sequence_range& range : store.recovery().lost)
-      if (s >= range.first && s < range.first + range.count) return true;
-    return false;
-  };
-  REQUIRE(store.state().last >= confirmed.next - 1);
-  for (const auto& [s, message] : confirmed.messages) {
-    if (!driver.model.messages.contains(s)) continue; // its removal was on the way
-    INFO("message " << value(s) << " was confirmed");
-    REQUIRE((store.contains(s) || is_lost(s)));
-  }
-  std::string buffer;
-  for (stream_seq s = store.state().first; s <= store.state().last; ++s) {
-    const auto where = store.place_of(s);
-    if (!where) continue;
-    INFO("message " << value(s));
-    const auto message = where->read(buffer, wait_mode::may_wait);
-    REQUIRE(message);
-    REQUIRE(driver.ever.contains(s));
-    REQUIRE(copy_of(*message) == driver.ever.at(s));
-    // What was removed and committed stays away.
-    REQUIRE((confirmed.messages.contains(s) || s >= confirmed.next));
-  }
+  return possible;
 }
 
 /// The number of calls until the end, or until `stop_after`.
@@ -100,7 +74,7 @@ uint64_t crash_once(uint64_t seed, uint64_t stop_after, bool power_cut, int& com
   stream_driver driver{files, small_segments(), seed};
   driver.open();
   files.stop_after = stop_after;
-  const stream_model confirmed = work(driver, 12);
+  const std::vector<stream_model> possible = work(driver, 12);
   const uint64_t calls = files.calls();
   compactions += driver.compactions;
   driver.store.reset();
@@ -108,7 +82,10 @@ uint64_t crash_once(uint64_t seed, uint64_t stop_after, bool power_cut, int& com
 
   driver.open();
   REQUIRE(driver.store->recovery().lost.empty());
-  check_reopened(driver, confirmed);
+  REQUIRE(driver.store->recovery().notes.empty());
+  driver.adopt_one_of(possible);
+  for (const auto& entry : driver.model.messages)
+    driver.compare_message(entry.first);
 
   // It goes on as if nothing had happened, and the next crash takes nothing away either.
   const store_state now = driver.store->state();
@@ -128,7 +105,7 @@ uint64_t crash_once(uint64_t seed, uint64_t stop_after, bool power_cut, int& com
 
 } // namespace
 
-TEST_CASE("crash: what was confirmed is there after a stop at any call") {
+TEST_CASE("crash: whole jobs are there, and all confirmed ones, after a stop at any call") {
   int compactions = 0;
   const auto seeds = static_cast<uint64_t>(troupe::test::rounds(20));
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -156,6 +133,7 @@ TEST_CASE("crash: flipped bits cost the messages that they hit, and those are re
     for (int i = 0; i < flips; ++i)
       files.flip(paths[driver.pick(paths.size())], driver.pick(~uint64_t{0}));
 
+    driver.options().mode = open_mode::inspect;
     driver.open();
     const stream_store& store = *driver.store;
     size_t missing = 0;
@@ -176,6 +154,26 @@ TEST_CASE("crash: flipped bits cost the messages that they hit, and those are re
     if (missing > 0) REQUIRE_FALSE(store.recovery().notes.empty());
     REQUIRE(store.state().last >= driver.model.next - 1);
   }
+}
+
+TEST_CASE("crash: the encryption of a plain store goes on after a stop at any call") {
+  for (const uint64_t seed : {1, 2}) // with and without compression
+    for (uint64_t stop = 1, is_done = 0; is_done == 0; ++stop) {
+      CAPTURE(seed, stop);
+      faulty_file_system files{stop};
+      REQUIRE(files.make_directory("s"));
+      stream_driver driver{files, small_segments(), seed};
+      driver.open();
+      work(driver, 15);
+      REQUIRE(files.contains("orders"));
+      driver.options().key = test_key(3);
+      files.stop_after = files.calls() + stop;
+      is_done = stream_store::open(files, driver.options()) ? 1 : 0;
+      files.crash();
+      driver.open();
+      driver.compare();
+      REQUIRE_FALSE(files.contains("orders"));
+    }
 }
 
 TEST_CASE("crash: a full disk refuses messages, takes removals and goes on once there is room") {

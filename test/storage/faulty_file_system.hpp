@@ -1,7 +1,8 @@
 // A disk for tests. A seed decides which unsynced writes survive a crash, whole or in part.
 //
-// Every call is counted. After the call `stop_after` nothing works any more, as in a process that
-// was killed; crash() then leaves what a disk may hold after a power cut, and calls work again.
+// Every call but open and read is counted. After the call `stop_after` nothing works any more, as
+// in a process that was killed; crash() then leaves what a disk may hold after a power cut, and
+// calls work again.
 #pragma once
 
 #include <algorithm>
@@ -27,6 +28,14 @@ public:
   uint64_t space = ~uint64_t{0};           // bytes of all files together
   uint64_t fail_sync_after = ~uint64_t{0}; // syncs from this call on fail with EIO
 
+  uint64_t syncs = 0, reads = 0, read_bytes = 0;
+  bool is_cached = false; // no read would have to wait
+
+  bool contains(std::string_view text) const {
+    return std::any_of(names_.begin(), names_.end(), [&](const auto& one) {
+      return one.second->current.find(text) != std::string::npos;
+    });
+  }
   uint64_t calls() const { return calls_; }
   long open_files() const { return handles_.use_count() - 1; }
 
@@ -79,7 +88,6 @@ public:
     return std::shared_ptr<file>{std::make_shared<handle>(*this, fresh)};
   }
   result<std::shared_ptr<file>> open(const std::string& path) override {
-    if (!works()) return stopped();
     const auto found = names_.find(path);
     if (found == names_.end()) return missing(path);
     return std::shared_ptr<file>{std::make_shared<handle>(*this, found->second)};
@@ -171,7 +179,9 @@ private:
         : in_(in), of_(std::move(of)), counted_(in.handles_) {}
 
     result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
-      if (mode == wait_mode::no_wait && in_.random_() % 8 == 0)
+      ++in_.reads;
+      in_.read_bytes += size;
+      if (mode == wait_mode::no_wait && !in_.is_cached && in_.random_() % 8 == 0)
         return error{errc::unavailable, "would wait"};
       if (offset >= of_->current.size()) return size_t{0};
       return of_->current.copy(to, size, offset);
@@ -192,6 +202,7 @@ private:
     result<void> sync_data() override {
       if (!in_.works()) return in_.stopped();
       if (in_.calls_ > in_.fail_sync_after) return error{errc::io_failed, "input/output error"};
+      ++in_.syncs;
       of_->durable = of_->current;
       of_->pending.clear();
       return {};

@@ -138,6 +138,6 @@ TEST_CASE("segment format: an erased record keeps its head and a sum that is rig
   const auto read = format::decode_record(record);
   REQUIRE(read);
   CHECK(read->message.sequence == stream_seq{7});
-  CHECK(format::is_blank(read->message));
+  CHECK(read->kind == format::record_kind::skip);
   CHECK(record.find("secret") == std::string::npos);
 }

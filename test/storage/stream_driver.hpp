@@ -32,17 +32,43 @@ inline const std::vector<std::string>& test_filters() {
   return all;
 }
 
+/// None, ChaCha or AES.
+inline data_key_ptr test_key(uint64_t seed) {
+  if (seed % 5 < 3) return nullptr;
+  return std::make_shared<data_key>("key", seed % 5 == 3 ? cipher_kind::chacha : cipher_kind::aes);
+}
+
+/// Knows the messages of a store only from what it is told.
+struct following_observer final : store_observer {
+  std::map<stream_seq, std::string> subjects;
+
+  void on_append(stream_seq s, std::string_view subject) override { subjects[s] = subject; }
+  void on_remove(stream_seq s, std::string_view subject) override {
+    REQUIRE(subjects.at(s) == subject);
+    subjects.erase(s);
+  }
+  void before_remove_before(stream_seq s) override {
+    subjects.erase(subjects.begin(), subjects.lower_bound(s));
+  }
+};
+
+/// The seed also chooses the cipher and whether segments are compressed.
 class stream_driver {
 public:
   stream_driver(file_system& files, store_options options, uint64_t seed)
       : model(options.kind), files_(files), options_(std::move(options)), random_(seed) {
     model.next = options_.first;
+    options_.key = test_key(seed);
+    compress = seed % 7 >= 4 || seed == 1;
   }
 
   stream_model model;
   std::map<stream_seq, stored> ever; // each message that was appended
   std::unique_ptr<stream_store> store;
   int compactions = 0;
+  bool compress = false;
+
+  store_options& options() { return options_; }
 
   uint64_t pick(uint64_t below) { return random_() % below; }
 
@@ -52,6 +78,11 @@ public:
     INFO((opened ? "" : opened.error().context));
     REQUIRE(opened);
     store = std::move(*opened);
+    store->set_compression(compress);
+    observer_.subjects.clear();
+    for (const auto& [s, m] : model.messages)
+      observer_.subjects[s] = m.subject;
+    store->observe(&observer_);
   }
 
   void append() {
@@ -160,12 +191,31 @@ public:
   void compare() {
     while (store->settle(1 + pick(100))) {
     }
+    REQUIRE(observer_.subjects.size() == model.messages.size());
     compare_state();
     compare_subjects();
     for (int i = 0; i < 5; ++i)
       compare_message(some_sequence());
     compare_searches();
     compare_deleted();
+  }
+
+  /// True if the store has just the messages of that model, and goes on where it does.
+  bool holds(const stream_model& expected) const {
+    return store->totals().last == expected.next - 1
+           && store->totals().messages == expected.messages.size()
+           && std::all_of(expected.messages.begin(), expected.messages.end(),
+                          [&](const auto& m) { return store->contains(m.first); });
+  }
+
+  /// After a crash: goes on with the state that the store has, which must be one of these.
+  void adopt_one_of(const std::vector<stream_model>& states) {
+    const auto found = std::find_if(states.begin(), states.end(),
+                                    [&](const stream_model& one) { return holds(one); });
+    REQUIRE(found != states.end());
+    model = *found;
+    open();
+    compare();
   }
 
   void compare_message(stream_seq s) {
@@ -276,6 +326,7 @@ private:
 
   file_system& files_;
   store_options options_;
+  following_observer observer_;
   std::mt19937_64 random_;
   int64_t now_ = 1000;
 };

@@ -1,0 +1,88 @@
+#include "actors/main/store_command.hpp"
+
+#include <sodium.h>
+
+#include <cstdio>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/node_storage.hpp"
+#include "config/load.hpp"
+#include "storage/posix_file_system.hpp"
+#include "storage/tools/inspection.hpp"
+#include "storage/tools/store_import.hpp"
+
+namespace troupe {
+namespace {
+
+constexpr std::string_view store_usage = R"(Usage: troupe store <command> [-c <file>]
+
+    check <dir>              Read every record and name what is damaged
+    dump <dir> [<stream>]    Print streams, consumers and messages, a line of JSON for each
+    import <from> [<dir>]    Copy the streams and consumers of nats-server (default <dir>: <from>)
+
+    -c, --config <file>      The server's configuration file, for the key of an encrypted store
+
+<dir> and <from> are the store_dir of a stopped server. Only import writes, and only to <dir>/troupe.)";
+
+void print_store_line(std::FILE* to, std::string_view line) {
+  std::fwrite(line.data(), 1, line.size(), to);
+  std::fputc('\n', to);
+}
+
+/// `words`: the command and its one or two arguments.
+result<void> run_store_tool(storage::tool_context tool, const std::vector<std::string>& words,
+                            const std::string& config_file) {
+  if (sodium_init() < 0) return error{errc::unavailable, "libsodium cannot be initialised"};
+  if (!config_file.empty()) {
+    const auto loaded = config::load_file(config_file, config::system_environment());
+    if (!loaded.ok()) return error{errc::malformed, loaded.errors.front().to_string()};
+    tool.keys = jetstream::store_keys_of(loaded.options.js);
+  }
+  storage::posix_file_system disk, source{storage::file_access::read_only};
+  const bool imports = words[0] == "import";
+  tool.files = imports ? &disk : &source;
+  tool.store_dir = imports ? words.back() : words[1];
+  if (imports) return storage::import_store(tool, source, words[1]);
+  if (words[0] == "check") return storage::check_store(tool);
+  return storage::dump_store(tool, words.size() > 2 ? words[2] : "");
+}
+
+} // namespace
+
+int run_store_command(std::span<const std::string> args) {
+  std::vector<std::string> words;
+  std::string config_file;
+  bool is_valid = true;
+  for (size_t i = 0; i < args.size(); ++i) {
+    if (args[i] == "-h" || args[i] == "--help") {
+      print_store_line(stdout, store_usage);
+      return 0;
+    }
+    if ((args[i] == "-c" || args[i] == "--config") && i + 1 < args.size()) config_file = args[++i];
+    else if (args[i].empty() || args[i][0] == '-') is_valid = false;
+    else words.push_back(args[i]);
+  }
+  if (!is_valid || words.size() < 2 || words.size() > 3
+      || !(words[0] == "dump" || words[0] == "import"
+           || (words[0] == "check" && words.size() == 2))) {
+    print_store_line(stderr, store_usage);
+    return 2;
+  }
+  int code = 0;
+  storage::tool_context tool;
+  tool.print = [](std::string_view line) { print_store_line(stdout, line); };
+  tool.problem = [&](std::string_view line) {
+    std::fflush(stdout);
+    print_store_line(stderr, "troupe store: " + std::string{line});
+    code = 1;
+  };
+  if (const auto done = run_store_tool(tool, words, config_file); !done)
+    tool.problem(done.error().context);
+  if (words[0] == "check" && code == 0) tool.print("No damage found");
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
+    tool.problem("the output cannot be written");
+  return code;
+}
+
+} // namespace troupe

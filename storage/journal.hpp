@@ -1,0 +1,67 @@
+// Makes small writes to many files durable with one sync: a redo log of "these bytes belong at this
+// offset of this file". The files themselves are synced later, a few per group commit.
+//
+// The store is correct without it. If the journal cannot be written, jobs sync their own files.
+//
+// Belongs to the thread that runs the jobs. Safe on any bytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "protocol/result.hpp"
+#include "storage/file_system.hpp"
+#include "storage/shared_file.hpp"
+
+namespace troupe::storage {
+
+/// Writes what the journal under `root` holds to its files, syncs them and removes the journal.
+/// Comes before any stream is opened. Returns the number of writes that the files had lost.
+result<size_t> replay_journal(file_system& files, const std::string& root);
+
+class journal {
+public:
+  /// For the files under `root`, after replay_journal().
+  journal(file_system& files, std::string root, uint64_t file_bytes = 32 << 20)
+      : files_(files), root_(std::move(root)), file_bytes_(file_bytes) {}
+
+  /// Between write() and sync() of a group commit: a file that is about to be synced.
+  void offer(shared_file& target);
+  /// Makes the offered files durable, if that saves a sync.
+  void commit();
+  /// Syncs all files that rely on the journal, then removes it.
+  result<void> clear();
+  /// The same if it has bytes of a file in this directory.
+  result<void> forget(const std::string& directory);
+
+private:
+  /// One file of the journal.
+  struct part {
+    shared_file log;
+    uint64_t salt = 0;
+    std::set<std::string> covered;     // all files that it has bytes of
+    std::vector<std::string> unsynced; // those that still rely on it
+  };
+
+  result<void> begin_part();
+  result<void> add_entry(shared_file& target);
+  result<void> write_offered();
+  /// Syncs files until `left` rely on the part; with none left it is removed.
+  result<void> retire(part& full, size_t left);
+
+  file_system& files_;
+  std::string root_;
+  uint64_t file_bytes_;
+  uint64_t number_ = 0;
+  part current_, previous_;
+  std::vector<shared_file*> offered_;
+  std::string entries_;
+  result<void> health_; // after an I/O error the journal stays as it is, for the next start
+};
+
+} // namespace troupe::storage

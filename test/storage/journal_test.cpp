@@ -1,0 +1,172 @@
+#include "storage/journal.hpp"
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "test/catch.hpp"
+#include "test/effort.hpp"
+#include "test/storage/consumer_model.hpp"
+#include "test/storage/faulty_file_system.hpp"
+#include "test/storage/stream_driver.hpp"
+
+using namespace troupe;
+using namespace troupe::storage;
+using namespace troupe::storage::test;
+
+namespace {
+
+/// Several streams and a consumers' log that commit together.
+struct shared_disk {
+  shared_disk(uint64_t seed, uint64_t disk_seed, size_t count, uint64_t journal_bytes)
+      : files(disk_seed), shared(files, "r", journal_bytes), consumers(files, seed) {
+    for (size_t i = 0; i < count; ++i) {
+      store_options options;
+      options.directory = "r/" + std::to_string(i);
+      options.segment_bytes = 4096;
+      REQUIRE(files.make_directory(options.directory));
+      streams.emplace_back(files, options, seed + i).open();
+      confirmed.push_back(streams.back().model);
+    }
+    consumers.directory = "r/0";
+    consumers.key = test_key(seed);
+    consumers.open();
+  }
+
+  bool commit() {
+    std::vector<std::shared_ptr<write_job>> jobs;
+    for (stream_driver& stream : streams)
+      jobs.push_back(stream.store->take_job());
+    const auto changes = consumers.log->take_job();
+    const auto phase = [&](auto step) {
+      return std::all_of(jobs.begin(), jobs.end(),
+                         [&](const auto& job) { return !job || step(*job); })
+             && (!changes || step(*changes));
+    };
+    if (!phase([](auto& job) { return job.write(); })) return false;
+    phase([&](auto& job) {
+      job.offer(shared);
+      return true;
+    });
+    shared.commit();
+    if (!phase([](auto& job) { return job.sync(); })
+        || !phase([](auto& job) { return job.finish(); }))
+      return false;
+    for (size_t i = 0; i < jobs.size(); ++i) {
+      if (jobs[i]) streams[i].store->committed(*jobs[i]);
+      confirmed[i] = streams[i].model;
+    }
+    if (changes) consumers.log->committed(*changes);
+    confirmed_consumers = as_stored(consumers.model);
+    return true;
+  }
+
+  bool append_to_all(const std::string& body) {
+    for (stream_driver& stream : streams) {
+      stream.store->append("a", "", body, 1);
+      stream.model.append({"a", "", body, 1});
+    }
+    return commit();
+  }
+
+  /// False if the disk has stopped.
+  bool work(int turns) {
+    for (int turn = 0; turn < turns; ++turn) {
+      for (stream_driver& stream : streams) {
+        for (uint64_t n = stream.pick(8); n > 0; --n)
+          stream.change();
+        if (const auto copy = stream.store->plan_compaction()) {
+          (void)copy->run();
+          stream.store->compacted(*copy);
+        }
+        consumers.change();
+      }
+      if (!commit()) return false;
+    }
+    return true;
+  }
+
+  /// Returns how many writes only the journal had.
+  size_t cut_power() {
+    files.crash();
+    files.stop_after = files.calls() + consumers.pick(20); // and once more during the replay
+    const auto first = replay_journal(files, "r");
+    files.crash();
+    const auto second = replay_journal(files, "r");
+    REQUIRE(second);
+    for (size_t i = 0; i < streams.size(); ++i) {
+      streams[i].open();
+      REQUIRE(streams[i].store->recovery().notes.empty());
+      streams[i].adopt_one_of({confirmed[i], streams[i].model});
+    }
+    const auto found = consumers.open();
+    REQUIRE((found == confirmed_consumers || found == as_stored(consumers.model)));
+    return first ? *first : *second;
+  }
+
+  faulty_file_system files;
+  journal shared;
+  std::deque<stream_driver> streams;
+  std::vector<stream_model> confirmed;
+  consumer_driver consumers;
+  std::vector<stored_consumer> confirmed_consumers;
+};
+
+} // namespace
+
+TEST_CASE("journal: what was confirmed is there after a power cut at any call") {
+  size_t restored = 0;
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(troupe::test::rounds(4)); ++seed) {
+    bool is_done = false;
+    for (uint64_t stop = 1; !is_done; ++stop) {
+      CAPTURE(seed, stop);
+      shared_disk disk{seed, stop, 2, seed % 2 == 0 ? 100'000U : 3000U};
+      disk.files.stop_after = disk.files.calls() + stop;
+      is_done = disk.work(20);
+      restored += disk.cut_power();
+    }
+  }
+  CHECK(restored > 0);
+}
+
+TEST_CASE("journal: many streams share one sync and keep few files open") {
+  shared_disk disk{1, 1, 300, 1 << 20};
+  REQUIRE(disk.append_to_all("creates the segments"));
+  REQUIRE(disk.append_to_all("creates the journal"));
+  disk.files.syncs = 0;
+  REQUIRE(disk.append_to_all("x"));
+  CHECK(disk.files.syncs == 1);
+  CHECK(disk.files.open_files() == static_cast<long>(file_use::appending) + 1);
+  for (stream_driver& stream : disk.streams)
+    stream.store->rest();
+  CHECK(disk.files.open_files() == 1);
+}
+
+TEST_CASE("journal: it has two files at most, and none after it is cleared") {
+  shared_disk disk{1, 1, 3, 2000};
+  for (int i = 0; i < 100; ++i)
+    REQUIRE(disk.append_to_all("x"));
+  CHECK(disk.files.list("r/journal")->size() <= 2);
+  REQUIRE(disk.shared.clear());
+  CHECK(disk.files.list("r/journal")->empty());
+  CHECK(disk.cut_power() == 0);
+}
+
+TEST_CASE("journal: a failed sync confirms nothing") {
+  shared_disk disk{1, 1, 2, 1 << 20};
+  REQUIRE(disk.work(3));
+  disk.files.fail_sync_after = disk.files.calls();
+  CHECK_FALSE(disk.append_to_all("x"));
+  disk.cut_power();
+}
+
+TEST_CASE("journal: an erased message does not stay in it") {
+  shared_disk disk{1, 1, 2, 1 << 20};
+  REQUIRE(disk.append_to_all("first"));
+  REQUIRE(disk.append_to_all("secret"));
+  REQUIRE(read_file(disk.files, "r/journal/1.log")->find("secret") != std::string::npos);
+  for (stream_driver& stream : disk.streams)
+    stream.remove(stream_seq{2}, true);
+  REQUIRE(disk.commit());
+  CHECK_FALSE(disk.files.contains("secret"));
+}
