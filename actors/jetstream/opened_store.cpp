@@ -17,6 +17,10 @@ result<opened_store> open_store(storage::file_system& files, storage::store_opti
   auto store = storage::stream_store::open(files, std::move(options), ids);
   if (!store) return store.error();
   out.store = std::move(*store);
+  std::string buffer;
+  if (const auto where = out.store->place_of(out.store->totals().last))
+    if (const auto last = where->read(buffer, storage::wait_mode::may_wait))
+      out.last_id = read_publish_headers(last->headers).msg_id;
   return out;
 }
 

@@ -23,6 +23,7 @@ struct known_id {
 struct opened_store {
   std::unique_ptr<storage::stream_store> store;
   std::vector<known_id> ids; // in the order of the messages
+  std::string last_id;       // of the last message, however old
 };
 
 /// Opens or begins it. Waits for the disk. `window`: of how long ids count, before `now`.

@@ -49,6 +49,9 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
       log_(std::move(files.consumers)) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
   intake_.emplace(*core_, setup_.facts);
+  setup_.facts.complete = [this](stream_info& info) {
+    if (sources_) sources_->describe(info, info.ts.unix_ns());
+  };
 }
 
 stream_actor::behavior_type stream_actor::make_behavior() {

@@ -8,23 +8,23 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "actors/jetstream/atomic_batches.hpp"
+#include "actors/jetstream/fast_batches.hpp"
 #include "actors/jetstream/held_answers.hpp"
 #include "actors/jetstream/stream_core.hpp"
 #include "actors/jetstream/stream_requests.hpp"
-#include "protocol/jetstream/pub_ack.hpp"
 
 namespace troupe::jetstream {
 
 struct published_message {
   std::string_view subject, reply, headers, body;
 };
-
-/// Waits for the disk, so another thread has to call it. May outlive the stream.
-using blocking_work = std::function<void()>;
 
 class stream_intake {
 public:
@@ -34,18 +34,41 @@ public:
   /// Answers a message that the actor cannot take.
   void refuse(std::string_view reply, const api_error& why, held_answers& out);
   /// The text that replaces each `stored` answer after a failure of the disk.
-  std::string refusal(const api_error& why) const;
+  std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
-  /// When advance() has something to do; `never_due` if it has not. Any change may move it. Cheap.
-  std::int64_t next_due() const { return core_.next_due(); }
+  /// When advance() has something to do; `never` if it has not. Any change may move it. Cheap.
+  std::int64_t next_due() const;
   /// Does a bounded part of the work that is due. If it returns work, the next call has to wait
   /// until that has run.
   blocking_work advance(std::int64_t now, held_answers& out);
 
 private:
+  static constexpr std::size_t max_backlog_bytes = 32 << 20;
+
+  struct waiting_message {
+    std::string subject, reply, headers, body;
+    std::size_t bytes() const {
+      return sizeof(*this) + subject.size() + reply.size() + headers.size() + body.size();
+    }
+  };
+
+  /// Returns the argument for load() if the message has to wait.
+  std::optional<stream_seq> take(const published_message& published, std::int64_t now,
+                                 held_answers& out);
+  blocking_work drain_backlog(std::int64_t now, held_answers& out);
+  blocking_work load(stream_seq missing);
+
   stream_core& core_;
-  pub_ack_writer acks_;
-  std::string text_; // of a PubAck
+  std::shared_ptr<batch_limits> limits_;
+  publish_replies replies_;
+  atomic_batches atomic_;
+  fast_batches fast_;
+
+  /// The first one waits for a counter's value or a time zone; the others keep their order.
+  std::list<waiting_message> backlog_;
+  std::size_t backlog_bytes_ = 0;
+  read_attempts backlog_reads_, core_reads_;
+  std::int64_t core_paused_until_ = 0;
 };
 
 } // namespace troupe::jetstream

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "protocol/jetstream/api_request.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/jetstream/stream_info.hpp"
+#include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
 
@@ -39,6 +41,29 @@ struct stream_facts {
   std::int64_t max_direct_bytes = 0; // of all answers to a request
   unknown_fields strict = unknown_fields::refused;
   std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
+  std::function<void(stream_info&)> complete; // adds the mirror and the sources
+};
+
+struct info_progress {
+  stream_info_request asked;
+  std::string next_subject;
+  std::int64_t matches = 0;
+  std::vector<std::pair<std::string, std::uint64_t>> subjects; // of the page
+};
+
+struct purge_progress {
+  std::optional<keep_search> kept; // comes first, and sets `removal.before`
+  storage::purge_request removal;
+};
+
+/// Of a direct get with `batch` or `multi_last`.
+struct direct_batch_progress {
+  storage::count_request count;
+  last_per_subject_search lasts;
+  std::optional<stream_seq> up_to;
+  stream_seq next{}, last{};
+  std::uint64_t pending = 0; // messages that follow
+  std::int64_t sent = 0, sent_bytes = 0;
 };
 
 struct stream_request {
@@ -52,21 +77,27 @@ struct stream_request {
   bool reuse();
 
   // How far it has come.
-  bool is_held = false; // one of its answers waits for a commit, so all later ones have to
-  stream_core::purge_progress purge{};
-  struct {
-    bool begun = false;
-    message_get_request what{};
-    std::uint64_t pending = 0; // messages that follow
-    stream_seq next{}, last{};
-    std::int64_t sent = 0, sent_bytes = 0;
-    std::vector<stream_seq> several{}; // of multi_last
-  } direct{};
+  bool is_held = false;   // one of its answers waits for a commit, so all later ones have to
+  bool is_parsed = false; // into `get`
+  message_get_request get{};
+  single_search search{};
+  read_attempts reads{};
+  std::unique_ptr<info_progress> info{};
+  std::unique_ptr<purge_progress> purge{};
+  std::unique_ptr<direct_batch_progress> batch{};
+  std::string response{}; // of a direct get
 };
 
 struct request_step {
   enum class outcome : uint8_t { done, again, needs_read } what = outcome::done;
   stream_seq sequence{}; // needs_read
+
+  /// The step after a search that has no value yet.
+  template <class T>
+  static request_step after(const answer<T>& unfinished) {
+    if (unfinished.needs_read) return {outcome::needs_read, *unfinished.needs_read};
+    return {outcome::again};
+  }
 };
 
 /// One step. `now`: nanoseconds since 1970.

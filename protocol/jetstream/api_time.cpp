@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <limits>
 
+#include "protocol/decimal.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {
@@ -169,27 +170,39 @@ std::strong_ordering compare_instants(const api_time& a, const api_time& b) {
 }
 
 std::string to_text(const api_time& time) {
+  std::string out;
+  append_text(out, time);
+  return out;
+}
+
+void append_text(std::string& out, const api_time& time) {
   constexpr int64_t seconds_per_day = 86'400;
   const int64_t local = time.seconds + time.zone_seconds;
   const int64_t day = local / seconds_per_day - (local % seconds_per_day < 0 ? 1 : 0);
   const int64_t of_day = local - day * seconds_per_day;
   const std::chrono::year_month_day date{std::chrono::sys_days{std::chrono::days{day}}};
-  char text[64];
-  std::snprintf(text, sizeof(text), "%04d-%02u-%02uT%02d:%02d:%02d", static_cast<int>(date.year()),
-                static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                static_cast<int>(of_day / 3600), static_cast<int>(of_day / 60 % 60),
-                static_cast<int>(of_day % 60));
-  std::string out = text;
+  const auto put = [&out](int64_t number, size_t width, std::string_view then) {
+    char digits[max_decimal_bytes];
+    const size_t size = write_decimal(digits, static_cast<uint64_t>(std::abs(number)));
+    if (number < 0) out += '-';
+    if (size < width) out.append(width - size, '0');
+    out.append(digits, size).append(then);
+  };
+  put(int{date.year()}, 4, "-");
+  put(unsigned{date.month()}, 2, "-");
+  put(unsigned{date.day()}, 2, "T");
+  put(of_day / 3600, 2, ":");
+  put(of_day / 60 % 60, 2, ":");
+  put(of_day % 60, 2, time.nanoseconds != 0 ? "." : "");
   if (time.nanoseconds != 0) {
-    std::snprintf(text, sizeof(text), ".%09u", time.nanoseconds);
-    out += text;
+    put(time.nanoseconds, 9, "");
     out.erase(out.find_last_not_of('0') + 1);
   }
-  if (time.zone_seconds == 0) return out + 'Z';
+  if (time.zone_seconds == 0) return out.push_back('Z');
   const int minutes = std::abs(time.zone_seconds) / 60;
-  std::snprintf(text, sizeof(text), "%c%02d:%02d", time.zone_seconds < 0 ? '-' : '+', minutes / 60,
-                minutes % 60);
-  return out + text;
+  out += time.zone_seconds < 0 ? '-' : '+';
+  put(minutes / 60, 2, ":");
+  put(minutes % 60, 2, "");
 }
 
 result<api_time> parse_api_time(std::string_view rfc3339) { return time_reader{rfc3339}.read(); }

@@ -38,6 +38,7 @@ std::strong_ordering compare_instants(const api_time& a, const api_time& b);
 /// RFC 3339 with as many decimals as needed: "2026-01-02T15:04:05.12Z",
 /// "2026-01-02T15:04:05+02:00".
 std::string to_text(const api_time& time);
+void append_text(std::string& out, const api_time& time);
 result<api_time> parse_api_time(std::string_view rfc3339);
 
 } // namespace troupe

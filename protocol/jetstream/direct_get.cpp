@@ -18,6 +18,19 @@ void append_header(std::string& block, std::string_view key, std::string_view va
   block += "\r\n";
 }
 
+/// Leaves the block open for more lines.
+void write_origin_headers(std::string& block, std::string_view stream,
+                          const stored_message& message) {
+  block = message.headers.empty() ? empty_header_block : message.headers;
+  if (block.ends_with("\r\n\r\n")) block.resize(block.size() - 2);
+  append_header(block, "Nats-Stream", stream);
+  append_header(block, "Nats-Subject", message.subject);
+  append_header(block, "Nats-Sequence", std::to_string(message.seq));
+  block += "Nats-Time-Stamp: ";
+  append_text(block, message.time);
+  block += "\r\n";
+}
+
 } // namespace
 
 std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out) {
@@ -48,19 +61,23 @@ std::optional<direct_get_refusal> read_direct_get(std::string_view subject, std:
   return std::nullopt;
 }
 
-std::string direct_get_headers(std::string_view stream, const stored_message& message,
-                               const std::optional<direct_get_place>& place) {
-  std::string block{message.headers.empty() ? empty_header_block : message.headers};
-  if (block.ends_with("\r\n\r\n")) block.resize(block.size() - 2);
-  append_header(block, "Nats-Stream", stream);
-  append_header(block, "Nats-Subject", message.subject);
-  append_header(block, "Nats-Sequence", std::to_string(message.seq));
-  append_header(block, "Nats-Time-Stamp", to_text(message.time));
+void write_direct_get_headers(std::string& block, std::string_view stream,
+                              const stored_message& message,
+                              const std::optional<direct_get_place>& place) {
+  write_origin_headers(block, stream, message);
   if (place) {
     append_header(block, "Nats-Num-Pending", std::to_string(place->num_pending));
     append_header(block, "Nats-Last-Sequence", std::to_string(place->last_seq));
   }
-  return block + "\r\n";
+  block += "\r\n";
+}
+
+void write_republish_headers(std::string& block, std::string_view stream,
+                             const stored_message& message, uint64_t previous, bool headers_only) {
+  write_origin_headers(block, stream, message);
+  append_header(block, "Nats-Last-Sequence", std::to_string(previous));
+  if (headers_only) append_header(block, "Nats-Msg-Size", std::to_string(message.data.size()));
+  block += "\r\n";
 }
 
 std::string direct_get_end(const direct_get_place& end, std::optional<uint64_t> up_to_seq) {

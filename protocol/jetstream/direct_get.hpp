@@ -35,8 +35,13 @@ struct direct_get_place {
 };
 
 /// The header block that `message` is sent with: its own and what tells where it comes from.
-std::string direct_get_headers(std::string_view stream, const stored_message& message,
-                               const std::optional<direct_get_place>& place = std::nullopt);
+void write_direct_get_headers(std::string& block, std::string_view stream,
+                              const stored_message& message,
+                              const std::optional<direct_get_place>& place = std::nullopt);
+
+/// The same for a republished message. `previous`: the sequence before it on its subject.
+void write_republish_headers(std::string& block, std::string_view stream,
+                             const stored_message& message, uint64_t previous, bool headers_only);
 
 /// The block of the message that ends such an answer. `up_to_seq`: with `multi_last` only.
 std::string direct_get_end(const direct_get_place& end,

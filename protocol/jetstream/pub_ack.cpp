@@ -39,8 +39,9 @@ void pub_ack_writer::counted(std::string& out, uint64_t seq, std::string_view va
 }
 
 void pub_ack_writer::committed(std::string& out, uint64_t seq, std::string_view batch,
-                               uint64_t count) const {
+                               uint64_t count, bool is_duplicate) const {
   begin(out, seq);
+  if (is_duplicate) out += R"(,"duplicate": true)";
   out += R"(,"batch":)";
   append_json_string(out, batch);
   out += R"(,"count":)";

@@ -22,7 +22,8 @@ public:
   /// `value`: of the counter that the message changed.
   void counted(std::string& out, uint64_t seq, std::string_view value) const;
   /// The last message of a batch of `count`.
-  void committed(std::string& out, uint64_t seq, std::string_view batch, uint64_t count) const;
+  void committed(std::string& out, uint64_t seq, std::string_view batch, uint64_t count,
+                 bool is_duplicate = false) const;
   void refused(std::string& out, const api_error& e) const;
 
 private:

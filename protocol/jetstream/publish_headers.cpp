@@ -64,6 +64,7 @@ constexpr auto header_rows = std::to_array<header_row>({
     {"Batch-Sequence", set_batch<&batch_headers::sequence>},
     {"Batch-Commit", set_batch<&batch_headers::commit>},
     {"Request-Info", [](publish_headers& h, std::string_view) { h.has_request_info = true; }},
+    {"Trace-Dest", [](publish_headers& h, std::string_view) { h.has_trace_destination = true; }},
 });
 static_assert(header_rows.size() <= 32, "which headers were seen is a word of bits");
 

@@ -59,6 +59,7 @@ struct publish_headers {
   /// Nats-Request-Info, which a service import adds, is there: the stream stores the message
   /// without it.
   bool has_request_info = false;
+  bool has_trace_destination = false;
 
   bool operator==(const publish_headers&) const = default;
 };

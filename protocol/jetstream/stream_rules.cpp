@@ -348,14 +348,6 @@ bool is_same_stream(const stream_config& asked, const stream_config& existing) {
 
 std::string_view missing_feature(const stream_config& config) {
   if (config.num_replicas > 1) return "replicas";
-  if (config.allow_msg_schedules) return "message schedules";
-  if (config.allow_msg_counter) return "message counters";
-  if (config.allow_atomic) return "atomic batch publishing";
-  if (config.allow_batched) return "fast batch publishing";
-  if (config.subject_transform) return "subject transforms";
-  if (config.republish) return "republishing";
-  if (config.subject_delete_marker_ttl > 0ns) return "subject delete markers";
-  if (config.allow_msg_ttl) return "per-message TTL";
   return {};
 }
 

@@ -1,6 +1,7 @@
 #include "protocol/jetstream/value_text.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include "protocol/text.hpp"
 
@@ -85,6 +86,19 @@ uint64_t parse_sequence_text(std::string_view text) {
   for (const char c : text)
     n = n * 10 + static_cast<uint64_t>(c - '0');
   return n;
+}
+
+std::optional<uint64_t> parse_exact_number(std::string_view text) {
+  uint64_t number = 0;
+  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (fault != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+std::string_view take_field(std::string_view& rest, char separator) {
+  const std::string_view field = rest.substr(0, rest.find(separator));
+  rest.remove_prefix(std::min(field.size() + 1, rest.size()));
+  return field;
 }
 
 } // namespace troupe

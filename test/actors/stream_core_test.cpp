@@ -1,110 +1,70 @@
-// What becomes of messages in a stream, under virtual time and on a store in memory.
-#include "test/catch.hpp"
-
-#include <memory>
+// Limits, copies and requests of a stream, under virtual time.
 #include <string>
 
-#include "actors/jetstream/held_answers.hpp"
-#include "actors/jetstream/stream_core.hpp"
-#include "actors/jetstream/stream_requests.hpp"
-#include "storage/memory_file_system.hpp"
+#include "test/actors/stream_fixture.hpp"
+#include "test/catch.hpp"
 
 using namespace troupe;
 using namespace troupe::jetstream;
+using namespace troupe::jetstream::test;
 using namespace std::chrono_literals;
 
-namespace {
-
-constexpr std::int64_t second = 1'000'000'000;
-
-struct fixture {
-  explicit fixture(const std::function<void(stream_config&)>& change = {}) {
-    stream_config config;
-    config.name = "S";
-    config.subjects = {">"};
-    config.max_msgs = config.max_bytes = config.max_msgs_per_subject = -1;
-    config.max_msg_size = -1;
-    config.storage = storage_type::memory;
-    config.duplicate_window = 10s;
-    if (change) change(config);
-    REQUIRE(files->make_directory("/s"));
-    storage::store_options options;
-    options.directory = "/s";
-    options.kind = storage::medium::memory;
-    auto store = open_store(*files, options, config.duplicate_window, now);
-    REQUIRE(store);
-    core = std::make_unique<stream_core>(
-      config, std::move(*store), std::make_unique<stream_usage>(server, account, config.storage));
-  }
-
-  publish_result publish(const std::string& subject, const std::string& headers = {},
-                         const std::string& body = "x") {
-    return core->accept(subject, headers.empty() ? headers : "NATS/1.0\r\n" + headers + "\r\n", body, now);
-  }
-  std::uint16_t refused(const std::string& subject, const std::string& headers = {}) {
-    const publish_result how = publish(subject, headers);
-    return how.why ? how.why->err_code : std::uint16_t{0};
-  }
-  std::uint64_t messages() const { return core->store().state().messages; }
-
-  std::int64_t now = 1'000 * second;
-  std::shared_ptr<usage_meter> server = std::make_shared<usage_meter>();
-  std::shared_ptr<usage_meter> account = std::make_shared<usage_meter>();
-  std::shared_ptr<storage::memory_file_system> files = std::make_shared<storage::memory_file_system>();
-  std::unique_ptr<stream_core> core;
-};
-
-struct answers final : answer_sink {
-  void answer(std::string_view headers, std::string_view body, stream_seq) override {
-    all.emplace_back(std::string(headers) + std::string(body));
-  }
-  std::vector<std::string> all;
-};
-
-} // namespace
-
 TEST_CASE("stream core: an id is known for the window and no longer", "[jetstream]") {
-  fixture f;
-  CHECK(value(f.publish("a", "Nats-Msg-Id: 1\r\n").seq) == 1);
-  f.now += 9 * second;
-  const publish_result again = f.publish("a", "Nats-Msg-Id: 1\r\n");
-  CHECK(again.what == publish_result::outcome::duplicate);
-  CHECK(value(again.seq) == 1);
-  f.now += 2 * second;
-  CHECK(value(f.publish("a", "Nats-Msg-Id: 1\r\n").seq) == 2);
+  stream_fixture f;
+  f.publish("a", "Nats-Msg-Id: 1");
+  f.restart(9s);
+  CHECK(f.publish("a", "Nats-Msg-Id: 1") == R"({"stream":"S","seq":1,"duplicate": true})");
+  f.pass(1s);
+  CHECK(f.publish("a", "Nats-Msg-Id: 1") == R"({"stream":"S","seq":2})");
+}
+
+TEST_CASE("stream core: an id that comes again outlives its older entry", "[jetstream]") {
+  dedupe_table ids(10ns);
+  for (const char* id : {"a", "b", "c"})
+    ids.add(id, stream_seq{1}, 0);
+  ids.add("c", stream_seq{2}, 10);
+  ids.forget_old(15, 100);
+  CHECK(ids.size() == 1);
+  CHECK(ids.find("c", 15) == stream_seq{2});
 }
 
 TEST_CASE("stream core: the last id is that of the last message", "[jetstream]") {
-  fixture f;
-  f.publish("a", "Nats-Msg-Id: 1\r\n");
-  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 2\r\n") == 10070);
-  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 1\r\n") == 0);
-  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 1\r\n") == 10070);
+  stream_fixture f;
+  f.publish("a", "Nats-Msg-Id: 1");
+  f.restart(1h);
+  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 2") == 10070);
+  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 1") == 0);
+  CHECK(f.refused("a", "Nats-Expected-Last-Msg-Id: 1") == 10070);
 }
 
-TEST_CASE("stream core: old messages go at their time, and the next time is told", "[jetstream]") {
-  fixture f([](stream_config& c) { c.max_age = 5s; });
+TEST_CASE("stream core: max_age holds to the millisecond", "[jetstream]") {
+  stream_fixture f([](stream_config& c) { c.max_age = 150ms; });
   f.publish("a");
-  f.now += 2 * second;
+  f.pass(2ms);
   f.publish("a");
-  CHECK(f.core->expire(f.now).value == 1'005 * second);
-  f.now += 3 * second;
-  CHECK(f.core->expire(f.now).value == 1'007 * second);
+  f.pass(147ms);
+  for (const uint64_t left : {2U, 1U, 1U, 0U}) {
+    CHECK(f.messages() == left);
+    f.pass(1ms);
+  }
+  CHECK(f.intake->next_due() == never);
+  f.config.max_age = std::chrono::nanoseconds::max();
+  f.core->change(f.config, f.now);
+  f.publish("a");
+  f.pass(1h);
   CHECK(f.messages() == 1);
-  f.now += 10 * second;
-  CHECK_FALSE(f.core->expire(f.now).value);
-  CHECK(f.messages() == 0);
-  CHECK(f.core->store().state().last == stream_seq{2});
 }
 
 TEST_CASE("stream core: what is too much makes room or is refused", "[jetstream]") {
-  fixture old([](stream_config& c) { c.max_msgs = 2; });
-  for (int i = 0; i < 5; ++i) old.publish("a");
+  stream_fixture old([](stream_config& c) { c.max_msgs = 2; });
+  for (int i = 0; i < 5; ++i)
+    old.publish("a");
   CHECK(old.messages() == 2);
   CHECK(old.core->store().state().first == stream_seq{4});
 
-  fixture fresh([](stream_config& c) {
+  stream_fixture fresh([](stream_config& c) {
     c.max_msgs = 2;
+    c.max_bytes = 40;
     c.max_msgs_per_subject = 1;
     c.discard = discard_policy::new_messages;
   });
@@ -112,81 +72,97 @@ TEST_CASE("stream core: what is too much makes room or is refused", "[jetstream]
   fresh.publish("b");
   CHECK(fresh.refused("c") == 10077);
   CHECK(fresh.refused("a") == 0); // replaces its own
+  CHECK(has(fresh.publish("a", {}, "a larger one"), "maximum bytes exceeded"));
   CHECK(fresh.messages() == 2);
 }
 
+TEST_CASE("stream core: a lowered limit is reached in steps, also across a restart",
+          "[jetstream]") {
+  stream_fixture f;
+  for (int i = 0; i < 7000; ++i)
+    f.publish(std::to_string(i % 7));
+  f.config.max_msgs_per_subject = 2;
+  f.core->change(f.config, f.now);
+  CHECK(f.messages() > 14);
+  f.restart();
+  f.pass();
+  CHECK(f.messages() == 14);
+}
+
 TEST_CASE("stream core: accounts and the server have room for so much", "[jetstream]") {
-  fixture f;
+  stream_fixture f;
   f.publish("a");
-  const std::int64_t used = f.account->memory.used;
-  CHECK(used == 18);
-  f.account->memory.limit = used + 17;
+  CHECK(f.account->memory.used == 17);
+  f.account->memory.limit = 2 * 17 - 1;
   CHECK(f.refused("a") == 10002);
   f.account->memory.limit = -1;
-  f.server->memory.limit = used - 1;
+  f.server->memory.limit = 16;
   CHECK(f.refused("a") == 10023);
+  CHECK(f.core->remove_acked(stream_seq{1}).value == true);
+  CHECK(f.refused("a") == 0);
+  f.intake.reset();
   f.core.reset();
   CHECK(f.account->memory.used == 0);
 }
 
-TEST_CASE("stream core: a purge keeps the newest of all that match", "[jetstream]") {
-  fixture f;
-  for (int i = 0; i < 10; ++i) f.publish(i % 2 ? "odd." + std::to_string(i) : "even");
-  stream_purge_request what;
-  what.filter = "odd.*";
-  what.keep = 2;
-  stream_core::purge_progress progress;
-  CHECK(f.core->purge(what, progress).value == 3);
-  CHECK(f.messages() == 7);
-  CHECK(f.core->store().contains(stream_seq{8}));
-  CHECK(f.core->store().contains(stream_seq{10}));
-  stream_purge_request up_to;
-  up_to.seq = 5;
-  progress = {};
-  CHECK(f.core->purge(up_to, progress).value == 2);
-  CHECK(f.core->store().state().first == stream_seq{5});
+TEST_CASE("stream core: interest retention skips messages that no consumer wants", "[jetstream]") {
+  stream_fixture f([](stream_config& c) { c.retention = retention_policy::interest; });
+  f.core->set_interest([](std::string_view subject) { return subject == "a"; });
+  CHECK(f.publish("b") == R"({"stream":"S","seq":1})");
+  CHECK(f.publish("a") == R"({"stream":"S","seq":2})");
+  CHECK(f.messages() == 1);
 }
 
-TEST_CASE("stream requests: a batch of direct gets ends with what is left", "[jetstream]") {
-  fixture f;
-  for (int i = 0; i < 5; ++i) f.publish("a." + std::to_string(i));
-  stream_request request;
-  request.call = api_call::direct_get;
-  request.reply = "r";
-  request.body = R"({"seq":2,"batch":2})";
-  answers out;
-  stream_facts facts;
-  facts.max_direct_bytes = 1'000'000;
-  REQUIRE(serve(request, *f.core, facts, f.now, out).what == request_step::outcome::done);
-  REQUIRE(out.all.size() == 3);
-  CHECK(out.all[0].find("Nats-Sequence: 2\r\n") != std::string::npos);
-  CHECK(out.all[0].find("Nats-Num-Pending: 3\r\n") != std::string::npos);
-  CHECK(out.all[2] == "NATS/1.0 204 EOB\r\nNats-Num-Pending: 2\r\nNats-Last-Sequence: 3\r\n\r\n");
+TEST_CASE("stream core: a mirror keeps sequence and time, and a huge gap stays cheap",
+          "[jetstream]") {
+  stream_fixture f;
+  const std::string headers = stream_fixture::block("Nats-Expected-Stream: T\r\nNats-Msg-Id: 1");
+  const auto mirror = [&](uint64_t seq) {
+    return f.core->append_mirrored(stream_seq{seq}, second_ns, "a", headers, "", f.out).what;
+  };
+  for (const uint64_t seq : {3UL, 4UL, 1UL << 50})
+    CHECK(mirror(seq) == publish_result::outcome::stored);
+  CHECK(mirror(5) == publish_result::outcome::duplicate);
+  CHECK(f.last("a").starts_with("NATS/1.0\r\nNats-Msg-Id: 1\r\n"));
+  CHECK(has(f.last("a"), "1125899906842624\r\nNats-Time-Stamp: 1970-01-01T00:00:01Z"));
+  CHECK(f.ask(api_call::stream_info, R"({"deleted_details":true})").at(0).size() < 8'000'000);
+  CHECK(has(f.ask(api_call::stream_purge, R"({"keep":2})").at(0), R"("purged":1})"));
 }
 
-TEST_CASE("stream requests: the last messages of several subjects come in their order", "[jetstream]") {
-  fixture f;
-  for (const char* subject : {"b", "a", "b", "c", "a"}) f.publish(subject);
-  stream_request request;
-  request.call = api_call::direct_get;
-  request.body = R"({"multi_last":["a","b"],"up_to_seq":4})";
-  answers out;
-  stream_facts facts;
-  facts.max_direct_bytes = 1'000'000;
-  REQUIRE(serve(request, *f.core, facts, f.now, out).what == request_step::outcome::done);
-  REQUIRE(out.all.size() == 3);
-  CHECK(out.all[0].find("Nats-Sequence: 2\r\n") != std::string::npos);
-  CHECK(out.all[1].find("Nats-Sequence: 3\r\n") != std::string::npos);
-  CHECK(out.all[2].find("Nats-UpTo-Sequence: 4\r\n") != std::string::npos);
+TEST_CASE("stream requests: long searches take several steps", "[jetstream]") {
+  stream_fixture f;
+  for (int i = 1; i <= 6000; ++i)
+    f.publish(i % 2 ? "odd." + std::to_string(i) : "even");
+  f.publish("z.z");
+  const auto in_steps = [&f](api_call call, const std::string& body) {
+    int pauses = 0;
+    const auto answers = f.ask(call, body, [&pauses] { ++pauses; });
+    CHECK(pauses > 0);
+    return answers.back();
+  };
+  CHECK(has(in_steps(api_call::message_get, R"({"next_by_subj":"z.*"})"), R"("seq":6001)"));
+  CHECK(has(in_steps(api_call::message_get, R"({"last_by_subj":"odd.*"})"), R"("seq":5999)"));
+  CHECK(has(in_steps(api_call::stream_info, R"({"subjects_filter":"odd.*"})"), R"("total":3000)"));
+  CHECK(has(in_steps(api_call::direct_get, R"({"next_by_subj":"odd.*","seq":2,"batch":2500})"),
+            "Nats-Num-Pending: 499\r\nNats-Last-Sequence: 5001\r\n"));
+  CHECK(has(in_steps(api_call::direct_get, R"({"multi_last":["even","odd.7"],"up_to_seq":5001})"),
+            "Nats-Last-Sequence: 5000\r\nNats-UpTo-Sequence: 5001"));
+  CHECK(has(f.ask(api_call::direct_get, R"({"multi_last":[">"]})").at(0), "413 Too Many Results"));
+
+  f.ask(api_call::stream_purge, R"({"filter":"odd.*","keep":2500})",
+        [&f] { f.core->store().remove_before(stream_seq{500}); });
+  CHECK(f.messages("odd.*") == 2500);
+  CHECK(f.messages("odd.1001") == 1);
 }
 
 TEST_CASE("answers by job: wait for theirs, in their order", "[jetstream]") {
   answers_by_job held;
   const auto texts = [](const held_answers& answers) {
     std::string all;
-    answers.for_each([&](answer_kind, std::string_view to, std::string_view, std::string_view body) {
-      all.append(to).append("=").append(body).append(" ");
-    });
+    answers.for_each(
+        [&](answer_kind, std::string_view to, std::string_view, std::string_view body) {
+          all.append(to).append("=").append(body).append(" ");
+        });
     return all;
   };
   held.open().add(answer_kind::stored, "a", {}, "1");

@@ -387,7 +387,9 @@ private:
     const std::optional<stored_message> message = load(request);
     if (!message) return on_one_line(status_headers({404, "Message Not Found"}));
     if (request.no_hdr) return std::string{message->data};
-    return on_one_line(direct_get_headers("P", *message)) + std::string{message->data};
+    std::string headers;
+    write_direct_get_headers(headers, "P", *message);
+    return on_one_line(headers) + std::string{message->data};
   }
 
   std::optional<api_error> check_message(const publish_headers& h) const {

@@ -120,8 +120,6 @@ TEST_CASE("stream rules: overlapping subjects") {
 TEST_CASE("stream rules: features to come are named") {
   stream_config config = named_stream();
   CHECK(missing_feature(config).empty());
-  config.allow_msg_counter = true;
-  CHECK(missing_feature(config) == "message counters");
   config.num_replicas = 3;
   CHECK(missing_feature(config) == "replicas");
 }
@@ -185,7 +183,9 @@ TEST_CASE("direct get: requests that exclude themselves, and what an answer tell
   CHECK(read_direct_get("a.b", R"({"seq":1})", last));
 
   const stored_message message{"a", 5, "NATS/1.0\r\nA: b\r\n\r\n", "body", api_time::at(0)};
-  CHECK(direct_get_headers("S", message, direct_get_place{7, 4})
+  std::string headers;
+  write_direct_get_headers(headers, "S", message, direct_get_place{7, 4});
+  CHECK(headers
         == "NATS/1.0\r\nA: b\r\nNats-Stream: S\r\nNats-Subject: a\r\nNats-Sequence: 5\r\n"
            "Nats-Time-Stamp: 1970-01-01T00:00:00Z\r\nNats-Num-Pending: 7\r\nNats-Last-Sequence: "
            "4\r\n\r\n");

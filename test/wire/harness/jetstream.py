@@ -45,6 +45,14 @@ class Asker:
             if op.split()[1] == inbox.encode():
                 return self.parts(op)
 
+    def effects(self, publishes: bytes, subject: str) -> list[tuple[bytes, bytes]]:
+        """All that arrives for these publishes. A refused publish on `subject` marks the end."""
+        self.c.send(publishes + hpub(subject, header(Nats_Expected_Stream="-"), "", "_INBOX.a.end"))
+        found = []
+        while (op := self.c.read_op()).split()[1] != b"_INBOX.a.end":
+            found.append(self.parts(op))
+        return found
+
     @staticmethod
     def parts(op: bytes) -> tuple[bytes, bytes]:
         line, rest = op.split(b"\r\n", 1)
