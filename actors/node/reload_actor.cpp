@@ -32,6 +32,9 @@ public:
       return "can only reload config when a file is provided using -c or --config";
     config::load_result loaded = parts_.hooks.read();
     if (!loaded.ok()) return joined(loaded.errors);
+    // First, since `validate` would advise adding an operator, which no reload can do either.
+    if (!before->options->operators.enabled() && !loaded.options.operators.enabled())
+      if (auto stays = check_resolver_stays(*before->options, loaded.options); !stays) return stays.error().context;
     if (auto valid = config::validate(loaded.options); !valid) return valid.error().context;
     auto plan = plan_reload(*before->options, std::move(loaded.options));
     if (!plan) return plan.error().context;

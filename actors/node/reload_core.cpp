@@ -268,12 +268,8 @@ result<void> check_special(const option_row& row, const server_options& before,
   if (name == "jetstream" || name == "store_dir") return check_jetstream(before, after);
   if (name == "cluster")
     if (auto good = check_cluster(before.cluster, after.cluster); !good) return good;
-  const auto has_resolver = [](const server_options& o) {
-    return o.operators.resolver.kind != config::resolver_kind::none;
-  };
-  if (name == "resolver" && has_resolver(before) != has_resolver(after))
-    return error{errc::malformed,
-                 "config reload not supported for moving to or from an account resolver"};
+  if (name == "resolver")
+    if (auto good = check_resolver_stays(before, after); !good) return good;
   if (name == "client_advertise" && !after.client_advertise.empty())
     if (auto good = config::parse_advertise(after.client_advertise); !good)
       return error{errc::malformed, "invalid ClientAdvertise value of " + after.client_advertise
@@ -307,6 +303,14 @@ void mark_websocket(reload_plan& plan, const config::websocket_options& before,
 }
 
 } // namespace
+
+result<void> check_resolver_stays(const server_options& before, const server_options& after) {
+  const auto has_resolver = [](const server_options& o) {
+    return o.operators.resolver.kind != config::resolver_kind::none;
+  };
+  if (has_resolver(before) == has_resolver(after)) return {};
+  return error{errc::malformed, "config reload not supported for moving to or from an account resolver"};
+}
 
 result<reload_plan> plan_reload(const server_options& current, server_options next) {
   keep_random_ports(current, next);

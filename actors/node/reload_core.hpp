@@ -31,4 +31,7 @@ struct reload_plan {
 result<reload_plan> plan_reload(const config::server_options& current,
                                 config::server_options next);
 
+/// Refuses a reload that adds or removes the account resolver. Part of `plan_reload`.
+result<void> check_resolver_stays(const config::server_options& before, const config::server_options& after);
+
 } // namespace troupe

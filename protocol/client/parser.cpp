@@ -188,6 +188,8 @@ void read_pub(std::string_view in, size_t body, bool headers, const parser_limit
   out.header_bytes = static_cast<int32_t>(header_bytes);
   finish_pub(in, body, static_cast<size_t>(size), out);
   if (spaced && out.kind == op_kind::pub) out.kind = op_kind::spaced_pub;
+  // No payload ends where the last argument says, so that was no size.
+  else if (spaced && out.kind != op_kind::need_more) fail(violation::bad_arguments, out);
 }
 
 void read_sub(size_t line_bytes, op& out) {

@@ -156,7 +156,7 @@ TEST_CASE("More arguments than PUB may have are a subject with blanks", "[protoc
   CHECK(error_of("PUB a b c d\r\n") == violation::bad_arguments);
   CHECK(error_of("PUB a b\rc d 1\r\nx\r\n") == violation::bad_arguments);
   CHECK(error_of("HPUB a b c d 2\r\nhi\r\n") == violation::bad_header_size);
-  CHECK(error_of("PUB a b c 2\r\nhixx") == violation::unknown_op);
+  CHECK(error_of("PUB a b c 2\r\nhixx") == violation::bad_arguments);
 }
 
 TEST_CASE("A size is one to nine digits", "[protocol][parser]") {

@@ -73,8 +73,8 @@ class Headers(WireCase):
 
     def test_bad_sizes_close_without_a_word(self):
         for line in ("HPUB foo 12", "HPUB foo", "HPUB foo 12 11", "HPUB foo -1 12", "HPUB foo 12 -1", "HPUB foo x 12",
-                     "HPUB foo 12 x", "HPUB foo 99999999999 99999999999", "HPUB foo 12 0000000012",
-                     "HPUB foo 1.0 12", "HPUB foo +1 12"):
+                     "HPUB foo 12 x", "HPUB foo 1 2 3 4", "HPUB foo a b 1 2", "HPUB foo 99999999999 99999999999",
+                     "HPUB foo 12 0000000012", "HPUB foo 1.0 12", "HPUB foo +1 12"):
             with self.subTest(line=line):
                 self.client(headers=True).send(line + "\r\nNATS/1.0\r\n\r\n\r\n").expect_closed()
 

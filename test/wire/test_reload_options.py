@@ -498,7 +498,7 @@ class OperatorMode(ReloadOptionCase):
 
     def test_resolver(self):
         with self.running("") as t:
-            t.refused("authorization { user: a, password: b }\nresolver: MEM\n", "config reload not supported for moving to or from an account resolver\n")
+            t.refused("resolver: MEM\n", "config reload not supported for moving to or from an account resolver\n")
         url = [self.with_resolver(f'URL("{self.web(k).url}")') for k in (self.a, self.b)]
         directory = [self.with_resolver(f"{{ type: full, dir: '{self.folder(k)}' }}") for k in (self.a, self.b)]
         for before, after in [(url[0], url[1]), (directory[0], url[1]), (url[0], directory[1]), (self.text(self.a), url[1]),
