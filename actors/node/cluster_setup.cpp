@@ -12,6 +12,7 @@
 #include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_addresses.hpp"
+#include "actors/routing/exchange.hpp"
 #include "actors/session/ask_slices.hpp"
 #include "config/load.hpp"
 #include "protocol/host_port.hpp"
@@ -178,6 +179,9 @@ cluster_service::~cluster_service() {
 
 void cluster_service::open(reactor& home, const std::shared_ptr<node_context>& node,
                            std::vector<hub_handle> hubs) {
+  if (const routing::account_ptr system = node->accounts->find(node->policy()->system_account))
+    for (size_t r = 0; r < hubs.size(); ++r)
+      node->accounts->exchange_of(static_cast<reactor_index>(r))->join_cluster(system);
   cluster::cluster_parts parts;
   parts.rules = std::move(rules_);
   parts.listener = std::exchange(listener_, -1);

@@ -8,8 +8,10 @@
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/reactor.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "actors/routing/remote_latency.hpp"
 #include "protocol/compress/content.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/rollback.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe::routing {
@@ -61,6 +63,14 @@ exchange::exchange(reactor& home)
     : home_(home),
       prefix_("_R_." + token_text(random_token()) + "."),
       timer_(timer_fired, this) {}
+
+exchange::~exchange() = default;
+
+void exchange::join_cluster(const account_ptr& system) {
+  home_.enter();
+  const rollback leave([] { reactor::leave(); });
+  remote_ = std::make_unique<remote_latency>(home_, system, token_text(random_token()), complete_);
+}
 
 // -- the way there ---------------------------------------------------------------------------------
 
@@ -158,7 +168,7 @@ bool exchange::listen(const account_ptr& to) {
   ear& e = ears_[to->name()];
   if (e.sub && e.in.lock() == to) return true;
   e.in = to;
-  e.sub = to->shard(home_.index()).subscribe(this, prefix_ + "*", {}, "exchange");
+  e.sub = to->shard(home_.index()).subscribe(this, prefix_ + (remote_ ? ">" : "*"), {}, "exchange");
   return e.sub != nullptr;
 }
 
@@ -185,7 +195,8 @@ void exchange::forget(request_number number) {
 }
 
 std::string exchange::reply_subject(request_number number) const {
-  return prefix_ + token_text(number);
+  const bool tracked = remote_ && watched_.contains(number);
+  return prefix_ + token_text(number) + (tracked ? remote_->reply_suffix() : "");
 }
 
 // -- traces ----------------------------------------------------------------------------------------
@@ -211,7 +222,8 @@ void exchange::publish_trace(message_trace& trace) {
 // -- the way back ----------------------------------------------------------------------------------
 
 bool exchange::deliver(subscription& sub, const message& m) {
-  const request_number number = token_of(m.subject.substr(prefix_.size()));
+  const std::string_view tail = m.subject.substr(prefix_.size());
+  const request_number number = token_of(tail.substr(0, tail.find('.')));
   auto it = waiting_.find(number);
   if (it == waiting_.end()) return false;
   waiting_request& asked = it->second;
@@ -226,7 +238,7 @@ bool exchange::deliver(subscription& sub, const message& m) {
   }
   ++sub.delivered;
   if (asked.latency) [[unlikely]] {
-    measured(asked, m.producer);
+    measured(asked, m);
     watched_.erase(number);
   }
   answer a;
@@ -328,13 +340,15 @@ std::unique_ptr<service_latency> exchange::measure(const service_import& import,
   return out;
 }
 
-void exchange::measured(waiting_request& asked, const producer_ref& responder) {
+void exchange::measured(waiting_request& asked, const message& reply) {
   auto out = std::make_shared<measured_answer>();
   out->latency = std::move(*std::exchange(asked.latency, nullptr));
   out->latency.took = steady_now() - asked.asked_at;
   out->exporter = asked.exporter.lock();
-  out->responder = responder;
-  if (out->exporter && complete_) complete_(std::move(out));
+  out->responder = reply.producer;
+  if (!out->exporter || !complete_) return;
+  if (remote_ && reply.producer.is_remote()) remote_->await_part(reply.subject, std::move(out));
+  else complete_(std::move(out));
 }
 
 void exchange::failed(const account_ptr& exporter, const service_latency& l, int status) {
@@ -366,6 +380,7 @@ void exchange::close() {
   deadlines_.clear();
   answers_.clear();
   ears_.clear();
+  if (remote_) remote_->close();
   describe_server_ = nullptr;
   complete_ = nullptr;  // it knows the hubs
 }

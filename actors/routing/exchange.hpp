@@ -27,6 +27,8 @@
 
 namespace troupe::routing {
 
+class remote_latency;
+
 /// The imports that a request has come through, latest first; on the stack of the call.
 struct request_chain {
   const service_import* import = nullptr;
@@ -55,6 +57,11 @@ public:
   void on_measured(std::function<void(measured_answer_ptr)> complete) {
     complete_ = std::move(complete);
   }
+  /// After `on_measured`, before the drivers run: responders may be at other servers.
+  void join_cluster(const account_ptr& system);
+  /// nullptr without a cluster or without a system account.
+  remote_latency* latency_with_peers() const { return remote_.get(); }
+  ~exchange();
   exchange(const exchange&) = delete;
   exchange& operator=(const exchange&) = delete;
 
@@ -128,7 +135,7 @@ private:
   static std::string with_requester(const message& m, const std::string& who);
   std::unique_ptr<service_latency> measure(const service_import& import, const message& m,
                                            producer* from) const;
-  void measured(waiting_request& asked, const producer_ref& responder);
+  void measured(waiting_request& asked, const message& reply);
   void failed(const account_ptr& exporter, const service_latency& l, int status);
   void give_up(request_number number, int status);
   void arm(nanos now);
@@ -144,6 +151,7 @@ private:
   std::set<request_number> watched_;  // measured requests without an answer
   std::function<void(measured_answer_ptr)> complete_;
   std::function<std::string()> describe_server_;
+  std::unique_ptr<remote_latency> remote_;
   nuid ids_;
   untaken_listener on_untaken_;
   timer timer_;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "protocol/headers.hpp"
+#include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/time_text.hpp"
 
@@ -115,6 +116,12 @@ std::string latency_event(const service_latency& l, std::string_view id, int64_t
   std::string out;
   json_writer w(out);
   w.begin_object();
+  if (!l.part_reply.empty()) {
+    w.member("account", l.part_account);
+    w.member("req_id", l.part_reply);
+    w.key("m2");
+    w.begin_object();
+  }
   w.member("type", event_type);
   w.member("id", id);
   w.member("timestamp", rfc3339_nano(now_ns));
@@ -140,8 +147,40 @@ std::string latency_event(const service_latency& l, std::string_view id, int64_t
   w.member("service", answered ? service.count() : 0);
   w.member("system", answered ? l.system.count() : 0);
   w.member("total", answered ? (l.requestor_rtt + l.took + l.system).count() : 0);
+  if (!l.part_reply.empty()) w.end_object();
   w.end_object();
   return out;
+}
+
+std::optional<responder_latency> read_responder_latency(std::string_view json) {
+  constexpr size_t longest_part = 16 * 1024;
+  if (json.size() > longest_part) return std::nullopt;
+  json_reader reader;
+  const auto document = reader.read(json);
+  std::string_view account, reply;
+  simdjson::dom::object measured, responder;
+  if (!document || (*document)["account"].get(account) != simdjson::SUCCESS
+      || (*document)["req_id"].get(reply) != simdjson::SUCCESS || (*document)["m2"].get(measured) != simdjson::SUCCESS)
+    return std::nullopt;
+  const auto time_in = [](const simdjson::dom::object& from, const char* name) {
+    int64_t count = 0;
+    if (from[name].get(count) != simdjson::SUCCESS) count = 0;
+    return std::min<std::chrono::nanoseconds>(std::chrono::nanoseconds(std::max<int64_t>(count, 0)), std::chrono::hours(24));
+  };
+  responder_latency part{std::string(account), std::string(reply), {}, {}, time_in(measured, "service")};
+  if (measured["responder"].get(responder) == simdjson::SUCCESS) {
+    part.responder = simdjson::minify(responder);
+    part.rtt = time_in(responder, "rtt");
+  }
+  return part;
+}
+
+void merge_latency(service_latency& own, const responder_latency& part) {
+  const auto there = std::min(part.service + part.rtt, own.took);
+  own.system = own.took - there;
+  own.took = there;
+  own.responder = part.responder;
+  own.responder_rtt = part.rtt;
 }
 
 } // namespace troupe::routing

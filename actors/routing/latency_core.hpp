@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +37,21 @@ struct service_latency {
   int64_t asked_at_ns = 0;  // wall clock
   nanoseconds took{};       // from the request's arrival to the answer's
   nanoseconds system{};     // what the node took to find out about the responder
+  /// Not empty: this is only the responder's part of that request, for the requester's server.
+  std::string part_account, part_reply;
 };
+
+/// The part that the responder's server has measured.
+struct responder_latency {
+  std::string account, reply;  // of the request
+  std::string responder;       // a JSON object, empty: not known
+  std::chrono::nanoseconds rtt{}, service{};
+};
+
+/// Nothing: it is malformed or longer than 16 KiB. Times are brought between zero and a day.
+std::optional<responder_latency> read_responder_latency(std::string_view json);
+/// The time that the responder's server does not account for becomes the system's.
+void merge_latency(service_latency& own, const responder_latency& part);
 
 /// The JSON of the event.
 std::string latency_event(const service_latency& l, std::string_view id, int64_t now_ns);
