@@ -98,6 +98,12 @@ set_source_files_properties(protocol/s2_test.cpp PROPERTIES COMPILE_DEFINITIONS
   TROUPE_S2_STREAMS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/s2")
 set_source_files_properties(protocol/jetstream/api_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
   TROUPE_JETSTREAM_RECORDS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/jetstream/golden/api.records")
+troupe_unit_tests(sim LINKS ${TROUPE_FIXTURES} troupe_actors)
+set(simulation sim/cluster_simulation.cpp sim/scenario.cpp sim/simulated_clients.cpp sim/simulated_reactors.cpp)
+target_sources(test_sim PRIVATE ${simulation})
+set_source_files_properties(${simulation} PROPERTIES COMPILE_OPTIONS -O1)
+set_target_properties(test_sim PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+target_compile_definitions(test_sim PRIVATE TROUPE_SIM_SEEDS=$<IF:$<BOOL:${TROUPE_SANITIZE}>,40,1000>)
 troupe_unit_tests(storage LINKS troupe_storage)
 troupe_unit_tests(config LINKS troupe_config)
 target_compile_definitions(test_config PRIVATE TROUPE_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/config")

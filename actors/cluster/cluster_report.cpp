@@ -40,7 +40,7 @@ void add_traffic(observe::route_snapshot& to, const route_link& link, nanos now)
 }
 
 /// Named as nats-server names them: peers that tell of leaf nodes have an R in front.
-observe::sub_snapshot sub_of(const route_link& link, const std::string& account,
+observe::sub_snapshot sub_of(const peer_link& link, const std::string& account,
                              std::string_view subject, std::string_view queue) {
   observe::sub_snapshot sub;
   sub.subject = subject;
@@ -99,7 +99,7 @@ interest_report report_interest(const interest_slice& wanted, const peer_places&
         told, left + 1, [&](uint64_t reactors, std::string_view queue, const auto& subject) {
           for (; reactors != 0; reactors &= reactors - 1) {
             const auto at = static_cast<size_t>(std::countr_zero(reactors));
-            const route_link* const link = places.link_at(at, account.name());
+            const peer_link* const link = places.link_at(at, account.name());
             if (link == nullptr) continue; // a reactor here
             interest_report::of_route& route = out.routes[static_cast<uint64_t>(link->id())];
             ++route.count;

@@ -15,7 +15,7 @@ peer_places::peer_places(reactor& home, std::shared_ptr<routing::account_directo
   refresh();
 }
 
-size_t peer_places::place_of(const route_link& link) const {
+size_t peer_places::place_of(const peer_link& link) const {
   const auto it = std::ranges::find_if(peers_, [&](const peer& p) {
     return std::ranges::any_of(p.routes, [&](const auto& r) { return r->what.link == &link; });
   });
@@ -35,7 +35,7 @@ peer_places::open_route* peer_places::route_for(const peer& p, std::string_view 
   return nullptr;
 }
 
-const route_link* peer_places::link_at(size_t index, std::string_view account) const {
+const peer_link* peer_places::link_at(size_t index, std::string_view account) const {
   const size_t reactors = home_.pool().size();
   if (index < reactors || index - reactors >= peers_.size()) return nullptr;
   const open_route* const route = route_for(peers_[index - reactors], account);
@@ -61,7 +61,7 @@ bool peer_places::add(route what) {
   return true;
 }
 
-void peer_places::remove(const route_link& link) {
+void peer_places::remove(const peer_link& link) {
   const size_t at = place_of(link);
   if (at == peers_.size()) return;
   peer& p = peers_[at];
@@ -87,7 +87,7 @@ void peer_places::apply(const route_permissions_ptr& rules) {
       if (one.direct != nullptr) one.direct->apply(rules);
 }
 
-void peer_places::repeat(const route_link& link) {
+void peer_places::repeat(const peer_link& link) {
   const size_t at = place_of(link);
   if (at == peers_.size()) return;
   for (const auto& [name, in] : entries_)
@@ -125,8 +125,10 @@ peer_places::entry& peer_places::add_account(const routing::account_ptr& account
 void peer_places::place(entry& in, size_t at) {
   in.account->shard(home_.index()); // makes its shards if there are none yet
   placed& one = in.peers[at];
+  const routing::exchange* const exchange = accounts_->exchange_of(home_.index());
   one.handle = spawn_pinned<peer_shard, caf::lazy_init>(
-      home_, in.account, static_cast<reactor_index>(home_.pool().size() + at), rules_);
+      home_, in.account, static_cast<reactor_index>(home_.pool().size() + at), rules_,
+      exchange != nullptr ? exchange->latency_with_peers() : nullptr);
   one.direct = static_cast<peer_shard*>(caf::actor_cast<caf::abstract_actor*>(one.handle));
   tell_shards(in);
   one.direct->open();
@@ -159,7 +161,7 @@ void peer_places::dismiss(placed& one) {
   one = {};
 }
 
-peer_shard* peer_places::find(const route_link& link, std::string_view account) {
+peer_shard* peer_places::find(const peer_link& link, std::string_view account) {
   const size_t at = place_of(link);
   if (at == peers_.size()) return nullptr;
   if (account.empty()) {

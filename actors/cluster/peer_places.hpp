@@ -27,7 +27,7 @@ public:
   /// own. `on_synced` is called when the peer has been told all that the shards want of the
   /// accounts on this route. False: there are too many servers.
   struct route {
-    route_link* link = nullptr;
+    peer_link* link = nullptr;
     std::string server_id;
     route_slot slot;
     int32_t pool = 1;
@@ -35,17 +35,17 @@ public:
     std::function<void()> on_synced;
   };
   bool add(route what);
-  void remove(const route_link& link);
+  void remove(const peer_link& link);
   /// The account's route to the server at this index among the shards; nullptr: there is none.
-  const route_link* link_at(size_t index, std::string_view account) const;
+  const peer_link* link_at(size_t index, std::string_view account) const;
   /// Which subjects pass to and from all of them, from now on.
   void apply(const route_permissions_ptr& rules);
   /// The server behind the link takes other interest than before.
-  void repeat(const route_link& link);
+  void repeat(const peer_link& link);
   /// Accounts may have come or gone.
   void refresh();
   /// nullptr: there is no such account. `account` is empty on a dedicated route.
-  peer_shard* find(const route_link& link, std::string_view account);
+  peer_shard* find(const peer_link& link, std::string_view account);
 
 private:
   struct open_route {
@@ -71,7 +71,7 @@ private:
   static open_route* route_for(const peer& p, std::string_view account);
   void tell_shards(const entry& of);
   void dismiss(placed& one);
-  size_t place_of(const route_link& link) const;
+  size_t place_of(const peer_link& link) const;
 
   reactor& home_;
   std::shared_ptr<routing::account_directory> accounts_;

@@ -13,13 +13,14 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/peer/hop_marker.hpp"
 
 namespace troupe::cluster {
 
 peer_shard::peer_shard(caf::actor_config& cfg, routing::account_ptr account, reactor_index place,
-                       route_permissions_ptr rules)
+                       route_permissions_ptr rules, routing::remote_latency* latency)
     : pinned(cfg), account_(std::move(account)), shards_(account_->shard_handles()), place_(place),
-      rules_(std::move(rules)), silent_shards_(shards_.size()),
+      rules_(std::move(rules)), latency_(latency), silent_shards_(shards_.size()),
       core_(place, routing::shard_options{.cache = true, .has_peers = false}),
       outgoing_(shards_.size()), targets_(shards_.size()) {}
 
@@ -42,7 +43,7 @@ void peer_shard::open() {
     caf::anon_send(shard, routing::interest_wanted{place_});
 }
 
-void peer_shard::attach(route_link& link, bool dedicated, std::function<void()> on_synced) {
+void peer_shard::attach(peer_link& link, bool dedicated, std::function<void()> on_synced) {
   link_ = &link;
   dedicated_ = dedicated;
   for (auto it = totals_.begin(); it != totals_.end();) {
@@ -54,7 +55,7 @@ void peer_shard::attach(route_link& link, bool dedicated, std::function<void()> 
   else on_synced_ = std::move(on_synced);
 }
 
-void peer_shard::detach(const route_link& link) {
+void peer_shard::detach(const peer_link& link) {
   if (reading_ == &link) reading_ = nullptr;
   if (told_by_ == &link) forget_peer();
   if (link_ != &link) return;
@@ -163,10 +164,14 @@ void peer_shard::take_batch(const routing::delivery_batch& batch) {
     if (link_ != nullptr && passes) {
       names_.clear();
       for (const std::string_view name : how.queues)
-        names_.append(names_.empty() ? 0 : 1, ' ').append(name);
+        if (hops_in_marker(name) == 0) names_.append(names_.empty() ? 0 : 1, ' ').append(name);
+      if (how.hops > 0 && link_->core().is_troupe())
+        names_.append(names_.empty() ? 0 : 1, ' ').append(hop_marker(how.hops));
       if (m.trace != nullptr) [[unlikely]]
         send_traced(m);
       else send(m);
+      if (routing::remote_latency::is_tracked(m.subject) && latency_ != nullptr) [[unlikely]]
+        latency_->on_routed_reply(*account_, m);
     }
     // Nobody can tell whether somebody took it there: as in nats-server it counts as taken.
     if (m.watch != nullptr) {
@@ -212,7 +217,7 @@ void peer_shard::send_traced(const routing::message& m) {
 
 // -- from the peer to this server -----------------------------------------------------------------
 
-void peer_shard::change_interest(route_link& by, const peer_op& change) {
+void peer_shard::change_interest(peer_link& by, const peer_op& change) {
   if (rules_ && change.kind == peer_op_kind::subscribe && !rules_->exports(change.subject))
     return log::debug("Can not export {}, ignoring remote subscription request",
                       go_quote(change.subject));
@@ -243,7 +248,23 @@ bool peer_shard::pick(const routing::queue_match& group) {
   return false;
 }
 
-void peer_shard::deliver(route_link& by, const peer_op& op) {
+/// Returns how often the message was passed on before.
+uint8_t peer_shard::pick_members(const peer_op& op, const routing::match_result& found) {
+  uint8_t hops = 0;
+  for (const std::string_view name : op.queues) {
+    if (hops_in_marker(name) != 0 && reading_->core().is_troupe()) {
+      hops = hops_in_marker(name);
+      continue;
+    }
+    const auto group = std::ranges::find(found.queues, name, &routing::queue_match::name);
+    // The last member here has left: the shard of this reactor knows those at other servers.
+    if (group == found.queues.end() || !pick(*group))
+      targets_[home().index()].queues.push_back(name);
+  }
+  return hops;
+}
+
+void peer_shard::deliver(peer_link& by, const peer_op& op) {
   if (op.header_bytes > 0
       && routing::may_ask_for_trace(op.payload.substr(0, static_cast<size_t>(op.header_bytes))))
       [[unlikely]]
@@ -251,7 +272,7 @@ void peer_shard::deliver(route_link& by, const peer_op& op) {
   deliver(by, op, nullptr);
 }
 
-void peer_shard::deliver_traced(route_link& by, const peer_op& op) {
+void peer_shard::deliver_traced(peer_link& by, const peer_op& op) {
   if (!is_open_) return;
   const routed_trace asked = begin_routed_trace(op, by.trace_peer(), account_, rules_.get());
   if (asked.is_dropped) return;
@@ -259,12 +280,12 @@ void peer_shard::deliver_traced(route_link& by, const peer_op& op) {
   if (asked.trace) account_->shard(home().index()).end_trace(*asked.trace);
 }
 
-void peer_shard::deliver(route_link& by, const peer_op& op, routing::message_trace* trace) {
+void peer_shard::deliver(peer_link& by, const peer_op& op, routing::message_trace* trace) {
   reading_ = &by;
   const routing::match_result& found = core_.match(op.subject);
-  for (const std::string_view name : op.queues)
-    for (const routing::queue_match& group : found.queues)
-      if (group.name == name && pick(group)) break;
+  const uint8_t hops = pick_members(op, found);
+  if (routing::remote_latency::is_tracked(op.reply) && latency_ != nullptr && is_open_) [[unlikely]]
+    latency_->on_routed_request(*account_, op.reply);
   routing::message m;
   m.subject = op.subject;
   m.reply = op.reply;
@@ -276,7 +297,8 @@ void peer_shard::deliver(route_link& by, const peer_op& op, routing::message_tra
   m.trace = trace;
   for (size_t r = 0; r < targets_.size(); ++r) {
     routing::remote_delivery& how = targets_[r];
-    how.plain = ((found.remote_plain >> r) & 1) != 0;
+    how.hops = hops;
+    how.plain = hops == 0 && ((found.remote_plain >> r) & 1) != 0;
     if (how.plain || !how.queues.empty()) batch_for(static_cast<reactor_index>(r)).append(m, how);
     how.queues.clear();
   }

@@ -17,18 +17,19 @@
 #include <unordered_set>
 #include <vector>
 
-#include "actors/cluster/route_link.hpp"
+#include "actors/cluster/peer_link.hpp"
 #include "actors/cluster/route_permissions.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/routing/account.hpp"
+#include "actors/routing/remote_latency.hpp"
 
 namespace troupe::cluster {
 
 class peer_shard final : public pinned<routing::shard_handle::base>, public turn_hook {
 public:
-  /// `rules`: which subjects pass.
+  /// `rules`: which subjects pass. `latency` may be nullptr.
   peer_shard(caf::actor_config& cfg, routing::account_ptr account, reactor_index place,
-             route_permissions_ptr rules);
+             route_permissions_ptr rules, routing::remote_latency* latency);
 
   const char* name() const override { return "route"; }
 
@@ -36,9 +37,9 @@ public:
   void open();
   /// From now on the peer hears of this account by this route; `dedicated`: of no other there.
   /// `on_synced` is called once, when it has been told all that the shards want.
-  void attach(route_link& link, bool dedicated, std::function<void()> on_synced);
+  void attach(peer_link& link, bool dedicated, std::function<void()> on_synced);
   /// A route is gone, and with it the interest that came by it.
-  void detach(const route_link& link);
+  void detach(const peer_link& link);
   /// The server is gone.
   void close();
 
@@ -47,8 +48,8 @@ public:
   /// The peer takes more than before, and is told again what it may have refused.
   void repeat();
 
-  void change_interest(route_link& by, const peer_op& change);
-  void deliver(route_link& by, const peer_op& message);
+  void change_interest(peer_link& by, const peer_op& change);
+  void deliver(peer_link& by, const peer_op& message);
 
   void at_turn_end() override;
 
@@ -73,8 +74,9 @@ private:
   void take_batch(const routing::delivery_batch& batch);
   bool send(const routing::message& m);
   void send_traced(const routing::message& m);
-  void deliver_traced(route_link& by, const peer_op& op);
-  void deliver(route_link& by, const peer_op& op, routing::message_trace* trace);
+  void deliver_traced(peer_link& by, const peer_op& op);
+  void deliver(peer_link& by, const peer_op& op, routing::message_trace* trace);
+  uint8_t pick_members(const peer_op& op, const routing::match_result& found);
   bool pick(const routing::queue_match& group);
   routing::delivery_batch& batch_for(reactor_index target);
   void publish_later();
@@ -84,10 +86,11 @@ private:
   std::vector<routing::shard_handle> shards_;
   const reactor_index place_;
   route_permissions_ptr rules_;
+  routing::remote_latency* const latency_;
   std::unordered_set<std::string> heard_; // the peer's interest, by key_of; only under rules
-  route_link* link_ = nullptr;            // nullptr: nothing can be told now
-  const route_link* told_by_ = nullptr;   // whose interest the shards know
-  route_link* reading_ = nullptr;         // brought what waits in `outgoing_`
+  peer_link* link_ = nullptr;             // nullptr: nothing can be told now
+  const peer_link* told_by_ = nullptr;    // whose interest the shards know
+  peer_link* reading_ = nullptr;          // brought what waits in `outgoing_`
   bool dedicated_ = false;
   bool is_open_ = true;
   std::function<void()> on_synced_;

@@ -54,8 +54,8 @@ s2_writer::effort effort_of(compression_mode mode) {
 route_link::route_link(link_owner& owner, reactor& home, link_id id,
                        std::unique_ptr<transport> socket, std::string host,
                        const route_settings& settings)
-    : owner_(owner), home_(home), settings_(settings), id_(id), host_(std::move(host)),
-      socket_(std::move(socket)), core_(*this, settings), pacing_(*this, max_pacing_backlog),
+    : peer_link(id, settings), owner_(owner), home_(home), settings_(settings),
+      host_(std::move(host)), socket_(std::move(socket)), pacing_(*this, max_pacing_backlog),
       timer_(timer_fired, this) {}
 
 route_link::~route_link() {

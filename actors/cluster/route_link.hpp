@@ -11,21 +11,15 @@
 #include <string_view>
 
 #include "actors/cluster/link_pacing.hpp"
-#include "actors/cluster/route_core.hpp"
+#include "actors/cluster/peer_link.hpp"
 #include "actors/reactor/outbox.hpp"
 #include "actors/reactor/reactor.hpp"
 #include "actors/reactor/s2_transport.hpp"
 #include "actors/reactor/transport.hpp"
-#include "actors/routing/message_trace.hpp"
 
 namespace troupe::cluster {
 
 class route_link;
-
-// Ids of producers behind a route have its number in them.
-inline constexpr uint64_t most_links = 0x7fffffff;
-/// The route that such an id names.
-inline link_id link_of_producer(client_id id) { return link_id{value(id) >> 32 & most_links}; }
 
 /// What a link has carried; bytes are those of headers and payloads.
 struct link_traffic {
@@ -66,7 +60,7 @@ protected:
 class route_link final : public io_handler,
                          public turn_hook,
                          public link_waiter,
-                         public route_port,
+                         public peer_link,
                          public pacing_port {
 public:
   /// `socket`: connected. `host`: its other end.
@@ -84,32 +78,14 @@ public:
   void admit(const route_slot& slot, const peer_info& self) { core_.admit(slot, self); }
   /// Goes on reading after an admission.
   void resume();
-  /// Reads no more until the reactor there has caught up.
-  void pause_for(reactor_index target);
 
-  /// False: too much waits for the peer, and the message is dropped. `from` may be held back.
-  bool send_message(const peer_message& line, std::string_view payload,
-                    const routing::producer_ref& from);
-  /// Holds the payload of the message that is being delivered; nullptr: it has to be copied.
-  buffer* reading_from() const { return reading_from_; }
-  /// Who publishes what comes by this route, to be held back when it is too much.
-  client_id producer_of(std::string_view subject) const {
-    return client_id{routing::remote_producer | (static_cast<uint64_t>(id_) & most_links) << 32
-                     | flow_of(subject)};
-  }
   /// A consumer here wants less of what `producer_of` named, or takes it again.
   void pace(client_id producer, bool waits);
   void on_pace_signal(const pace_signal& signal);
-  void end(closed_reason why, std::string_view err) { core_.end(why, err); }
 
-  route_core& core() { return core_; }
-  const route_core& core() const { return core_; }
-  link_id id() const { return id_; }
   const std::string& host() const { return host_; }
   /// nullptr without TLS.
   const tls_session* tls() const { return socket_->tls(); }
-  /// How traces name the other server.
-  routing::trace_peer trace_peer() const { return {static_cast<uint64_t>(id_), core_.peer_name()}; }
   bool is_over() const { return over_; }
   uint64_t dropped() const { return dropped_; }
   const link_traffic& traffic() const { return traffic_; }
@@ -127,6 +103,11 @@ public:
   // pacing_port
   void hold(const routing::producer_ref& who) override { owner_.hold(who); }
   void release(const routing::producer_ref& who) override { owner_.release(who); }
+
+  // peer_link
+  bool send_message(const peer_message& line, std::string_view payload,
+                    const routing::producer_ref& from) override;
+  void pause_for(reactor_index target) override;
 
   // route_port
   void send(std::string_view bytes) override;
@@ -174,16 +155,13 @@ private:
   link_owner& owner_;
   reactor& home_;
   const route_settings& settings_;
-  const link_id id_;
   const std::string host_;
   std::unique_ptr<transport> socket_;
   s2_stage* s2_ = nullptr; // the stage on top, once compression was agreed on
-  route_core core_;
   outbox outbox_;
   link_pacing pacing_;
   std::string in_;    // the beginning of an operation that is not whole, or not read yet
   size_t wanted_ = 0; // how long it is; 0: its line has no end yet
-  buffer* reading_from_ = nullptr; // while the bytes of a block are read
   std::optional<peer_info> introduced_;
   std::optional<closed_reason> closing_;
   timer timer_;

@@ -166,6 +166,8 @@ void client_connection::flush_failed(const io_result&) {
 
 void client_connection::on_congested(const routing::message& m) {
   if (!gate_.holds(static_cast<int64_t>(out_.pending()))) return;
+  if (m.producer.is_remote())
+    gate_.on_remote(static_cast<int64_t>(m.payload.size()), static_cast<int64_t>(out_.pending()));
   if (overflows(gate_, out_)) return overflow();
   // Answers have no subject and cannot be dropped.
   if (hub_.policy().settings.no_fast_producer_stall && !m.subject.empty()) return;

@@ -6,8 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <queue>
-#include <random>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,19 +14,20 @@
 
 #include "actors/cluster/route_core.hpp"
 #include "actors/cluster/topology_core.hpp"
+#include "test/sim/simulated_reactors.hpp"
 
 namespace troupe::test {
 
 using cluster::link_id;
-using cluster::nanos;
 using cluster::route_slot;
 
 class cluster_simulation;
+class simulated_server;
 
 /// One end of a connection.
-class simulated_end final : public cluster::route_port {
+class simulated_end final : public cluster::peer_link {
 public:
-  simulated_end(cluster_simulation& world, size_t node, link_id link);
+  simulated_end(simulated_server& server, link_id link);
 
   void send(std::string_view bytes) override;
   void close(closed_reason reason) override;
@@ -41,22 +40,28 @@ public:
   void introduce(const peer_info& who) override;
   void news(const peer_info& info) override;
   void answered() override;
-  void change_interest(const peer_op&) override {}
-  void deliver(const peer_op&) override {}
+  void change_interest(const peer_op& change) override;
+  void deliver(const peer_op& message) override;
+  bool send_message(const peer_message& line, std::string_view payload,
+                    const routing::producer_ref& from) override;
+  void pause_for(reactor_index) override {}
   void log_error(std::string_view) override {}
   uint64_t random(uint64_t bound) override;
 
   void receive(std::string_view bytes);
   void read();
+  /// Closes the connection at both ends, or only at this one: the other hears nothing more.
+  void cut(bool half_open);
 
   cluster_simulation& world;
-  size_t node;
-  link_id link;
+  simulated_server& server;
   simulated_end* other = nullptr;
-  cluster::route_core core;
   std::string held;
   nanos last_arrival{};
+  nanos closed_at = nanos::max();
   bool open = true;
+  bool admitted = false;
+  bool syncing = false; // reads nothing until its server's interest was sent
   bool accepted = false;
   bool mute = false; // what it sends is lost
 };
@@ -74,30 +79,31 @@ public:
   void peers_changed() override {}
   void log_error(std::string_view) override {}
   uint64_t random(uint64_t bound) override;
+  bool is_up() const;
 
   cluster_simulation& world;
   size_t node;
   cluster::topology_core core;
+  simulated_reactors reactors;
   std::map<link_id, simulated_end*> ends;
 };
 
-class cluster_simulation {
+class cluster_simulation : public event_queue {
 public:
-  explicit cluster_simulation(uint64_t seed) : rng(seed) {}
+  cluster_simulation(caf::actor_system& actors, uint64_t seed)
+      : event_queue(seed), system(actors) {}
 
   /// `settings` without identity: node n is "node<n>", reached at "node<n>:6222".
   size_t add(cluster::topology_settings settings);
   void start(size_t node);
   void stop(size_t node);
-  /// Closes one connection at both ends, or only at one: the other hears nothing more.
-  void cut(size_t connection, bool half_open);
+  /// Stops all servers and lets their reactors finish. Has to come before the destructor.
+  void shut_down();
   /// Connections between the two are lost and cannot be made until `heal`.
   void part(size_t a, size_t b);
   void heal() { parted.clear(); }
 
   void run_until(nanos end);
-  void after(nanos delay, std::function<void()> what);
-  uint64_t below(uint64_t bound) { return bound == 0 ? 0 : rng() % bound; }
   bool are_parted(size_t a, size_t b) const { return parted.contains(std::minmax(a, b)); }
   void connect(size_t from, link_id link, const std::string& address);
   size_t open_connections() const;
@@ -105,8 +111,12 @@ public:
   /// Nothing, or what is wrong with the cluster now that nobody disturbs it.
   std::string find_fault() const;
 
-  nanos now{};
-  std::mt19937_64 rng;
+  /// Whether a route between the two was closed or half open at some time from `since` on.
+  bool route_broke(const simulated_server& a, const simulated_server& b, nanos since) const;
+
+  caf::actor_system& system;
+  std::function<void(simulated_server&)> on_started;
+  std::function<void(size_t node, size_t peer)> on_admitted;
   std::vector<cluster::topology_settings> settings;
   std::vector<std::unique_ptr<simulated_server>> servers; // nullptr: it is down
   std::vector<std::unique_ptr<simulated_server>> gone;
@@ -118,19 +128,10 @@ public:
   nanos last_dial{};
 
 private:
-  struct event {
-    nanos at;
-    uint64_t order;
-    std::function<void()> what;
-    bool operator>(const event& e) const { return std::pair(at, order) > std::pair(e.at, e.order); }
-  };
-
   nanos next_deadline() const;
   void fire_deadlines();
   std::string fault_between(const simulated_server& a, const simulated_server& b) const;
 
-  std::priority_queue<event, std::vector<event>, std::greater<>> events_;
-  uint64_t order_ = 0;
   uint64_t incarnations_ = 0;
 };
 

@@ -1,0 +1,37 @@
+// The simulation's clock, its pending events and its random numbers.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <random>
+#include <utility>
+
+namespace troupe::test {
+
+using nanos = std::chrono::nanoseconds;
+
+class event_queue {
+public:
+  explicit event_queue(uint64_t seed) : random_(seed) {}
+
+  uint64_t below(uint64_t bound) { return bound == 0 ? 0 : random_() % bound; }
+  nanos up_to(nanos bound) { return nanos(below(static_cast<uint64_t>(bound.count()))); }
+  /// Events of the same time run in the order in which they were added.
+  void after(nanos delay, std::function<void()> what) {
+    events_.emplace(now + delay, std::move(what));
+  }
+
+  nanos now{};
+
+protected:
+  nanos next_event() const { return events_.empty() ? nanos::max() : events_.begin()->first; }
+  void run_next_event() { events_.extract(events_.begin()).mapped()(); }
+
+private:
+  std::mt19937_64 random_;
+  std::multimap<nanos, std::function<void()>> events_;
+};
+
+} // namespace troupe::test
