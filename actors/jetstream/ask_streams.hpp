@@ -38,15 +38,21 @@ bool ask_streams(caf::actor_system& system, std::span<const stream_handle> strea
   return in_time;
 }
 
+/// Returns when each stream has carried the order out or has ended.
+template <class Order>
+void order_streams(caf::actor_system& system, std::span<const stream_handle> streams,
+                   const Order& order) {
+  ask_streams<caf::unit_t>(system, streams, order, caf::infinite,
+                           [](std::size_t, const caf::unit_t&) {});
+}
+
 /// Calls `on_report(index, stream_snapshot)`.
 template <class F>
 bool report_streams(caf::actor_system& system, std::span<const stream_handle> streams,
                     bool with_consumers, F on_report) {
-  return ask_streams<stream_snapshot_ptr>(system, streams, report_stream{with_consumers},
-                                          stream_patience,
-                                          [&](std::size_t i, const stream_snapshot_ptr& report) {
-                                            on_report(i, observe::stream_snapshot(*report));
-                                          });
+  return ask_streams<stream_snapshot_ptr>(
+      system, streams, report_stream{with_consumers}, stream_patience,
+      [&](std::size_t i, const stream_snapshot_ptr& report) { on_report(i, *report); });
 }
 
 } // namespace troupe::jetstream

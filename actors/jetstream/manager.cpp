@@ -47,11 +47,14 @@ class manager {
 public:
   manager(manager_parts parts, std::shared_ptr<node_context> node, const caf::actor_addr& self)
       : parts_(std::move(parts)), node_(std::move(node)), catalog_(*parts_.catalog),
-        supervisor_(parts_, sender_to<stream_failed>(self)), requests_(parts_, supervisor_) {
+        supervisor_(parts_, sender_to<stream_failed>(self)),
+        backups_(parts_, supervisor_, sender_to<restore_job_ptr>(self)),
+        requests_(parts_, supervisor_, backups_) {
     parts_.front->connect(sender_to<api_request_ptr>(self));
   }
 
   stream_supervisor& supervisor() { return supervisor_; }
+  backup_service& backups() { return backups_; }
   manager_requests& requests() { return requests_; }
 
   void apply_policy(node_phase phase) {
@@ -89,6 +92,7 @@ public:
   }
 
   void finish() {
+    backups_.stop();
     std::vector<account_entry*> all;
     for (auto& [name, entry] : catalog_.accounts)
       all.push_back(&entry);
@@ -135,7 +139,8 @@ private:
   }
 
   void apply_limits() {
-    config::jetstream_options next = node_->policy()->options->js;
+    const auto options = node_->policy()->options;
+    config::jetstream_options next = options->js;
     if (next.max_memory < 0) next.max_memory = default_max_memory();
     if (next.max_storage < 0)
       next.max_storage = default_max_storage(parts_.storage->path, catalog_.usage->disk.used);
@@ -143,12 +148,14 @@ private:
     catalog_.usage->disk.limit = next.max_storage;
     const std::lock_guard lock(catalog_.mutex);
     catalog_.options = std::move(next);
+    catalog_.max_payload = options->max_payload;
   }
 
   const manager_parts parts_;
   std::shared_ptr<node_context> node_;
   stream_catalog& catalog_;
   stream_supervisor supervisor_;
+  backup_service backups_;
   manager_requests requests_;
 };
 
@@ -173,6 +180,9 @@ manager_handle::behavior_type manager_actor(manager_handle::pointer self,
       },
       [state](const stream_failed& what) {
         contain_failure([&] { state->supervisor().restart(what); });
+      },
+      [state](const restore_job_ptr& job) {
+        contain_failure([&] { state->backups().complete(*job); });
       },
       [state](const policy_changed&) {
         contain_failure([&] { state->apply_policy(node_phase::running); });

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/jetstream/backup/restore_receiver.hpp"
 #include "actors/jetstream/stream_supervisor.hpp"
 #include "actors/session/node_context.hpp"
 
@@ -27,6 +28,8 @@ struct finish_all {};
 
 using manager_handle =
     caf::typed_actor<caf::reacts_to<api_request_ptr>, caf::reacts_to<stream_failed>,
+                     // An archive has arrived, or its transfer has failed.
+                     caf::reacts_to<restore_job_ptr>,
                      // These three are answered once clients on all reactors see the effect.
                      caf::reacts_to<policy_changed>, caf::reacts_to<account_changed>,
                      caf::reacts_to<finish_all>>;
@@ -38,6 +41,7 @@ manager_handle start_manager(manager_parts parts, std::shared_ptr<node_context> 
 
 } // namespace troupe::jetstream
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::restore_job_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::api_request_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::policy_changed)

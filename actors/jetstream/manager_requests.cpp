@@ -26,15 +26,6 @@ bool needs_cluster(api_call call) {
 
 bool is_system_call(api_call call) { return call >= api_call::meta_leader_stepdown; }
 
-std::string offline_reason(const stream_entry& stream) {
-  if (stream.restoring) return "it is being restored";
-  return stream.offline.empty() ? "it does not answer" : stream.offline;
-}
-
-api_error offline_error(const stream_entry& stream) {
-  return make_api_error(api_errc::stream_offline_reason, offline_reason(stream));
-}
-
 std::vector<std::string> stream_names_of(const account_entry& of) {
   std::vector<std::string> names;
   names.reserve(of.streams.size());
@@ -85,6 +76,12 @@ std::optional<std::string> manager_requests::answer(call& c) {
   case api_call::stream_names:
   case api_call::stream_list:
     return list(c);
+  case api_call::stream_snapshot:
+    if (const auto why = backups_.snapshot(c.request, *c.of, c.what.stream)) return c.refuse(*why);
+    return std::nullopt;
+  case api_call::stream_restore:
+    if (const auto why = backups_.restore(c.request, *c.of, c.what.stream)) return c.refuse(*why);
+    return std::nullopt;
   default:
     return c.refuse(api_errc::bad_request);
   }
@@ -99,7 +96,7 @@ std::string manager_requests::answer_system(const call& c) {
 
 std::optional<std::string> manager_requests::pass_to_stream(const call& c) const {
   if (const stream_entry* stream = c.of->find(c.what.stream)) {
-    if (!stream->actor || !stream->link->is_attached()) return c.refuse(offline_error(*stream));
+    if (!stream->actor || !stream->link->is_attached()) return c.refuse(stream->offline_error());
     // It has started since the gate saw the request.
     stream->link->gate().post([request = c.request](api_gate& gate) { gate.dispatch(request); });
     return std::nullopt;
@@ -130,13 +127,13 @@ std::string manager_requests::create(const call& c) {
   const jetstream_limits* limits = limits_for(c.of->share, asked.config.num_replicas);
   if (limits == nullptr) return c.refuse(api_errc::no_limits);
   const stream_entry* there = c.of->find(c.what.stream);
-  if (there != nullptr && !there->actor) return c.refuse(offline_error(*there));
+  if (there != nullptr && !there->actor) return c.refuse(there->offline_error());
   bool exists = false;
   if (const auto why = c.of->registry.check_create(c.what.stream, asked.config, asked.pedantic,
                                                    catalog_.rules_for(*limits), exists))
     return c.refuse(*why);
   if (there != nullptr) {
-    std::string response = c.refuse(offline_error(*there));
+    std::string response = c.refuse(there->offline_error());
     report_streams(*parts_.system, {&there->actor, 1}, false,
                    [&](std::size_t, const observe::stream_snapshot& s) {
                      response = stream_create_response(s.info);
@@ -150,16 +147,36 @@ std::string manager_requests::create(const call& c) {
   return stream_create_response(**info);
 }
 
+std::string manager_requests::consumers_beyond(const account_entry& of,
+                                               const stream_config& next) const {
+  const auto& limits = next.consumer_limits;
+  std::string names;
+  if (limits == of.registry.find(next.name)->consumer_limits) return names;
+  const auto exceeds = [](auto value, auto limit) {
+    return limit > decltype(limit){} && value > limit;
+  };
+  const auto check = [&](std::size_t, const observe::stream_snapshot& stream) {
+    for (const consumer_info& one : stream.consumers)
+      if (exceeds(one.config.inactive_threshold, limits.inactive_threshold)
+          || exceeds(one.config.max_ack_pending, limits.max_ack_pending))
+        names.append(names.empty() ? "" : ", ").append(one.name);
+  };
+  report_streams(*parts_.system, {&of.streams.at(next.name).actor, 1}, true, check);
+  return names;
+}
+
 std::string manager_requests::update(const call& c) {
   stream_config_request asked;
   if (auto why = read_request(c.request->body, catalog_.strictness(), asked)) return c.refuse(*why);
   const jetstream_limits* limits = limits_for(c.of->share, asked.config.num_replicas);
   if (limits == nullptr) return c.refuse(api_errc::no_limits);
   stream_entry* stream = c.of->find(c.what.stream);
-  if (stream != nullptr && !stream->actor) return c.refuse(offline_error(*stream));
+  if (stream != nullptr && !stream->actor) return c.refuse(stream->offline_error());
   if (const auto why = c.of->registry.check_update(c.what.stream, asked.config, asked.pedantic,
                                                    catalog_.rules_for(*limits)))
     return c.refuse(*why);
+  if (const std::string names = consumers_beyond(*c.of, asked.config); !names.empty())
+    return c.refuse(api_errc::stream_update, "change to limits violates consumers: " + names);
   const auto info = supervisor_.update(*c.of, c.of->streams.at(asked.config.name), asked.config);
   if (!info) return c.refuse(api_errc::stream_update, info.error().context);
   advise(*c.of, asked.config.name, "STREAM.UPDATED", "modify");
@@ -199,7 +216,7 @@ std::string manager_requests::list(const call& c) const {
   std::map<std::string, std::string> offline; // until they answer
   for (const std::string& name : names) {
     const stream_entry& stream = c.of->streams.at(name);
-    offline[name] = offline_reason(stream);
+    offline[name] = stream.offline_reason();
     if (stream.actor) actors.push_back(stream.actor);
   }
   std::vector<stream_info> infos;

@@ -7,14 +7,16 @@
 #include <string>
 #include <string_view>
 
+#include "actors/jetstream/backup/backup_service.hpp"
 #include "actors/jetstream/stream_supervisor.hpp"
 
 namespace troupe::jetstream {
 
 class manager_requests {
 public:
-  manager_requests(const manager_parts& parts, stream_supervisor& supervisor)
-      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor) {}
+  manager_requests(const manager_parts& parts, stream_supervisor& supervisor,
+                   backup_service& backups)
+      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor), backups_(backups) {}
 
   void serve(const api_request_ptr& request);
 
@@ -37,6 +39,8 @@ private:
   std::string answer_system(const call& c);
   std::string create(const call& c);
   std::string update(const call& c);
+  /// The names of the consumers that exceed the `consumer_limits` of an update.
+  std::string consumers_beyond(const account_entry& of, const stream_config& next) const;
   std::string remove(const call& c);
   std::string list(const call& c) const;
   std::string purge_account(const call& c);
@@ -46,6 +50,7 @@ private:
   const manager_parts& parts_;
   stream_catalog& catalog_;
   stream_supervisor& supervisor_;
+  backup_service& backups_;
 };
 
 } // namespace troupe::jetstream

@@ -36,6 +36,15 @@ struct stream_entry {
   std::string last_error;
   restart_budget restarts{restarts_per_minute, std::chrono::minutes(1)};
   std::chrono::steady_clock::time_point started;
+
+  /// For a stream that gives no answer.
+  std::string offline_reason() const {
+    if (restoring) return "it is being restored";
+    return offline.empty() ? "it does not answer" : offline;
+  }
+  api_error offline_error() const {
+    return make_api_error(api_errc::stream_offline_reason, offline_reason());
+  }
 };
 
 struct account_entry {
@@ -58,6 +67,7 @@ struct stream_catalog {
   mutable std::mutex mutex;
   std::map<std::string, account_entry, std::less<>> accounts;
   config::jetstream_options options; // max_memory and max_storage are those in force
+  std::int64_t max_payload = 0;
   const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
 
   jetstream_account_info info_of(const account_entry& account) const;

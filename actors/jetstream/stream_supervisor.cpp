@@ -159,8 +159,7 @@ void stream_supervisor::open_all(std::span<account_entry* const> accounts, node_
 }
 
 void stream_supervisor::finish(std::span<const stream_handle> streams, bool deleted) const {
-  ask_streams<caf::unit_t>(*parts_.system, streams, finish_stream{deleted}, caf::infinite,
-                           [](std::size_t, const caf::unit_t&) {});
+  order_streams(*parts_.system, streams, finish_stream{deleted});
 }
 
 void stream_supervisor::close_all(std::span<account_entry* const> accounts) {

@@ -52,6 +52,7 @@ public:
   void close_all(std::span<account_entry* const> accounts);
   /// Tells the account's streams the limits that are in force now.
   void update_limits(const account_entry& of) const;
+  consumer_limits limits_of(const account_entry& of) const;
 
   /// Takes the name, the subjects and a directory for a new stream; `launch` or `remove` follows.
   /// A crash removes a stream that is still `restoring`.
@@ -80,7 +81,6 @@ private:
   void open(std::span<opening> streams, node_phase phase);
   /// Any thread, several at a time.
   result<void> spawn(opening& what) const;
-  consumer_limits limits_of(const account_entry& of) const;
   void set_offline(stream_entry& stream, const std::string& reason) const;
   void finish(std::span<const stream_handle> streams, bool deleted) const;
 

@@ -268,7 +268,7 @@ std::string render_metrics(const metrics_view& view, metrics_format format) {
   write_matching(w, view.subscriptions);
   write_accounts(w, view.node.accounts);
   write_actors(w, view.actors);
-  write_routes(w, view.cluster);
+  if (!view.cluster.name.empty()) write_routes(w, view.cluster);
   if (view.jetstream != nullptr) write_jetstream_metrics(w, *view.jetstream);
   w.family("troupe_monitoring_requests", counter, "Requests for monitoring pages.");
   for (auto& [path, count] : view.requests)

@@ -139,6 +139,5 @@ TEST_CASE("metrics: one label for each other server, whatever its name", "[http]
 TEST_CASE("metrics: a server without a cluster has no routes", "[http]") {
   fake_source source;
   const std::string page = body_of(source, "/metrics");
-  CHECK(contains(page, "troupe_routes 0\n"));
-  CHECK_FALSE(contains(page, "peer="));
+  CHECK_FALSE(contains(page, "troupe_route"));
 }

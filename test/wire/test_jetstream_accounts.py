@@ -37,6 +37,14 @@ class Configured(AccountCase):
         self.assertEqual([creating(b, "S", max_bytes=size) for size in (401, 300)], [10047, None])
         self.assertEqual([code(a.api("STREAM.UPDATE.S", {"name": "S", "max_bytes": size})) for size in (701, 700)], [10047, None])
 
+    def test_33_37_huge_numbers(self) -> None:
+        a = Asker(self, self.server_with(ON))
+        a.create("S", max_bytes=1000)
+        self.assertEqual(creating(a, "T", max_bytes=2**63 - 1), 10047)
+        for replicas in (-1, 2, 2**62):
+            self.assertIsNotNone(creating(a, "T", num_replicas=replicas))
+        self.assertEqual([len(a.api("STREAM.LIST", {"offset": n})["streams"]) for n in (-2**63, 2**63 - 1)], [1, 0])
+
     def test_the_global_account_has_none_beside_others(self) -> None:
         user = "authorization { users: [{user: G, password: p}] }\n"
         for others, expected in [(accounts(), None), (accounts(A=""), 10039)]:

@@ -84,6 +84,16 @@ class Answers(AccountCase):
         self.assertEqual(a.api("INFO")["api"], {"level": 5, "total": 6, "errors": 2})
         other.fence()
 
+    def test_an_update_respects_the_consumers(self) -> None:
+        a = self.user(self.server_with(USUAL), "A")
+        a.create("S")
+        a.api("CONSUMER.CREATE.S.c", {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit"}})
+        low, high = (a.api("STREAM.UPDATE.S", {"name": "S", "consumer_limits": {"max_ack_pending": n}}) for n in (999, 1000))
+        self.assertEqual((code(low), low["error"]["description"], code(high)), (10069, "change to limits violates consumers: c", None))
+        self.assertEqual(a.api("INFO")["consumers"], 1)
+        a.api("STREAM.DELETE.S")
+        self.assertEqual(a.api("INFO")["consumers"], 0)
+
     def test_subjects_overlap_and_select(self) -> None:
         a = self.user(self.server_with(USUAL), "A")
         for name, subject in [("P", "a.b.>"), ("Q", "a.bc"), ("R", "a.*.x"), ("S", "b.*.y"), ("T", "a.b")]:
@@ -107,7 +117,7 @@ class Answers(AccountCase):
 
 
 class Reach(AccountCase):
-    def test_accounts_are_apart_until_the_system_purges_one(self) -> None:
+    def test_25_27_accounts_are_apart_until_the_system_purges_one(self) -> None:
         server = self.server_with(USUAL)
         a, b = self.user(server, "A"), self.user(server, "B")
         a.create("S")
@@ -123,8 +133,9 @@ class Reach(AccountCase):
     def test_through_service_imports(self) -> None:
         service = '{account: A, subject: "$JS.API.>"}'
         server = self.server_with(ON + REACTORS + accounts(
-            A=ON + 'exports: [{service: "$JS.API.>", response: stream}]',
-            B=ON + f'imports: [{{service: {service}, to: "a.API.>"}}]', PLAIN=f"imports: [{{service: {service}}}]"))
+            A=ON + 'exports: [{service: "$JS.API.>", response: stream}, {service: "$JS.ACK.>"}]',
+            B=ON + f'imports: [{{service: {service}, to: "a.API.>"}}, {{service: {{account: A, subject: "$JS.ACK.S.>"}}}}]',
+            PLAIN=f"imports: [{{service: {service}}}]"))
         audits = self.listener(server, "A", "$JS.EVENT.ADVISORY.API")
         b, plain = self.user(server, "B"), self.user(server, "PLAIN")
         self.assertIsNone(code(b.publish("a.API.STREAM.CREATE.S", {"name": "S"})))
@@ -132,6 +143,12 @@ class Reach(AccountCase):
         self.assertEqual(code(b.api("STREAM.INFO.S")), 10059)
         self.assertEqual(plain.api("STREAM.INFO.S")["config"]["name"], "S")
         self.assertEqual(plain.api("INFO")["streams"], 1)
+        self.user(server, "A").publish("S", "hello")
+        b.publish("a.API.CONSUMER.CREATE.S.c", {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit"}})
+        _, subject, _, ack, _, body = b.c.send(pub("a.API.CONSUMER.MSG.NEXT.S.c", "1", "_INBOX.a.pull")).read_op().split()
+        self.assertEqual((subject, body), (b"S", b"hello"))
+        b.ask(ack.decode(), "+ACK")
+        self.assertEqual(plain.api("CONSUMER.INFO.S.c")["ack_floor"]["stream_seq"], 1)
 
     def test_domain(self) -> None:
         a = Asker(self, self.server_with("jetstream { domain: hub }\n"))

@@ -73,7 +73,9 @@ class Metrics(WireCase):
         self.assertEqual(figures(), (1, done + 1, failed + 1))
 
     def test_documented(self):
-        self.server.reload(self.config)
+        config = self.config + 'server_name: s\ncluster { name: a, listen: "127.0.0.1:-1" }\n'
+        self.server = self.start("-js", "-sd", "{dir}", config=config, monitor=True)
+        self.server.reload(config)
         with open(DOCS, encoding="utf-8") as f:
             described = set(re.findall(r"^\| `(troupe\w*)` \|", f.read(), re.M))
         ending = {"counter": "_total", "info": "_info", "gauge": ""}

@@ -7,6 +7,7 @@ import os
 import unittest
 
 from harness import Server, WireCase, browser, pub, server_binary
+from harness.jetstream import Asker
 from harness.server import is_troupe
 
 HOSTILE = "<img src=x onerror=alert(1)>\"'&</td><script>alert(2)</script>"
@@ -88,6 +89,23 @@ class Dashboard(UiCase):
             page.value("document.getElementById('tab-connections').click()")
             a.close()
             page.wait(f"!{table}.includes('first-of-two') && {table}.includes('watcher')", "its end")
+            self.assertEqual(page.events, [])
+
+    def test_streams_and_consumers(self) -> None:
+        server = self.start("-js", "-sd", "{dir}", monitor=True)
+        a, table = Asker(self, server), "document.getElementById('table').tBodies[0].innerText"
+        a.create("ORDERS", subjects=["orders.*"])
+        a.create("<img&amp;", subjects=["<img/src=x/onerror=alert(1)>"], storage="memory")
+        for _ in range(12):
+            a.publish("orders.new", "x" * 1000)
+        a.api("CONSUMER.CREATE.ORDERS.<b&lt;", {"stream_name": "ORDERS", "config": {"durable_name": "<b&lt;"}})
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
+            for tab, texts in [("streams", ["<img&amp;", "onerror=alert(1)>", "limits\t12"]), ("consumers", ["<b&lt;\tORDERS", "\t12"])]:
+                page.value(f"document.getElementById('tab-{tab}').click()")
+                page.wait(f"{json.dumps(texts)}.every((text) => {table}.includes(text))", tab)
+                self.assertEqual(page.value("document.querySelectorAll('td *').length"), 0)
+                self.shoot(page, tab)
             self.assertEqual(page.events, [])
 
     def test_says_when_the_server_is_gone(self):

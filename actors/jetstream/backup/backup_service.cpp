@@ -1,0 +1,135 @@
+#include "actors/jetstream/backup/backup_service.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+#include "actors/jetstream/backup/snapshot_sender.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::string_view too_many_transfers = "too many snapshots and restores are under way";
+
+} // namespace
+
+backup_service::backup_service(const manager_parts& parts, stream_supervisor& supervisor,
+                               std::function<void(restore_job_ptr)> on_received)
+    : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor),
+      on_received_(std::move(on_received)) {}
+
+transfer backup_service::make_transfer(const api_request_ptr& request,
+                                       std::string_view stream) const {
+  return {parts_.front, request, std::string(stream), observe::wall_nanoseconds(),
+          &threads_.stopping()};
+}
+
+bool backup_service::run(const account_entry& of, std::function<void()> work) {
+  std::erase_if(running_, [](const auto& one) { return one.second.expired(); });
+  if (running_.size() >= most_transfers
+      || running_.count(of.it->name()) >= most_transfers_per_account)
+    return false;
+  auto shared = std::make_shared<std::function<void()>>(std::move(work));
+  running_.emplace(of.it->name(), shared);
+  return threads_.run([shared = std::move(shared)]() mutable {
+    try {
+      (*std::exchange(shared, nullptr))();
+    } catch (const std::exception& e) {
+      log::error("A snapshot or restore failed: {}", e.what());
+    }
+  });
+}
+
+std::optional<api_error> backup_service::snapshot(const api_request_ptr& request, account_entry& of,
+                                                  std::string_view name) {
+  snapshot_request asked;
+  auto why = read_request(request->body, catalog_.strictness(), asked);
+  if (why && is(*why, api_errc::bad_request)) return why;
+  const stream_entry* stream = of.find(name);
+  if (stream == nullptr) return make_api_error(api_errc::stream_not_found);
+  if (why) return why;
+  if (!stream->actor) return stream->offline_error();
+  asked.chunk_size = std::min(asked.chunk_size, std::max<std::int64_t>(catalog_.max_payload, 1));
+  const bool begun = run(
+      of, [system = parts_.system, actor = stream->actor, asked,
+           what = make_transfer(request, name)] { send_snapshot(*system, actor, asked, what); });
+  if (begun) return std::nullopt;
+  return make_api_error(api_errc::stream_snapshot, too_many_transfers);
+}
+
+std::optional<api_error> backup_service::restore(const api_request_ptr& request, account_entry& of,
+                                                 std::string_view name) {
+  restore_request asked;
+  if (auto why = read_request(request->body, catalog_.strictness(), asked)) return why;
+  const jetstream_limits* limits = limits_for(of.share, asked.config.num_replicas);
+  if (limits == nullptr) return make_api_error(api_errc::no_limits);
+  if (auto why = of.registry.check_restore(name, asked.config, catalog_.rules_for(*limits)))
+    return why;
+  if (of.find(name) != nullptr) return make_api_error(api_errc::stream_name_exist_restore_failed);
+  const auto stream = supervisor_.reserve(of, asked.config, true);
+  if (!stream) return make_api_error(api_errc::stream_restore, stream.error().context);
+  auto job = std::make_shared<restore_job>();
+  job->of = make_transfer(request, name);
+  job->config = std::move(asked.config);
+  job->meta = (*stream)->meta;
+  job->limits = supervisor_.limits_of(of);
+  job->max_payload = catalog_.max_payload;
+  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage, job->config.storage);
+  const auto receive = [job, done = on_received_] {
+    try {
+      receive_restore(*job);
+    } catch (const std::exception& e) {
+      job->failure = make_api_error(api_errc::stream_restore, e.what());
+    }
+    done(job);
+  };
+  const auto place = supervisor_.place_of(job->meta, job->config);
+  if (place) job->place = *place;
+  if (place && run(of, receive)) return std::nullopt;
+  job->failure =
+      make_api_error(api_errc::stream_restore,
+                     place ? too_many_transfers : std::string_view(place.error().context));
+  launch(*job);
+  return job->failure;
+}
+
+/// nullptr: the job has a failure, and nothing of it is left.
+stream_info_ptr backup_service::launch(restore_job& job) {
+  job.usage.reset();
+  account_entry& of = catalog_.accounts.at(job.meta.account);
+  stream_entry* stream = of.find(job.meta.name);
+  const bool is_reserved =
+      stream != nullptr && stream->restoring && stream->meta.created == job.meta.created;
+  if (is_reserved && !job.failure) {
+    const auto info = supervisor_.launch(of, *stream, job.place.files);
+    if (info) return *info;
+    job.failure = make_api_error(api_errc::stream_restore, info.error().context);
+    return nullptr;
+  }
+  if (!job.failure)
+    job.failure = make_api_error(api_errc::stream_restore, "the stream was deleted meanwhile");
+  result<void> removed;
+  if (is_reserved) removed = supervisor_.remove(of, {job.meta.name});
+  if (job.meta.id != 0) removed = parts_.storage->directory->remove(job.meta.id);
+  if (!removed) log::error("Stream {}: {}", job.of.label(), removed.error().context);
+  return nullptr;
+}
+
+void backup_service::complete(restore_job& job) {
+  const stream_info_ptr info = launch(job);
+  const transfer& of = job.of;
+  of.advise_end("STREAM.RESTORE_COMPLETE", "restore_complete",
+                [bytes = job.bytes](json_writer& w) { w.member("bytes", bytes); });
+  if (job.failure) {
+    log::warn("Restore failed for stream {}: {}", of.label(), go_quote(job.failure->description));
+    return of.publish(job.reply, {}, {}, error_response(api_call::stream_create, *job.failure));
+  }
+  log::info("Completed restore of {} bytes for stream {}", job.bytes, of.label());
+  of.advise("STREAM.CREATED", "stream_action",
+            [](json_writer& w) { w.member("action", "create"); });
+  of.publish(job.reply, {}, {}, stream_create_response(*info));
+}
+
+} // namespace troupe::jetstream

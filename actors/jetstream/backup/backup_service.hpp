@@ -1,0 +1,52 @@
+// Admits snapshots and restores, runs each on a thread of its own, and starts restored streams.
+//
+// Thread: the manager's.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/fetch/wait_pool.hpp"
+#include "actors/jetstream/backup/restore_receiver.hpp"
+#include "actors/jetstream/stream_supervisor.hpp"
+
+namespace troupe::jetstream {
+
+class backup_service {
+public:
+  /// `on_received` is called on a transfer's thread, and leads to `complete`.
+  backup_service(const manager_parts& parts, stream_supervisor& supervisor,
+                 std::function<void(restore_job_ptr)> on_received);
+
+  /// Nothing: the transfer has begun, and answers the request.
+  std::optional<api_error> snapshot(const api_request_ptr& request, account_entry& of,
+                                    std::string_view name);
+  std::optional<api_error> restore(const api_request_ptr& request, account_entry& of,
+                                   std::string_view name);
+  /// Starts the restored stream or removes its files, and answers the last chunk.
+  void complete(restore_job& job);
+  /// Breaks off all transfers and waits for their threads. The next start removes their files.
+  void stop() { threads_.stop(); }
+
+private:
+  static constexpr std::size_t most_transfers = 32, most_transfers_per_account = 8;
+
+  transfer make_transfer(const api_request_ptr& request, std::string_view stream) const;
+  /// False: too many transfers are under way.
+  bool run(const account_entry& of, std::function<void()> work);
+  stream_info_ptr launch(restore_job& job);
+
+  const manager_parts& parts_;
+  stream_catalog& catalog_;
+  stream_supervisor& supervisor_;
+  std::function<void(restore_job_ptr)> on_received_;
+  std::multimap<std::string, std::weak_ptr<void>> running_; // by account; expired when over
+  wait_pool threads_{most_transfers, most_transfers};
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,182 @@
+#include "actors/jetstream/backup/snapshot_sender.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/ask_streams.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/compress/s2.hpp"
+#include "protocol/jetstream/stream_rules.hpp"
+#include "storage/backup/archive.hpp"
+#include "storage/backup/archive_documents.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t places_per_turn = 2048;
+/// A place keeps its message readable after the stream has removed it, and keeps its file open.
+constexpr std::uint64_t most_places_ahead = 1 << 20, most_bytes_ahead = std::uint64_t{1} << 30;
+constexpr std::size_t archive_frame_bytes = std::size_t{64} << 10;
+
+class snapshot_sender {
+public:
+  snapshot_sender(caf::actor_system& system, const stream_handle& stream,
+                  const snapshot_request& asked, const transfer& of)
+      : system_(system), stream_(stream), asked_(asked), of_(of),
+        acks_("$JS.SNAPSHOT.ACK." + of.stream + '.' + nuid().next() + '.'),
+        channel_(of, acks_ + '>') {}
+
+  result<stream_info> begin() {
+    stream_info info;
+    std::vector<storage::stored_consumer> consumers;
+    const auto seen = inspect([&](const stream_view& view) {
+      info = view.info();
+      if (!asked_.no_consumers) consumers = view.consumers();
+      next_ = stream_seq{std::max<std::uint64_t>(info.state.first_seq, 1)};
+      last_ = stream_seq{info.state.last_seq};
+      const std::uint64_t average = info.state.bytes / (info.state.messages + 1) + 1;
+      ahead_ = std::clamp<std::uint64_t>(most_bytes_ahead / average, 1, most_places_ahead);
+      gather(view.store);
+    });
+    if (!seen) return seen.error();
+    if (auto ok = look_ahead(); !ok) return ok.error();
+    std::erase_if(consumers, [](const auto& one) { return !is_asset_name(one.name); });
+    plain_ = storage::archive_start(info.state, consumers, of_.start);
+    return info;
+  }
+
+  result<void> send_all() {
+    channel_.await_interest(asked_.deliver_subject);
+    for (; !places_.empty(); places_.pop_front()) {
+      if (auto ok = append(places_.front()); !ok) return ok;
+      if (plain_.size() >= archive_frame_bytes)
+        if (auto ok = flush(); !ok) return ok;
+      if (places_.size() <= ahead_ / 2 + 1)
+        if (auto ok = look_ahead(); !ok) return ok;
+    }
+    storage::append_archive_entry(plain_, {});
+    if (auto ok = flush(); !ok) return ok;
+    if (!packed_.empty()) of_.publish(asked_.deliver_subject, {}, {}, std::move(packed_));
+    return {};
+  }
+
+private:
+  result<void> inspect(const std::function<void(const stream_view&)>& call) {
+    result<void> done = error{errc::unavailable, "stream closed"};
+    const inspect_stream order{[&](const stream_view& view) {
+      call(view);
+      done = {};
+    }};
+    order_streams(system_, {&stream_, 1}, order);
+    return done;
+  }
+
+  /// On the stream's reactor, while this thread waits.
+  void gather(const storage::stream_store& store) {
+    using outcome = storage::search_result::outcome;
+    for (std::size_t n = 0; n < places_per_turn && wants_places(); ++n) {
+      const storage::search_result found = store.next(">", next_, places_per_turn);
+      next_ = found.what == outcome::none ? last_ + 1 : found.sequence;
+      if (next_ > last_ || found.what == outcome::more) return;
+      if (auto place = store.place_of(next_)) places_.push_back(std::move(*place));
+      next_ = next_ + 1;
+    }
+  }
+
+  bool wants_places() const { return next_ <= last_ && places_.size() <= ahead_; }
+
+  result<void> look_ahead() {
+    while (wants_places())
+      if (auto ok = inspect([&](const stream_view& view) { gather(view.store); }); !ok) return ok;
+    return {};
+  }
+
+  result<void> append(const storage::place& place) {
+    auto message = place.read(buffer_, storage::wait_mode::may_wait);
+    std::optional<storage::place> moved;
+    if (!message || message->subject.empty() || message->subject.front() == '\0') {
+      // It may have been erased or compacted since.
+      if (auto ok = inspect(
+              [&](const stream_view& view) { moved = view.store.place_of(place.sequence()); });
+          !ok)
+        return ok;
+      if (!moved) return {};
+      message = moved->read(buffer_, storage::wait_mode::may_wait);
+    }
+    if (!message) {
+      log::error("Stream {}: {}", of_.label(), message.error().context);
+      return error{errc::io_failed,
+                   "message " + std::to_string(value(place.sequence())) + " cannot be read"};
+    }
+    storage::append_archive_entry(plain_, *message);
+    return {};
+  }
+
+  /// Compresses what is there and sends the whole chunks.
+  result<void> flush() {
+    if (*of_.stopping) return error{errc::unavailable, "JetStream is stopping"};
+    s2_.append(packed_, plain_, s2_writer::effort::fast);
+    plain_.clear();
+    const auto size = static_cast<std::size_t>(asked_.chunk_size);
+    std::size_t at = 0;
+    for (; packed_.size() - at >= size; at += size) {
+      if (++chunks_ > asked_.window_size / asked_.chunk_size)
+        if (const auto ack = channel_.receive(); !ack) return ack.error();
+      of_.publish(asked_.deliver_subject,
+                  acks_ + std::to_string(size) + '.' + std::to_string(chunks_), {},
+                  packed_.substr(at, size));
+    }
+    packed_.erase(0, at);
+    return {};
+  }
+
+  caf::actor_system& system_;
+  const stream_handle& stream_;
+  const snapshot_request& asked_;
+  const transfer& of_;
+  std::string acks_; // the prefix of the chunks' reply subjects
+  transfer_channel channel_;
+  stream_seq next_{}, last_{};
+  std::uint64_t ahead_ = 0;
+  std::deque<storage::place> places_;
+  s2_writer s2_;
+  std::string buffer_, plain_, packed_{s2_stream_start};
+  std::int64_t chunks_ = 0;
+};
+
+std::string snapshot_status(const result<void>& sent) {
+  if (sent) return "204";
+  return sent.error().code == errc::not_found ? "408 No Flow Response"
+                                              : "500 " + sent.error().context;
+}
+
+} // namespace
+
+void send_snapshot(caf::actor_system& system, const stream_handle& stream,
+                   const snapshot_request& asked, const transfer& of) {
+  log::info("Starting snapshot for stream {}", of.label());
+  const auto sender = std::make_unique<snapshot_sender>(system, stream, asked, of);
+  const auto info = sender->begin();
+  if (!info)
+    return of.front->respond(of.request, error_response(api_call::stream_snapshot,
+                                                        make_api_error(api_errc::stream_snapshot,
+                                                                       info.error().context)));
+  of.front->respond(of.request, snapshot_response(*info));
+  of.advise("STREAM.SNAPSHOT_CREATE", "snapshot_create", [state = info->state](json_writer& w) {
+    w.key("state");
+    write_json(w, state);
+  });
+  const result<void> sent = sender->send_all();
+  of.publish(asked.deliver_subject, {}, "NATS/1.0 " + snapshot_status(sent) + "\r\n\r\n", {});
+  of.advise_end("STREAM.SNAPSHOT_COMPLETE", "snapshot_complete", [sent](json_writer& w) {
+    if (!sent) w.member("error", sent.error().context);
+  });
+  if (sent)
+    log::info("Completed snapshot of {} bytes for stream {}", info->state.bytes, of.label());
+  else log::warn("Snapshot for stream {} failed: {}", of.label(), sent.error().context);
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,69 @@
+// Writes the files of a new stream from an archive that arrives in pieces.
+//
+// Safe on any bytes: no name from the archive becomes a path. After an error the caller removes the
+// directory. Waits for the disk; one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/jetstream/stream_info.hpp"
+#include "storage/backup/archive.hpp"
+#include "storage/consumer_state.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::storage {
+
+struct restore_rules {
+  uint64_t max_message_bytes = 0;
+  int64_t now = 0;
+  /// Asked with the bytes that the stream is about to have. An error ends the restore.
+  std::function<result<void>(uint64_t)> reserve;
+  /// Asked for each consumer; may complete its configuration.
+  std::function<result<void>(stored_consumer&)> admit;
+};
+
+class stream_restore {
+public:
+  /// The directory of `options` exists and has no segments.
+  stream_restore(file_system& files, store_options options, restore_rules rules);
+
+  /// Takes the next decompressed bytes.
+  result<void> add(std::string_view bytes);
+  /// The input has ended. Afterwards the stream is durable and its files are closed.
+  result<void> finish();
+
+private:
+  result<void> open_store();
+  result<void> take_record(const archive_entry& entry);
+  result<void> take_state(const archive_entry& entry);
+  result<void> take_message(const archive_entry& entry);
+  result<void> take_consumer(std::string_view name, result<stored_consumer> consumer);
+  result<void> take_file(const archive_entry& file);
+  result<void> take_consumer_file(std::string_view name, std::string_view file,
+                                  std::string_view content);
+  result<void> stage_file(std::string_view name, std::string_view content);
+  result<void> admit_message(const message_view& message);
+  result<void> finish_messages();
+  result<void> write_consumers();
+  std::string staging() const { return options_.directory + "/restore"; }
+
+  file_system& files_;
+  store_options options_;
+  restore_rules rules_;
+  archive_reader reader_;
+  bool ended_ = false;
+  std::unique_ptr<stream_store> store_;
+  stream_seq next_{};
+  uint64_t message_bytes_ = 0, staged_bytes_ = 0, staged_files_ = 0, consumer_bytes_ = 0;
+  stream_state announced_;    // version 2
+  std::string original_name_; // version 1: the checksums depend on it
+  std::map<std::string, stored_consumer, std::less<>> consumers_;
+};
+
+} // namespace troupe::storage
