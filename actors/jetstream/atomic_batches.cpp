@@ -92,9 +92,8 @@ publish_result atomic_batches::commit(const batch& staged, const incoming_messag
   std::deque<incoming_message> all;
   for (const staged_message& m : staged.messages)
     all.emplace_back(message_origin::client, m.subject, m.headers, m.body);
-  if (is_end_of_batch(last))
-    all.back().set_headers(add_header(all.back().headers, "Nats-Batch-Commit", "1"));
-  else all.emplace_back(message_origin::client, last.subject, last.headers, last.body);
+  if (!is_end_of_batch(last))
+    all.emplace_back(message_origin::client, last.subject, last.headers, last.body);
 
   batch_prefix passed;
   for (incoming_message& m : all) {
@@ -106,6 +105,11 @@ publish_result atomic_batches::commit(const batch& staged, const incoming_messag
       return publish_result::refusal(api_errc::atomic_publish_contains_duplicate_message);
     }
     passed.add(m, core_.store());
+  }
+  if (is_end_of_batch(last)) {
+    all.back().set_headers(add_header(all.back().headers, "Nats-Batch-Commit", "1"));
+    if (all.back().headers.size() > max_field_bytes)
+      return publish_result::refusal(api_errc::stream_header_exceeds_maximum);
   }
   publish_result how;
   for (const incoming_message& m : all)

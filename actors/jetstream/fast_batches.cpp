@@ -8,12 +8,13 @@ namespace troupe::jetstream {
 fast_batches::fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits)
     : core_(core), replies_(replies), open_(limits, limits.open_fast, 1000, 50'000) {}
 
-objection fast_batches::publish(incoming_message& m, const reply_target& reply, std::int64_t now) {
+objection fast_batches::publish(incoming_message& m, std::string_view control,
+                                const reply_target& reply, std::int64_t now) {
   using operation = fast_batch_reply::operation;
   if (objection found = core_.check_arrival(m)) return found;
   if (!core_.config().allow_batched)
     return publish_result::refusal(api_errc::batch_publish_disabled);
-  const auto asked = parse_fast_batch_reply(reply.subject);
+  const auto asked = parse_fast_batch_reply(control);
   if (!asked) return publish_result::refusal(api_errc::batch_publish_invalid_pattern);
   if (asked->id.size() > max_batch_id_bytes)
     return publish_result::refusal(api_errc::batch_publish_invalid_batch_id);

@@ -18,9 +18,10 @@ class fast_batches {
 public:
   fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits);
 
-  /// A message whose reply subject ends in `.$FI`. The caller answers a refusal, or repeats after
-  /// `needs_read`.
-  objection publish(incoming_message& m, const reply_target& reply, std::int64_t now);
+  /// `control`: the publisher's reply subject, which ends in `.$FI`. The caller answers a refusal,
+  /// or repeats after `needs_read`.
+  objection publish(incoming_message& m, std::string_view control, const reply_target& reply,
+                    std::int64_t now);
 
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now);

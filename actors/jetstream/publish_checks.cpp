@@ -17,7 +17,6 @@ namespace {
 
 /// One member for each check.
 struct publish_checks {
-  static constexpr std::size_t max_field_bytes = 65'535; // of subject and headers in a record
   static constexpr std::uint64_t max_file_message_bytes = 32 << 20;
 
   const checked_stream& stream;

@@ -18,6 +18,9 @@
 
 namespace troupe::jetstream {
 
+/// Of the subject and of the headers in a stored record.
+inline constexpr std::size_t max_field_bytes = 65'535;
+
 /// 0 if the configuration sets no limit.
 constexpr std::uint64_t limit_of(std::int64_t n) {
   return n > 0 ? static_cast<std::uint64_t>(n) : 0;

@@ -27,11 +27,15 @@ std::optional<stream_seq> stream_intake::take(const published_message& published
     replies_.acknowledge(reply, how, m.counter_value);
     return std::nullopt;
   };
-  const bool is_fast = is_fast_batch_reply(published.reply);
+  std::string imported;
+  std::string_view control = published.reply;
+  if (control.starts_with("_R_."))
+    control = imported = imported_fast_batch_reply(published.headers);
+  const bool is_fast = is_fast_batch_reply(control);
   if (!is_fast && m.said.batch.id.value_or("").empty())
     return answer_with(core_.accept(m, now, out));
-  const objection found =
-      is_fast ? fast_.publish(m, {published.reply, out}, now) : atomic_.publish(m, reply, now);
+  const objection found = is_fast ? fast_.publish(m, control, {published.reply, out}, now)
+                                  : atomic_.publish(m, reply, now);
   return found ? answer_with(*found) : std::nullopt;
 }
 

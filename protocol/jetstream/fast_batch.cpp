@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "protocol/headers.hpp"
 #include "protocol/jetstream/value_text.hpp"
+#include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
 
 namespace troupe {
@@ -32,6 +34,16 @@ std::optional<fast_batch_reply> parse_fast_batch_reply(std::string_view reply) {
                                 : out.what == operation::start;
   if (out.seq == 0 || out.seq == UINT64_MAX || is_misplaced) return std::nullopt;
   return out;
+}
+
+std::string imported_fast_batch_reply(std::string_view headers) {
+  const std::string_view info = find_header(headers, "Nats-Request-Info").value_or("");
+  if (info.find(".$FI") == std::string_view::npos) return {};
+  json_reader reader;
+  const auto document = reader.read(info);
+  std::string_view reply;
+  if (!document || (*document)["reply"].get(reply) != simdjson::SUCCESS) return {};
+  return std::string(reply);
 }
 
 std::string fast_batch_ack(uint64_t seq, uint64_t window) {

@@ -1,7 +1,7 @@
 // Fast batches: the reply subject `<inbox>.<id>.<window>.<ok|fail>.<sequence>.<operation>.$FI` of
 // their messages, and the answers before the final PubAck.
 //
-// Pure. Reading allocates nothing.
+// Pure. Parsing allocates nothing.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,9 @@ inline bool is_fast_batch_reply(std::string_view reply) {
   return reply.size() > 4 && reply.ends_with(".$FI");
 }
 std::optional<fast_batch_reply> parse_fast_batch_reply(std::string_view reply);
+/// A service import replaces the reply subject; it keeps that of a fast batch in
+/// `Nats-Request-Info`. Empty if `headers` have none.
+std::string imported_fast_batch_reply(std::string_view headers);
 
 /// All up to `seq` is committed; the next ack follows `window` messages later.
 std::string fast_batch_ack(uint64_t seq, uint64_t window);

@@ -240,3 +240,11 @@ TEST_CASE("stream intake: a fast batch does not outlive a failed write", "[jetst
   f.core->replace(f.open());
   CHECK(stream_fixture::code_of(f.publish("a", {}, {}, "i.f.5.fail.2.2.$FI")) == 10208);
 }
+
+TEST_CASE("stream intake: only a service import passes on the reply of a fast batch",
+          "[jetstream]") {
+  stream_fixture f(with_batches);
+  const std::string info = R"(Nats-Request-Info: {"acc":"A","reply":"i.f.5.ok.1.2.$FI"})";
+  CHECK(f.publish("a", info, {}, "_R_.x.1") == R"({"stream":"S","seq":1,"batch":"f","count":1})");
+  CHECK(f.publish("a", info) == R"({"stream":"S","seq":2})");
+}

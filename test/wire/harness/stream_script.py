@@ -20,7 +20,7 @@ SCHEDULES = ["@at 2200-01-01T00:00:00Z", "@every 100h", "7 7 7 29 feb ?", "1-2/5
 class StreamScript:
     def __init__(self, asker: Asker, seed: int) -> None:
         self.a, self.r = asker, random.Random(seed)
-        self.last = 0
+        self.last = self.highest = self.ended = 0
         self.batches: dict[str, int] = {}
         self.config: dict[str, Any] = {
             "name": "S", "subjects": ["s.>"], "storage": ["file", "memory"][seed % 2], "allow_direct": True,
@@ -133,6 +133,12 @@ class StreamScript:
     def fast(self) -> Any:
         batch, operation = self.r.choice(["c.2.ok", "d.3.fail"]), self.r.choice([1] * 9 + [2, 3, 4])
         seq = self.next_in(batch, operation in (2, 3))
+        if batch.endswith("ok"):  # nats-server does not end a batch that goes back after an error
+            seq = self.highest = max(seq, self.highest + 1)
+            batch = f"{self.ended}{batch}"
+            if operation in (2, 3):
+                self.highest, self.ended = 0, self.ended + 1
         fields = self.fields(.04)
         fields.pop("Nats_Expected_Last_Msg_Id", None)  # nats-server never ends a fast batch in which this fails
+        fields.pop("Nats_Expected_Last_Sequence", None)  # it compares with too high a sequence after a refused atomic batch
         return self.send(fields, f"_INBOX.a.{batch}.{seq}.{0 if seq == operation == 1 else operation}.$FI")
