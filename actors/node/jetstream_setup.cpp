@@ -15,6 +15,7 @@
 #include "actors/session/client_hub.hpp"
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
+#include "protocol/auth/nkey.hpp"
 
 namespace troupe {
 namespace {
@@ -176,6 +177,8 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   }
   for (const std::string& account : owners)
     if (operators->may_wait()) operators->fetch_later(account, [](const auto&) {});
+  for (const routing::account_ptr& account : env_.context->accounts->all())
+    fetch_claims(account->name());
 }
 
 result<std::function<void()>> jetstream_service::prepare(const config::server_options& options) {
@@ -205,6 +208,16 @@ void jetstream_service::account_changed(const std::string& name) const {
     return caf::anon_send(now->manager, jetstream::account_changed{name});
   order_manager(*now->parts.system, now->manager, jetstream::account_changed{name},
                 caf::duration{std::chrono::seconds(1)});
+}
+
+void jetstream_service::fetch_claims(const std::string& name) const {
+  const auto now = running();
+  if (!now || now->finishing) return;
+  const auto operators = env_.operators.lock();
+  const routing::account_ptr account = env_.context->accounts->find(name);
+  if (operators && account && !account->is_system() && !account->rules()->claims
+      && is_public_nkey(name, nkey_role::account))
+    operators->fetch_later(name, [](const auto&) {});
 }
 
 void jetstream_service::finish() const {

@@ -45,6 +45,9 @@ public:
   /// An account of operator mode has new rules. Waits briefly, except on a reactor, so that the
   /// login that fetched the account finds its streams.
   void account_changed(const std::string& name) const;
+  /// An account that only a route has named needs its claims here, or its clients on the other
+  /// nodes would find no API. Does not wait.
+  void fetch_claims(const std::string& name) const;
 
   /// Has all streams write what they have, and end. May be called repeatedly.
   void finish() const;

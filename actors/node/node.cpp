@@ -213,6 +213,8 @@ result<void> node::parts::build_context() {
   shards->on_spawned = [this](const routing::shard_handle& shard, const std::string& name) {
     // The first ones come before the root, which finds them in its parts.
     if (root) caf::anon_send(root, shard_started{shard, name});
+    const auto* made = static_cast<routing::shard_actor*>(caf::actor_cast<caf::abstract_actor*>(shard));
+    if (made->home().index() == 0) jetstream->fetch_claims(made->account().name);
     if (root && cluster) caf::anon_send(cluster->handle(), cluster::accounts_changed{});
   };
   shards->on_ending = [this](const routing::shard_handle& shard) {

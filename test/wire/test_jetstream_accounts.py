@@ -5,9 +5,11 @@ from typing import Any
 
 from harness import Server, connect_line, wait_until
 from harness.account_server import AccountServer
+from harness.cluster_case import ClusterCase
 from harness.jetstream import Asker
 from harness.jetstream_accounts import AccountCase, accounts, code
 from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
+from harness.reload_case import troupe_only
 
 ON = "jetstream: enabled\n"
 
@@ -59,7 +61,7 @@ class TokenAsker(Asker):
         self.c.send("SUB _INBOX.a.> 1\r\n")
 
 
-class Claimed(AccountCase):
+class Claimed(ClusterCase, AccountCase):
     def setUp(self) -> None:
         self.op, self.key, self.store = Operator(), Key(ACCOUNT), self.folder()
         self.base = f"jetstream {{ domain: hub }}\nsystem_account: {self.op.system.public}\n"
@@ -86,6 +88,16 @@ class Claimed(AccountCase):
                          {"R1": (2, 35, 9000), "R3": (0, 0, 1)})
         server.stop()
         self.assertEqual(self.server_with(config, self.store).json("/jsz")["messages"], 1, "before any login")
+
+    @troupe_only
+    def test_an_account_whose_clients_are_all_on_another_node(self) -> None:
+        trust = self.op.config((self.key, self.op.account(self.key, {"disk_storage": -1})))
+        trust += f"system_account: {self.op.system.public}\n"
+        other = self.node([self.node(more=trust + f'jetstream {{ store_dir: "{self.store}" }}')], more=trust)
+        a = TokenAsker(self, other, self.key)
+        wait_until(lambda: a.ask("$JS.API.INFO")[1], "the account at the node with JetStream")
+        a.create("S")
+        self.assertEqual(a.publish("S", "x")["seq"], 1)
 
     def test_an_account_that_is_fetched_later_finds_its_streams(self) -> None:
         token = self.op.account(self.key, {"disk_storage": -1})

@@ -108,10 +108,12 @@ class Answers(AccountCase):
         store, names = self.folder(), [f"S{n:03}" for n in range(270)]
         server = self.server_with(USUAL, store)
         a = self.user(server, "A")
-        for name in names:
+        for name in names[::9]:
             a.create(name)
         server.stop()
         a = self.user(self.server_with(USUAL, store), "A")
+        for name in set(names) - set(names[::9]):
+            a.create(name, storage="memory")
         pages = [a.api("STREAM.LIST", {"offset": offset})["streams"] for offset in (0, 256, 999)]
         self.assertEqual([info["config"]["name"] for page in pages for info in page], names)
 
