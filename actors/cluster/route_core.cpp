@@ -87,7 +87,7 @@ size_t route_core::on_bytes(std::string_view in, nanos now) {
     }
     if (op.kind == peer_op_kind::violation) {
       const violation_effect effect = effect_of(op.error);
-      end(effect.reason, effect.err);
+      end(effect.reason, effect.err.empty() ? to_text(effect.reason) : effect.err);
       break;
     }
     used += op.consumed;
@@ -130,7 +130,7 @@ void route_core::on_connect(std::string_view json) {
   const result<peer_connect> who = parse_peer_connect(json);
   if (!who) {
     port_.log_error(who.error().context);
-    return end(closed_reason::protocol_violation, {});
+    return end(closed_reason::protocol_violation, to_text(closed_reason::protocol_violation));
   }
   // A second CONNECT changes nothing about who it is.
   if (state_ != state::expects_connect) return;
@@ -216,7 +216,7 @@ void route_core::on_info(std::string_view json, nanos now) {
   const result<peer_info> info = parse_peer_info(json);
   if (!info) {
     port_.log_error(info.error().context);
-    return end(closed_reason::protocol_violation, {});
+    return end(closed_reason::protocol_violation, to_text(closed_reason::protocol_violation));
   }
   if (state_ == state::open) return port_.news(*info);
   if (self_ && change_to_s2(*info, now)) return;

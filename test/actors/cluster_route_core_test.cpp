@@ -175,7 +175,7 @@ TEST_CASE("route core: others than servers are sent away with the reason", "[clu
       {"PING\r\n", "-ERR 'Authorization Violation'\r\n", closed_reason::authentication_failure},
       {"GET / HTTP/1.1\r\n", "-ERR 'Unknown Protocol Operation'\r\n",
        closed_reason::protocol_violation},
-      {"CONNECT x\r\n", "", closed_reason::protocol_violation},
+      {"CONNECT x\r\n", "-ERR 'Protocol Violation'\r\n", closed_reason::protocol_violation},
   };
   for (const row& r : rows) {
     INFO(r.said);

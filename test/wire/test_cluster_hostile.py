@@ -53,7 +53,7 @@ class Hostile(ClusterCase):
                 peer = self.peer()
                 peer.wire.read_info()
                 peer.wire.send(line)
-                peer.wire.wait_closed()
+                self.assertIn(b"-ERR ", peer.wire.wait_closed())
 
     def test_no_word(self) -> None:
         peer = self.peer()
@@ -66,7 +66,7 @@ class Hostile(ClusterCase):
             with self.subTest(line=line):
                 peer = self.route()
                 peer.wire.send(line)
-                peer.wire.wait_closed()
+                self.assertIn(b"-ERR ", peer.wire.wait_closed())
 
     def test_a_line_without_an_end(self) -> None:
         before = self.one.own_memory_kib()
@@ -97,7 +97,7 @@ class Hostile(ClusterCase):
             with self.subTest(broken=broken):
                 another = self.route()
                 another.wire.send(broken)
-                another.wire.wait_closed()
+                self.assertIn(b"-ERR ", another.wire.wait_closed())
         peer.wire.send("PING\r\n")
         wait_until(lambda: peer.wire.read_line() == b"PONG\r\n", "the route to be there still")
 
@@ -116,7 +116,7 @@ class Hostile(ClusterCase):
         """`account` in CONNECT opens no other account, and a route has no rights of a client."""
         peer = self.peer(account="$SYS").hello()
         peer.wire.send("SUB > 1\r\n")
-        peer.wire.wait_closed()
+        self.assertIn(b"-ERR ", peer.wire.wait_closed())
 
 
 if __name__ == "__main__":
