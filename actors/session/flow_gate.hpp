@@ -94,7 +94,8 @@ public:
   bool overflows(int64_t pending, int64_t copied) const {
     const int64_t slack = std::max(2 * max_pending_, least_slack);
     return pending > max_pending_
-           && (missed_ >= spare() || copied > max_pending_ + slack || std::min(overrun_, pending - max_pending_) > slack);
+           && (missed_ >= spare() || copied > max_pending_ + slack
+               || std::min(overrun_, pending - max_pending_) > remote_slack);
   }
   /// A producer at another server has added `bytes`. It may ignore holds, so its shared bytes are bounded too.
   void on_remote(int64_t bytes, int64_t pending) {
@@ -111,6 +112,8 @@ public:
 private:
   /// What producers may add before they hear that they have to wait.
   static constexpr int64_t least_slack = 16 * 1024 * 1024;
+  /// The same for other servers: each may have a route's whole backlog under way.
+  static constexpr int64_t remote_slack = 256 * 1024 * 1024;
 
   int64_t spare() const { return max_pending_ - mark_; }
   int64_t pace() const { return std::min(least_pace, spare()); }

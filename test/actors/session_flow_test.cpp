@@ -354,5 +354,5 @@ TEST_CASE("flow gate: shared bytes from another server are bounded", "[session][
   int64_t pending = 0;
   while (!gate.overflows(pending, 0) && pending < 1000 * mega)
     gate.on_remote(mega, pending += mega);
-  CHECK(pending == 193 * mega);
+  CHECK(pending == (64 + 256 + 1) * mega);
 }

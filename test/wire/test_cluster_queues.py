@@ -38,10 +38,11 @@ class UnpacedPeer(ClusterCase):
         """The reader never stops, and the peer ignores holds as nats-server does."""
         server = self.node(more="max_pending: 4MB", monitor=True)
         reader = self.client(server).send("SUB flood 1\r\n").fence()
-        peer, payload = self.route_peer(server).join(), "x" * 8000
-        sending = threading.Thread(target=peer.wire.send, args=(f"RMSG $G flood 8000\r\n{payload}\r\n" * 8000,))
+        peer, payload = self.route_peer(server).join(), "x" * 30_000
+        block = f"RMSG $G flood 30000\r\n{payload}\r\n".encode() * 100
+        sending = threading.Thread(target=lambda: [peer.wire.send(block) for _ in range(200) if "MaxPending" not in server.log()])
         sending.start()
         self.addCleanup(sending.join)
         reader.expect(msg("flood", 1, payload))
-        wait_until(lambda: not reader.sock.recv(1 << 17) or "MaxPending of 4194304 Exceeded" in server.log(), "the close")
+        wait_until(lambda: not reader.sock.recv(1 << 17) or "MaxPending of 4194304 Exceeded" in server.log(), "the close", 60)
         server.wait_log("MaxPending of 4194304 Exceeded")
