@@ -90,14 +90,23 @@ public:
     rest_ = {};
   }
 
-  uint64_t number() {
-    const auto n = take_number(rest_);
-    if (!n) fail();
-    return n.value_or(0);
+  /// Inlined for the usual one to three bytes: a start reads a hundred million numbers.
+  [[gnu::always_inline]] uint64_t number() {
+    uint64_t n = 0;
+    if (rest_.size() < 3) return long_number();
+#pragma GCC unroll 3
+    for (size_t i = 0; i < 3; ++i) {
+      const uint64_t byte = static_cast<uint8_t>(rest_[i]);
+      n |= (byte & 0x7f) << (7 * i);
+      if (byte >= 0x80) continue;
+      rest_.remove_prefix(i + 1);
+      return n;
+    }
+    return long_number();
   }
   std::string_view bytes(uint64_t size) {
     if (size > rest_.size()) fail();
-    const std::string_view found = rest_.substr(0, size);
+    const std::string_view found{rest_.data(), ok_ ? size : 0};
     rest_.remove_prefix(found.size());
     return found;
   }
@@ -109,6 +118,12 @@ public:
   }
 
 private:
+  uint64_t long_number() {
+    const auto n = take_number(rest_);
+    if (!n) fail();
+    return n.value_or(0);
+  }
+
   std::string_view rest_;
   bool ok_ = true;
 };

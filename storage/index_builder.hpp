@@ -4,15 +4,12 @@
 // Pure.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <memory>
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "storage/message_index.hpp"
 #include "storage/segment_summary.hpp"
+#include "storage/subject_merge.hpp"
 
 namespace troupe::storage {
 
@@ -27,26 +24,10 @@ public:
   void finish(stream_seq live);
 
 private:
-  /// Reads the subjects of one segment.
-  struct cursor {
-    segment* in = nullptr;
-    std::string encoded;
-    size_t at = 0;
-    std::string buffer;
-    std::string_view subject;
-    message_index::entry entry;
-
-    bool next();
-  };
-
   void merge_subjects();
-  /// Moves on from the smallest subject.
-  void step();
-  static bool is_before(const cursor* a, const cursor* b);
 
   message_index& index_;
-  std::vector<cursor> cursors_;
-  std::vector<cursor*> heap_; // the smallest subject first, of equal ones the oldest segment
+  std::vector<subject_cursor> cursors_;
 };
 
 } // namespace troupe::storage

@@ -25,7 +25,7 @@ public:
       const size_t n = std::min(size - done, chunk_bytes - at);
       const std::string& chunk = chunks_[(offset + done) / chunk_bytes];
       const size_t there = at < chunk.size() ? std::min(n, chunk.size() - at) : 0;
-      std::memcpy(to + done, chunk.data() + at, there);
+      if (there > 0) chunk.copy(to + done, there, at);
       std::memset(to + done + there, 0, n - there);
       done += n;
     }

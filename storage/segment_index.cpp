@@ -14,7 +14,7 @@ void segment_index::make_sparse() {
 }
 
 void segment_index::make_room(stream_seq sequence) {
-  if (sparse_) return;
+  if (sparse_ || sequence - first_ == slots_.size()) return;
   const uint64_t expected = slots_.size();
   const uint64_t wanted = sequence - first_;
   if (wanted - expected > filled_gap) {
@@ -25,7 +25,6 @@ void segment_index::make_room(stream_seq sequence) {
 }
 
 void segment_index::add(stream_seq sequence, slot s) {
-  make_room(sequence);
   if (sparse_) sequences_.push_back(static_cast<uint32_t>(sequence - first_));
   slots_.push_back(s);
 }
@@ -44,6 +43,7 @@ void segment_index::push(stream_seq sequence, uint64_t offset, size_t size, bool
 }
 
 void segment_index::push_bridge(stream_seq sequence, stream_seq next) {
+  make_room(sequence);
   add(sequence, slot{end_ % max_offset, 0, 0, 0, 1, 0});
   lead(slots_.size() - 1, next);
 }

@@ -283,6 +283,7 @@ void stream_writer::committed(write_job& job) {
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();
   trim(options_.recent_bytes);
+  if (std::exchange(rests_after_job_, false)) release();
 }
 
 void stream_writer::trim(size_t keep_bytes) {
@@ -302,6 +303,11 @@ void stream_writer::trim(size_t keep_bytes) {
 
 void stream_writer::rest() {
   cover_ = cover_ || (told_durable_ < told_end_ && told_end_ <= active().durable);
+  rests_after_job_ = cover_;
+  release();
+}
+
+void stream_writer::release() {
   spare_.clear();
   next_block_ = min_block_bytes;
   if (frame_open_ || !open_jobs_.empty() || unwritten_ > 0) return;

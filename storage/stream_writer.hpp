@@ -108,6 +108,7 @@ private:
   void add_syncs(write_job& job, open_job& ends);
   void add_removals(write_job& job);
   void drop_removed_files();
+  void release();
   void trim(size_t keep_bytes);
 
   std::shared_ptr<const stream_files> files_;
@@ -123,8 +124,9 @@ private:
   uint32_t frame_records_ = 0;
   stream_marks told_; // by the last frame
   uint64_t told_durable_ = 0;
-  uint64_t told_end_ = 0; // of the last frame that said something new
-  bool cover_ = false;    // the next job needs a frame, even without records
+  uint64_t told_end_ = 0;        // of the last frame that said something new
+  bool rests_after_job_ = false; // that job only vouches for a stream at rest
+  bool cover_ = false;           // the next job needs a frame, even without records
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;

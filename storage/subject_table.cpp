@@ -1,12 +1,15 @@
 #include "storage/subject_table.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstdlib>
 #include <cstring>
 #include <new>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "storage/bytes.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -39,6 +42,9 @@ size_t last_not_after(const std::vector<std::string>& heads, std::string_view su
 size_t common_bytes(std::string_view a, std::string_view b) {
   const size_t n = std::min(a.size(), b.size());
   size_t i = 0;
+  for (; i + 8 <= n; i += 8)
+    if (const uint64_t differ = format::get<uint64_t>(&a[i]) ^ format::get<uint64_t>(&b[i]))
+      return i + static_cast<size_t>(std::countr_zero(differ)) / 8;
   while (i < n && a[i] == b[i])
     ++i;
   return i;
@@ -51,7 +57,8 @@ void subject_table::appender::add(std::string_view subject, const entry& e) {
       && (shared == last_.size()
           || static_cast<uint8_t>(subject[shared]) > static_cast<uint8_t>(last_[shared]));
   if (table_.size_ > 0 && !is_greater) return;
-  last_ = subject;
+  last_.clear();
+  last_.append(subject);
   leaf* in = &table_.levels_.back().leaves.back();
   if (in->used > 0 && in->used + item_bytes(shared, subject.size() - shared) > leaf_bytes) {
     const std::string_view separator = subject.substr(0, std::exchange(shared, 0) + 1);

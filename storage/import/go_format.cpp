@@ -201,8 +201,9 @@ result<consumer_state> read_go_consumer_state(std::string_view bytes) {
     const stream_seq stream = state.ack_floor.stream + in.number();
     const uint64_t repeats = std::min<uint64_t>(in.number(), 1U << 31);
     if (stream == stream_seq{} || stream > state.delivered.stream) continue;
-    const pending_message exhausted{stream, consumer_seq{value(state.ack_floor.consumer) + 1}, 0,
-                                    0};
+    // The file does not say when such a message was first delivered.
+    const consumer_seq guess{value(state.ack_floor.consumer) + 1};
+    const pending_message exhausted{stream, std::min(guess, state.delivered.consumer), 0, 0};
     pending.try_emplace(stream, exhausted).first->second.deliveries =
         static_cast<uint32_t>(repeats + 1);
   }

@@ -162,8 +162,8 @@ result<void> import_store(const tool_context& tool, file_system& source, const s
     if (!meta.config.empty()) known.emplace(meta.account, meta.name);
     else if (auto done = (*into)->remove(meta.id); !done) return done;
   for (const auto& [account, name] : found) {
-    const std::string label = account + " > " + name + ": ";
-    stream_import one{tool, **into, source, root + account + "/streams/" + name, label};
+    const std::string label = (account + " > ").append(name).append(": ");
+    stream_import one{tool, **into, source, (root + account + "/streams/").append(name), label};
     if (known.contains({account, name})) tool.print(label + "left out, the store has it already");
     else if (auto done = one.run(account, name); !done)
       tool.problem(label + "not imported: " + done.error().context);

@@ -139,6 +139,7 @@ TEST_CASE("journal: many streams share one sync and keep few files open") {
   CHECK(disk.files.open_files() == static_cast<long>(file_use::appending) + 1);
   for (stream_driver& stream : disk.streams)
     stream.store->rest();
+  REQUIRE(disk.commit()); // vouches for the last job
   CHECK(disk.files.open_files() == 1);
 }
 

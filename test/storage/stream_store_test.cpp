@@ -1,6 +1,8 @@
 // The costs of a store in reads, syncs and space, and what its files show.
 #include "storage/stream_store.hpp"
 
+#include <map>
+#include <random>
 #include <string>
 
 #include "protocol/compress/crc32c.hpp"
@@ -128,6 +130,26 @@ TEST_CASE_METHOD(counted_store, "store: a start vouches for the last job before 
   files.flip("s/1.seg", 8 * 500);
   open();
   CHECK(store->totals().messages == 9);
+}
+
+TEST_CASE_METHOD(counted_store, "store: a start merges subjects of any bytes and lengths") {
+  options.segment_bytes = 4096;
+  open();
+  std::mt19937 random{1};
+  std::map<std::string, std::vector<stream_seq>> model;
+  for (int i = 0; i < 5000; ++i) {
+    std::string subject(1 + random() % 12, 'a');
+    for (auto more = random() % 5; more > 0; --more)
+      subject += "\0a\xff"[random() % 3];
+    model[subject].push_back(store->append(subject, "", "", 1));
+  }
+  compact();
+  open();
+  REQUIRE(store->totals().subjects == model.size());
+  for (const auto& [subject, all] : model) {
+    REQUIRE(store->subject(subject)->messages == all.size());
+    REQUIRE(store->messages_from(subject, all.back()) == 1);
+  }
 }
 
 TEST_CASE_METHOD(counted_store, "store: a missing segment is reported") {
