@@ -2,7 +2,8 @@
 // what is appended then is there after the next start, and nothing else has changed.
 //
 // The first byte chooses how the rest becomes files: as it is, or as fields of headers, frames and
-// records whose sums are right, so that nonsense gets past them.
+// records whose sums are right, so that nonsense gets past them. It also says if the store gets a
+// key.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -58,7 +59,10 @@ private:
 std::string frame_of(bytes_left& in, uint64_t salt) {
   std::string body;
   format::frame_header frame;
-  frame.records = in.byte() % 8;
+  const uint8_t shape = in.byte();
+  frame.records = shape % 8;
+  frame.is_continued = (shape & 64) != 0;
+  frame.closes_segment = (shape & 128) != 0;
   for (uint32_t i = 0; i < frame.records; ++i) {
     const auto kind = static_cast<format::record_kind>(in.byte() % 16);
     const stream_seq sequence{in.number()};
@@ -92,8 +96,9 @@ std::string segment_of(bytes_left& in, uint64_t number) {
   return bytes;
 }
 
-std::unique_ptr<stream_store> open(file_system& files) {
+std::unique_ptr<stream_store> open(file_system& files, bool encrypts) {
   store_options options;
+  if (encrypts) options.key = std::make_shared<data_key>("key", cipher_kind::chacha);
   options.directory = "s";
   options.random = [] { return uint64_t{42}; };
   auto opened = stream_store::open(files, options);
@@ -127,18 +132,18 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
           replace_file(files, "s/" + std::to_string(number) + ".seg", segment_of(in, number))));
   }
 
-  auto store = open(files);
+  auto store = open(files, (data[0] & 128) != 0);
   if (!store) return 0;
   check_messages(*store);
   const store_state before = store->state();
-  if (value(before.last) > ~uint64_t{0} - 10) return 0;
+  if (before.last + 10 > format::max_sequence) return 0;
   const stream_seq added = store->append("a.b", "", "c", 1);
   const auto job = store->take_job();
   require(static_cast<bool>(job->run()));
   store->committed(*job);
   store.reset();
 
-  store = open(files);
+  store = open(files, (data[0] & 128) != 0);
   require(store != nullptr);
   require(store->contains(added));
   require(store->state().messages == before.messages + 1);
