@@ -91,8 +91,13 @@ void match_cache::keep() {
 match_cache::slot* match_cache::place_for(uint64_t hash) {
   slot* set = slots_.data() + (hash & set_mask_) * ways;
   for (size_t i = 0; i < ways; ++i)
-    if (set[i].entry == 0 || !valid(*entries_[set[i].entry - 1])) return &set[i];
-  if (!seen_before(hash)) return nullptr;
+    if (set[i].entry == 0) return &set[i];
+  // In a large table each look at an entry misses the CPU's cache: too dear for inboxes and keys.
+  const bool is_large = slots_.size() > max_slots / 16;
+  if (is_large && !seen_before(hash)) return nullptr;
+  for (size_t i = 0; i < ways; ++i)
+    if (!valid(*entries_[set[i].entry - 1])) return &set[i];
+  if (!is_large && !seen_before(hash)) return nullptr;
   ++evictions_;
   return &set[victim_++ % ways];
 }
