@@ -11,6 +11,7 @@
 #include "actors/routing/remote_latency.hpp"
 #include "protocol/compress/content.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/json/writer.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/text.hpp"
 
@@ -160,7 +161,13 @@ std::string exchange::with_requester(const message& m, const std::string& who) {
     if (same_ignoring_case(field->key, requester_header)) continue;
     block.append(field->key).append(": ").append(field->value).append("\r\n");
   }
-  return block.append(requester_header).append(": ").append(who).append("\r\n\r\n");
+  block.append(requester_header).append(": ").append(who);
+  if (m.reply.ends_with(".$FI") && who.size() > 2) {  // a fast batch of JetStream is steered by its reply subject
+    block.back() = ',';
+    append_json_string(block.append(R"("reply":)"), m.reply);
+    block += '}';
+  }
+  return block.append("\r\n\r\n");
 }
 
 /// Hears what is answered in `to`; false: its shard takes no subscription.
