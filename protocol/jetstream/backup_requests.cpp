@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/jetstream/reserved_subject.hpp"
 #include "protocol/jetstream/response_writer.hpp"
 #include "protocol/jetstream/stream_record.hpp"
 #include "protocol/subject/subject.hpp"
@@ -33,18 +34,6 @@ struct json_record<restore_request> {
   });
 };
 
-namespace {
-
-/// Chunks on these subjects would act with the server's rights instead of the client's.
-bool is_barred_for_snapshots(std::string_view subject) {
-  return std::ranges::any_of(
-      std::to_array<std::string_view>({"_R_.>", "_GR_.>", "$JS.API.>", "$JS.*.API.>", "$JS.ACK.>",
-                                       "$JS.FC.>", "$JS.SNAPSHOT.>", "$JS.EVENT.>"}),
-      [&](std::string_view filter) { return matches_filter(subject, filter); });
-}
-
-} // namespace
-
 bool is_sendable_subject(std::string_view subject) {
   return subject.size() <= UINT16_MAX && subject.find_first_of(" \t\r\n") == std::string_view::npos
          && is_valid_subject(subject);
@@ -55,7 +44,7 @@ std::optional<api_error> read_request(std::string_view body, unknown_fields rule
   if (!check_empty_request(body)) return make_api_error(api_errc::bad_request);
   if (auto why = decode_request(body, rule, out)) return why;
   if (!is_sendable_subject(out.deliver_subject) || has_wildcard(out.deliver_subject)
-      || is_barred_for_snapshots(out.deliver_subject))
+      || is_forbidden_destination(out.deliver_subject))
     return make_api_error(api_errc::snapshot_deliver_subject_invalid);
   constexpr int64_t kib = 1024, mib = kib * kib;
   out.chunk_size = std::clamp(out.chunk_size == 0 ? 128 * kib : out.chunk_size, kib, mib);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/jetstream/reserved_subject.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
 #include "protocol/json/syntax.hpp"
@@ -71,7 +72,7 @@ refusal check_redelivery(const consumer_config& c) {
 
 refusal check_push(const consumer_config& c, const stream_config& stream) {
   if (has_wildcard(c.deliver_subject)) return refuse(api_errc::consumer_deliver_to_wildcards);
-  if (!is_valid_subject(c.deliver_subject))
+  if (!is_valid_subject(c.deliver_subject) || is_forbidden_destination(c.deliver_subject))
     return refuse(api_errc::consumer_invalid_deliver_subject);
   const bool cycle =
       std::any_of(stream.subjects.begin(), stream.subjects.end(), [&](const std::string& subject) {

@@ -22,6 +22,13 @@ class Push(ConsumerCase):
         self.fill("c")
         self.assertEqual(self.reader("d").next().seq, 3)
 
+    def test_no_delivery_goes_to_the_api(self) -> None:
+        self.stream("a")
+        self.assertEqual(self.try_consumer(deliver_subject="$JS.API.STREAM.PURGE.S")["error"]["err_code"], 10112)
+        self.consumer()
+        self.a.c.send(pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "", "$JS.API.STREAM.PURGE.S"))
+        self.assertIn(b"Permissions Violation", self.a.c.read_op())
+
     def test_a_group_needs_its_name(self) -> None:
         self.stream("a")
         self.consumer(deliver_subject="d", deliver_group="g")
