@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/api_front.hpp"
+#include "actors/jetstream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/headers.hpp"
@@ -113,13 +114,6 @@ bool api_gate::has_interest(routing::account& in, std::string_view subject) cons
   return in.shard(home_.index()).core().has_interest(subject);
 }
 
-bool api_gate::is_imported(routing::account& in, std::string_view subject) const {
-  bool found = false;
-  if (const auto& links = in.shard(home_.index()).links())
-    links->imports.for_each_service(subject, [&](const routing::service_import&) { found = true; });
-  return found;
-}
-
 bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // A response is never a request, whatever reply subject the client has chosen.
   if (m.producer.id == id_ || (m.trace != nullptr && m.trace->only())) return false;
@@ -133,8 +127,13 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
     remember_requester(in.name(), m);
   const bool acts =
       is_served_by_stream(what.call) ? &front_.gate_of(in.name(), what.stream) == this : is_origin;
-  // An account without JetStream may import the API of another one under the same subjects.
-  if (!acts || (!served.counters && is_imported(in, m.subject))) return false;
+  const routing::shard_actor& shard = in.shard(home_.index());
+  // An account without JetStream may import the API of another one under the same subjects. If it
+  // imports INFO, clients expect no responders for the calls that it does not import.
+  if (!acts
+      || (!served.counters
+          && (is_imported_service(shard, m.subject) || is_imported_service(shard, "$JS.API.INFO"))))
+    return false;
   ++sub.delivered;
   dispatch(std::make_shared<const api_request>(api_request{
       served.account, std::string(m.subject), std::string(m.reply), std::string(m.headers()),

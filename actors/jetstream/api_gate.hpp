@@ -79,7 +79,6 @@ private:
 
   void at_turn_end() override;
   bool has_interest(routing::account& in, std::string_view subject) const;
-  bool is_imported(routing::account& in, std::string_view subject) const;
   void remember_requester(const std::string& account, const routing::message& m);
   void refuse_overload(const api_request_ptr& request, api_call call);
 

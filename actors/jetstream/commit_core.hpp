@@ -30,7 +30,7 @@ public:
 
   /// `log` is nullptr for a stream in memory.
   commit_core(storage::stream_store& store, storage::consumer_log* log, policy how)
-      : store_(store), log_(log), policy_(how), committed_(store.state().last) {}
+      : store_(store), log_(log), policy_(how), committed_(store.totals().last) {}
 
   /// Answers that wait for the staged messages and removals, and those that wait for the consumer
   /// log too.

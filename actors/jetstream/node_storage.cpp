@@ -15,6 +15,7 @@ constexpr std::size_t most_reads_waiting = std::size_t{64} * 1024;
 
 std::string store_path_of(const config::server_options& o) {
   if (!o.store_dir.empty()) return o.store_dir;
+  log::warn("Temporary storage directory used, data could be lost on system reboot: set store_dir");
   std::error_code ignored;
   const auto temporary = std::filesystem::temp_directory_path(ignored);
   return ((temporary.empty() ? std::filesystem::path("/tmp") : temporary) / "nats" / "jetstream")

@@ -15,6 +15,8 @@ using namespace std::chrono_literals;
 constexpr std::uint64_t hold_bytes = 8 << 20;
 /// For all consumers of the stream in one turn, so that readers cannot starve publishers.
 constexpr std::int64_t turn_budget = 1024 * consumer_core::cost_of_message;
+/// A few consumers can keep up with a flood of messages. Many cannot, and then leave it more time.
+constexpr std::size_t few_consumers = 4, busy_messages = 256;
 constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
 constexpr std::string_view disk_full_text = "no space left on the disk";
 /// Mirrors share the direct gets of their origin.
@@ -79,10 +81,10 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       },
       [this](const finish_stream& how) -> caf::result<caf::unit_t> {
         finishing_ = make_response_promise<caf::unit_t>();
-        if (consumers_ && how.deleted) {
-          consumers_->on_stream_deleted();
-          sources_->on_stream_deleted();
-        }
+        if (consumers_)
+          consumers_->end_requests(how.deleted ? pull_statuses::consumer_deleted
+                                               : pull_statuses::server_shutdown);
+        if (sources_ && how.deleted) sources_->on_stream_deleted();
         stop_serving();
         if (consumers_ && !broken_) {
           sources_->checkpoint(never);
@@ -171,6 +173,7 @@ void stream_actor::stop_serving() {
 void stream_actor::finish_if_done() {
   if (!finishing_ || blocked_.files || (!broken_ && commits_ && !commits_->is_idle())) return;
   bus_.flush_notices();
+  home().publish_now(); // before the node closes the clients
   release_files();
   std::exchange(finishing_, std::nullopt)->deliver(caf::unit);
   quit(caf::exit_reason::user_shutdown);
@@ -316,7 +319,11 @@ void stream_actor::advance_sources(std::int64_t now) {
 
 void stream_actor::run_consumers(std::int64_t now) {
   if (!supervisor_.has_work()) return;
-  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) budget_ = turn_budget;
+  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) {
+    const bool is_contended =
+        waiting_messages_ > busy_messages && supervisor_.ready() > few_consumers;
+    budget_ = is_contended ? turn_budget / 4 : turn_budget;
+  }
   supervisor_.run(*consumers_, budget_, now);
   commits_->touch_log(home().now());
   setup_.manager->set_consumers(consumers_->public_count());
@@ -350,7 +357,7 @@ void stream_actor::on_written(const commit_unit& unit, const result<void>& how) 
 void stream_actor::after_commit() {
   const stream_seq committed = commits_->committed();
   core_->set_disk_full(commits_->is_disk_full());
-  if (waiting_messages_ > 0) waiting_messages_ = core_->store().state().last - committed;
+  if (waiting_messages_ > 0) waiting_messages_ = core_->store().totals().last - committed;
   if (!held_.empty() && core_->unwritten() < hold_bytes / 4
       && waiting_messages_ <= setup_.tools->most_waiting_messages / 8)
     release_publishers();

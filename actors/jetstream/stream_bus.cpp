@@ -2,22 +2,14 @@
 
 #include <utility>
 
+#include "actors/jetstream/imported_service.hpp"
 #include "actors/routing/message_trace.hpp"
-#include "actors/routing/shard_actor.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::jetstream {
 
 bool stream_bus::has_interest(std::string_view subject) const {
-  return shard().core().has_interest(subject) || is_imported(subject);
-}
-
-bool stream_bus::is_imported(std::string_view subject) const {
-  const routing::account_links_ptr& links = shard().links();
-  bool found = false;
-  if (links && links->imports.may_serve(subject))
-    links->imports.for_each_service(subject, [&](const routing::service_import&) { found = true; });
-  return found;
+  return shard().core().has_interest(subject) || is_imported_service(shard(), subject);
 }
 
 void stream_bus::post(notice what) {

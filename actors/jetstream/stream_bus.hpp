@@ -27,8 +27,6 @@ public:
   client_id id() const { return id_; }
 
   bool has_interest(std::string_view subject) const override;
-  /// Whether the subject is a service of another account.
-  bool is_imported(std::string_view subject) const;
   void post(notice what) override;
 
   // Outside of matches only.

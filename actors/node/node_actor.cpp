@@ -318,6 +318,16 @@ void node_actor::stop(int exit_code) {
   another_waits_ = false;
   if (parts_.reload && parts_.reload->give_up) parts_.reload->give_up();
   if (reloader_) send_exit(reloader_, caf::exit_reason::user_shutdown);
+  stop_streams_then_clients();
+}
+
+/// Streams end first, so that clients get their last PubAcks and the end of their pull requests.
+void node_actor::stop_streams_then_clients() {
+  streams_stop_ = parts_.jetstream && !parts_.jetstream->is_finished();
+  if (streams_stop_) {
+    if (!reloader_) parts_.jetstream->finish();
+    return delayed_send(this, stop_check_every, stop_check{});
+  }
   // Who listens to the system account hears of it before its connection is closed.
   if (parts_.system_account)
     parts_.system_account->announce_shutdown([me = caf::actor_cast<node_handle>(ctrl())] {
@@ -335,6 +345,7 @@ void node_actor::close_clients_everywhere() {
 
 void node_actor::check_stopped() {
   if (state_ != state::stopping) return;
+  if (streams_stop_) return stop_streams_then_clients();
   if (parts_.context->open_clients.load() > 0 && --checks_left_ > 0) {
     // A client that was on its way from the listener when the order went out gets it now.
     if (checks_left_ % 50 == 0) close_clients_everywhere();
@@ -342,7 +353,7 @@ void node_actor::check_stopped() {
   }
   // A reload under way still asks hubs and listeners, and the end of the process waits for its thread.
   if (reloader_) return delayed_send(this, stop_check_every, stop_check{});
-  // Without clients nothing new comes in; what streams have taken is written before they end.
+  // That reload may have started JetStream.
   if (parts_.jetstream && !parts_.jetstream->is_finished()) {
     parts_.jetstream->finish();
     return delayed_send(this, stop_check_every, stop_check{});

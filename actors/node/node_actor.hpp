@@ -149,6 +149,7 @@ private:
   void close_one_by_one(size_t left, size_t hubs_to_ask);
   void stop(int exit_code);
   void close_clients_everywhere();
+  void stop_streams_then_clients();
   void check_stopped();
   void finish();
   void release_children();
@@ -159,6 +160,7 @@ private:
   bool signal_is_served_ = false, another_waits_ = false;  // those that ask for a reload
   state state_ = state::running;
   int exit_code_ = 0;
+  bool streams_stop_ = false;
   int checks_left_ = 0;
   std::optional<lame_duck_core> lame_duck_;
   lame_duck_core::step step_{};

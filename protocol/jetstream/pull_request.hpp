@@ -65,6 +65,7 @@ struct pull_statuses {
   static constexpr status_line pin_mismatch{423, "Nats-Pin-Id mismatch"};
   // At the end of a request that waited.
   static constexpr status_line consumer_deleted{409, "Consumer Deleted"};
+  static constexpr status_line server_shutdown{409, "Server Shutdown"};
   static constexpr status_line leadership_change{409, "Leadership Change"};
   // ... with the numbers of messages and bytes that were not delivered.
   static constexpr status_line request_timeout{408, "Request Timeout"};

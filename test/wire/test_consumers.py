@@ -74,6 +74,14 @@ class Pulls(ConsumerCase):
         self.a.api("STREAM.DELETE.S")
         self.assertEqual(r.next().status, "409 Consumer Deleted")
 
+    def test_the_end_of_the_server_ends_waiting_requests(self) -> None:
+        self.stream()
+        self.consumer()
+        r = self.reader().pull()
+        self.await_waiting(1)
+        self.restart()
+        self.assertEqual(r.next().status, "409 Server Shutdown")
+
 
 class Acks(ConsumerCase):
     def test_redeliveries_end_at_max_deliver(self) -> None:

@@ -1,6 +1,6 @@
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 
-#include "actors/routing/shard_actor.hpp"
+#include "actors/jetstream/imported_service.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
@@ -47,8 +47,9 @@ void consumer_actor::watch_interest() {
   shard.clear_notification(interest_watch_);
   interest_watch_ =
       shard.register_notification(config.deliver_subject, config.deliver_group, [this](bool there) {
-        core_->set_bound(there || tools_.bus.is_imported(core_->config().deliver_subject),
-                         observe::wall_nanoseconds());
+        core_->set_bound(
+            there || is_imported_service(tools_.bus.shard(), core_->config().deliver_subject),
+            observe::wall_nanoseconds());
       });
 }
 

@@ -29,7 +29,7 @@ api_error absence_of(std::string_view name, const consumer_set& consumers) {
 storage::search_result start_of(const consumer_config& config, const stream_core& stream) {
   using outcome = storage::search_result::outcome;
   const storage::stream_store& store = stream.store();
-  const storage::store_state state = store.state();
+  const storage::store_state state = store.totals();
   stream_seq start{};
   switch (config.deliver) {
   case deliver_policy::all:

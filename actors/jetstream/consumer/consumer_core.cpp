@@ -36,7 +36,7 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
   // A crash may have kept the removal of a message and lost its ack.
   for (const message& m : from.state.pending)
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
-  if (config_.replay == replay_policy::original) pace_.replay_until(host.store.state().last);
+  if (config_.replay == replay_policy::original) pace_.replay_until(host.store.totals().last);
   apply_config();
   // The log forgets a start behind the end of the stream.
   const stream_seq start{std::min(config_.opt_start_seq, highest_start)};

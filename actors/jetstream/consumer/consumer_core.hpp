@@ -95,7 +95,7 @@ public:
   void reset(stream_seq from);
   void unpin(std::string_view reason, std::int64_t now);
   void on_deleted(std::int64_t now);
-  void on_stream_deleted() { pulls_.end_all(pull_statuses::consumer_deleted); }
+  void end_requests(const status_line& why) { pulls_.end_all(why); }
 
   // The stream. Calls about one message come for matching subjects only.
 

@@ -19,7 +19,7 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
     : stream_(stream), log_(log),
       listener_(listener), host_{std::move(settings), stream.store(), port,
                                  [this](stream_seq seq) { release(seq); },
-                                 stream.store().state().last} {
+                                 stream.store().totals().last} {
   stream_.store().observe(this);
   stream_.set_interest([this](std::string_view subject) {
     return !offline_.empty() || !by_filter_.match(subject).empty();
@@ -129,11 +129,9 @@ void consumer_set::restart(consumer_core& consumer, std::string_view offline_rea
   else offline_[state.name] = {state, std::string(offline_reason)};
 }
 
-void consumer_set::on_stream_deleted() {
-  while (!consumers_.empty()) {
-    consumers_.begin()->second.on_stream_deleted();
-    erase(consumers_.begin()->second);
-  }
+void consumer_set::end_requests(const status_line& why) {
+  for (auto& [name, consumer] : consumers_)
+    consumer.end_requests(why);
 }
 
 // Changes of the store.
@@ -173,7 +171,7 @@ void consumer_set::before_remove_before(stream_seq seq) {
 
 void consumer_set::end_purge() {
   purging_ = false;
-  const stream_seq first = stream_.store().state().first;
+  const stream_seq first = stream_.store().totals().first;
   for (auto& [name, consumer] : consumers_)
     consumer.on_purged(first);
 }
@@ -201,7 +199,7 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
 void consumer_set::sweep() {
   if (stream_.config().retention != retention_policy::interest) return;
   sweep_from_ = {};
-  sweep_end_ = stream_.store().state().last + 1;
+  sweep_end_ = stream_.store().totals().last + 1;
 }
 
 request_step consumer_set::clean() {

@@ -73,7 +73,8 @@ public:
   bool remove(std::string_view name);
   /// After a failure: builds the consumer anew from its state, or takes it offline for a reason.
   void restart(consumer_core& consumer, std::string_view offline_reason);
-  void on_stream_deleted();
+  /// The stream ends: waiting clients hear why.
+  void end_requests(const status_line& why);
 
   /// Removals in between are no terminations, and consumers move to the first message that is left.
   void begin_purge() { purging_ = true; }

@@ -104,9 +104,10 @@ void consumer_supervisor::run_slice(consumer_actor& actor, consumer_set& consume
     return;
   }
   tools_.bus.flush_notices(); // a heartbeat names the last delivery before it
-  std::int64_t slice = slice_budget;
+  const std::int64_t granted = std::clamp<std::int64_t>(budget, 1, slice_budget);
+  std::int64_t slice = granted;
   const delivery_step step = actor.run(slice, now);
-  budget -= slice_budget - slice;
+  budget -= granted - slice;
   switch (step.what) {
   case delivery_step::outcome::waits:
     break;

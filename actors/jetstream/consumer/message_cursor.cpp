@@ -48,7 +48,7 @@ void message_cursor::seek(stream_seq from, bool last_per_subject) {
   });
   std::sort(listed_.begin(), listed_.end(), std::greater<>{});
   remaining_ = listed_.size();
-  search_ = std::max(from, store_->state().last + 1);
+  search_ = std::max(from, store_->totals().last + 1);
 }
 
 void message_cursor::count_from_search() {
@@ -76,7 +76,7 @@ storage::search_result message_cursor::peek() {
   const storage::search_result next = remaining_ == 0 ? storage::search_result{} : search();
   if (next.what == search_outcome::none) {
     remaining_ = 0; // damaged messages are counted, but never found
-    position_ = search_ = std::max(search_, store_->state().last + 1);
+    position_ = search_ = std::max(search_, store_->totals().last + 1);
     listed_.shrink_to_fit();
   } else {
     search_ = next.sequence;

@@ -126,7 +126,7 @@ consumer_config source_core::wanted_consumer() {
 }
 
 void source_core::ask(std::int64_t now) {
-  if (is_mirror_) at_.sequence = value(host_.stream.store().state().last);
+  if (is_mirror_) at_.sequence = value(host_.stream.store().totals().last);
   phase_ = phase::asking;
   deadline_ = later_by(now, answer_patience);
   inbox_ = "$JSC.R." + host_.ids.next();
@@ -173,7 +173,7 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
     at_.identity = identity;
   }
   storage::stream_store& store = host_.stream.store();
-  const storage::store_state state = store.state();
+  const storage::store_state state = store.totals();
   if (is_mirror_ && made->starts_after > value(state.last))
     store.skip(made->starts_after - value(state.last), state.last_time);
   at_.sequence = std::max(at_.sequence, made->starts_after);

@@ -36,7 +36,7 @@ void source_set::configure() {
     if (!sources_.try_emplace(key, host_, *one, key.empty()).second || key.empty()) continue;
     unplaced_.insert(key);
     scan_from_ = {};
-    scan_end_ = host_.stream.store().state().last + 1;
+    scan_end_ = host_.stream.store().totals().last + 1;
   }
   deadline_ = 0;
 }
@@ -57,7 +57,7 @@ bool source_set::checkpoint(std::int64_t now) {
   if (checkpoint_at_ == never || now < checkpoint_at_) return false;
   checkpoint_at_ = never;
   if (log_ == nullptr || !unplaced_.empty() || sources_.contains("")) return false;
-  std::string text = std::to_string(value(host_.stream.store().state().last));
+  std::string text = std::to_string(value(host_.stream.store().totals().last));
   for (const auto& [key, source] : sources_)
     text.append("\n").append(write_source_header(source.position(), any_tail));
   if (checkpoint_number_ == storage::consumer_number{})
