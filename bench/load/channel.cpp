@@ -39,6 +39,7 @@ SSL_CTX* client_context() {
 
 std::string connect_line(const endpoint& server) {
   std::string line = R"(CONNECT {"verbose":false,"pedantic":false)";
+  if (server.headers) line += R"(,"headers":true,"no_responders":true)";
   if (!server.user.empty())
     line += R"(,"user":")" + server.user + R"(","pass":")" + server.password + '"';
   return line + "}\r\n";

@@ -19,7 +19,7 @@ constexpr std::string_view usage =
     R"(usage: troupe-load SCENARIO --port N [options]
 
 scenarios:  pub 1to1 4to4 fan16 fan1000 wild queue8 reqrep idle subs churn
-            handshake
+            handshake; of JetStream, for bench/streams: store get pull replay
   --host ADDRESS     IPv4 address of the server (127.0.0.1)
   --port N           its port (4222)
   --pid N            its process, for CPU time and memory
@@ -38,6 +38,8 @@ scenarios:  pub 1to1 4to4 fan16 fan1000 wild queue8 reqrep idle subs churn
   --storm N          reqrep: so many threads connect and disconnect meanwhile (0)
   --threads N        threads per side (half of the cores)
   --far-port P       subscribers and responders connect there: another server of the cluster
+  --subject TEXT     JetStream: @ stands for the connection's number, # for a key
+  --keys N           JetStream: keys are drawn below N (0: they count up)
   --seed N           seed of wild (1)
 )";
 
@@ -64,6 +66,8 @@ options parse_arguments(int argc, char** argv) {
       {"--user", [&](const std::string& v) { opt.server.user = v; }},
       {"--password", [&](const std::string& v) { opt.server.password = v; }},
       {"--storm", [&](const std::string& v) { opt.storm = unsigned(std::stoul(v)); }},
+      {"--subject", [&](const std::string& v) { opt.subject = v; }},
+      {"--keys", [&](const std::string& v) { opt.keys = std::stoull(v); }},
       {"--seed", [&](const std::string& v) { opt.seed = std::stoull(v); }},
   };
   for (int i = 1; i < argc; ++i) {
@@ -85,6 +89,7 @@ options parse_arguments(int argc, char** argv) {
       fail_usage("not a number for " + word + ": " + argv[i]);
     }
   }
+  opt.server.headers = !opt.subject.empty();
   if (opt.scenario.empty()) fail_usage("no scenario");
   if (opt.size < min_payload_bytes) fail_usage("--size must be 16 or more");
   if (opt.in_flight == 0 || opt.in_flight > 9999) fail_usage("--in-flight must be 1 to 9999");
@@ -96,6 +101,8 @@ std::string run(const options& opt) {
   if (opt.scenario == "idle") return run_idle(opt);
   if (opt.scenario == "subs") return run_subscriptions(opt);
   if (opt.scenario == "churn" || opt.scenario == "handshake") return run_churn(opt);
+  if (opt.scenario == "store" || opt.scenario == "get") return run_stream_requests(opt);
+  if (opt.scenario == "pull" || opt.scenario == "replay") return run_stream_pulls(opt);
   return run_throughput(opt);
 }
 

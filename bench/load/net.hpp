@@ -47,6 +47,7 @@ struct endpoint {
   /// How clients speak to it: see channel.
   bool tls = false;
   bool websocket = false;
+  bool headers = false; // and statuses
   /// Who they are; empty: nobody.
   std::string user;
   std::string password;

@@ -39,6 +39,10 @@ struct options {
   unsigned threads = 0;
   /// reqrep: threads that connect and disconnect meanwhile.
   unsigned storm = 0;
+  /// Of JetStream's scenarios: `@` stands for the connection's number, `#` for a key.
+  std::string subject;
+  /// Keys are drawn below this number; 0: they count up.
+  uint64_t keys = 0;
 };
 
 /// Each runs one scenario and returns the report line.
@@ -47,5 +51,7 @@ std::string run_request_reply(const options& opt);
 std::string run_idle(const options& opt);
 std::string run_subscriptions(const options& opt);
 std::string run_churn(const options& opt); // and "handshake"
+std::string run_stream_requests(const options& opt);
+std::string run_stream_pulls(const options& opt);
 
 } // namespace troupe::bench

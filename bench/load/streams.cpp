@@ -1,0 +1,176 @@
+// Scenarios of JetStream. bench/streams creates the streams and consumers; here one thread sends
+// requests or pulls on all connections, and checks each answer.
+#include <poll.h>
+
+#include <charconv>
+#include <deque>
+#include <random>
+#include <vector>
+
+#include "bench/load/channel.hpp"
+#include "bench/load/options.hpp"
+#include "bench/load/stats.hpp"
+
+namespace troupe::bench {
+namespace {
+
+constexpr int patience_ms = 30'000;
+constexpr size_t receive_bytes = 256 << 10;
+
+struct arrival {
+  std::string_view reply, payload;
+
+  bool is_status() const { return payload.starts_with("NATS/1.0 "); }
+};
+
+uint64_t number_in(std::string_view text) {
+  uint64_t n = 0;
+  std::from_chars(text.data(), text.data() + text.size(), n);
+  return n;
+}
+
+std::string with_number(std::string text, char place, uint64_t number) {
+  const size_t at = text.find(place);
+  return at == text.npos ? text : text.replace(at, 1, std::to_string(number));
+}
+
+/// A connection with an inbox for each request, as client libraries have.
+struct stream_client {
+  stream_client(const options& opt, unsigned number)
+      : link(opt.server), subject(with_number(opt.subject, '@', number)),
+        inbox("_INBOX." + std::to_string(now_ns()) + ".") {
+    link.send_all("SUB " + inbox + "* 1\r\n");
+    link.ping_pong();
+    link.set_nonblocking();
+  }
+
+  /// `rest`: the size, and the payload between two CRLFs.
+  void request(std::string_view to, std::string_view rest) {
+    out.append("PUB ").append(to).append(" ").append(inbox).append(std::to_string(++requests));
+    out.append(" ").append(rest);
+  }
+
+  template <class F>
+  void parse(F& on_arrival) {
+    std::string_view rest = in;
+    for (size_t end = rest.find('\n'); end != rest.npos; end = rest.find('\n')) {
+      const std::string_view line = rest.substr(0, end - 1);
+      if (line.starts_with("-ERR")) throw load_error(std::string(line));
+      if (line == "PING") out += "PONG\r\n";
+      if (line.starts_with("MSG ") || line.starts_with("HMSG ")) {
+        const size_t size = number_in(line.substr(line.rfind(' ') + 1));
+        if (rest.size() < end + size + 3) break;
+        const std::string_view reply = line.substr(line.find(' ', 5) + 3); // behind the sid
+        on_arrival(*this, arrival{reply.substr(0, reply.find(' ')), rest.substr(end + 1, size)});
+        end += size + 2;
+      }
+      rest.remove_prefix(end + 1);
+    }
+    in.erase(0, in.size() - rest.size());
+  }
+
+  channel link;
+  std::string subject, inbox, in, out;
+  uint64_t requests = 0, arrivals = 0;
+  std::deque<uint64_t> sent_at;
+};
+
+std::string sized(const std::string& payload) {
+  return std::to_string(payload.size()) + "\r\n" + payload + "\r\n";
+}
+
+/// `refill(client)` adds to its output, and is false when the client expects nothing more.
+template <class Refill, class OnArrival>
+report drive(const options& opt, uint64_t& now, Refill refill, OnArrival on_arrival) {
+  std::deque<stream_client> clients;
+  for (unsigned i = 0; i < std::max(opt.connections, 1U); ++i)
+    clients.emplace_back(opt, i);
+  std::vector<pollfd> watched(clients.size());
+  std::vector<char> buffer(receive_bytes);
+  const server_probe server(opt.pid);
+  const uint64_t began = now_ns(), cpu = server.cpu_ns();
+  for (;;) {
+    now = now_ns() - began;
+    bool expects = false;
+    for (size_t i = 0; i < clients.size(); ++i) {
+      stream_client& c = clients[i];
+      expects = refill(c) || expects;
+      if (!c.out.empty()) c.out.erase(0, c.link.send_some(c.out.data(), c.out.size()));
+      watched[i] = {c.link.fd(), static_cast<short>(c.out.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+    }
+    if (!expects) break;
+    if (::poll(watched.data(), watched.size(), patience_ms) <= 0)
+      throw load_error("no answer in time");
+    now = now_ns() - began;
+    for (size_t i = 0; i < clients.size(); ++i) {
+      if ((watched[i].revents & ~POLLOUT) == 0) continue;
+      stream_client& c = clients[i];
+      c.link.receive(buffer.data(), buffer.size(),
+                     [&](const char* data, size_t n) { c.in.append(data, n); });
+      c.parse(on_arrival);
+    }
+  }
+  uint64_t total = 0;
+  for (const stream_client& c : clients)
+    total += c.arrivals;
+  report out;
+  out.text("scenario", opt.scenario).count("messages", total);
+  out.number("rate", double(total) * 1e9 / double(now));
+  return out.number("cpu_ns_per_msg", double(server.cpu_ns() - cpu) / double(total));
+}
+
+bool goes_on(const options& opt, uint64_t count, uint64_t now) {
+  return opt.messages != 0 ? count < opt.messages : double(now) < opt.seconds * 1e9;
+}
+
+} // namespace
+
+std::string run_stream_requests(const options& opt) {
+  const bool stores = opt.scenario == "store";
+  const std::string rest = sized(std::string(stores ? opt.size : 0, 'x'));
+  std::mt19937_64 random(opt.seed);
+  std::vector<uint32_t> microseconds;
+  uint64_t now = 0;
+  const auto refill = [&](stream_client& c) {
+    const bool has_key = c.subject.find('#') != std::string::npos;
+    while (c.sent_at.size() < opt.in_flight && goes_on(opt, c.requests, now)) {
+      if (!has_key) c.request(c.subject, rest);
+      else
+        c.request(with_number(c.subject, '#', opt.keys == 0 ? c.requests : random() % opt.keys),
+                  rest);
+      c.sent_at.push_back(now);
+    }
+    return !c.sent_at.empty();
+  };
+  report out = drive(opt, now, refill, [&](stream_client& c, const arrival& a) {
+    const bool is_right = stores ? a.payload.starts_with(R"({"stream")")
+                                 : !a.is_status() && a.payload.size() > opt.size;
+    if (!is_right || c.sent_at.empty()) throw load_error("answered: " + std::string(a.payload));
+    microseconds.push_back(static_cast<uint32_t>((now - c.sent_at.front()) / 1000));
+    c.sent_at.pop_front();
+    ++c.arrivals;
+  });
+  return out.count("p99_us", quantile(microseconds, 0.99)).line();
+}
+
+std::string run_stream_pulls(const options& opt) {
+  const std::string pull = sized(std::to_string(opt.in_flight));
+  const bool acks = opt.scenario == "pull";
+  uint64_t now = 0;
+  const auto refill = [&](stream_client& c) {
+    // The next batch is asked for when half of the last one has come.
+    if (c.requests * opt.in_flight - c.arrivals <= opt.in_flight / 2) c.request(c.subject, pull);
+    return goes_on(opt, c.arrivals, now);
+  };
+  const auto on_arrival = [&](stream_client& c, const arrival& a) {
+    std::string_view sequence = a.reply;
+    for (int token = 0; token < 5; ++token)
+      sequence.remove_prefix(sequence.find('.') + 1);
+    if (number_in(sequence) != ++c.arrivals || a.payload.size() != opt.size)
+      throw load_error("not the next message: " + std::string(a.is_status() ? a.payload : a.reply));
+    if (acks) c.out.append("PUB ").append(a.reply).append(" 4\r\n+ACK\r\n");
+  };
+  return drive(opt, now, refill, on_arrival).line();
+}
+
+} // namespace troupe::bench
