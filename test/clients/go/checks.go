@@ -30,6 +30,8 @@ var checks = []check{
 	{"permissions", permissions},
 	{"reconnect after a restart", reconnect},
 	{"lame duck", lameDuck},
+	{"jetstream: key-value", keyValue},
+	{"jetstream: workers over a kill", workersOverAKill},
 }
 
 func (r *run) connectTo(s *server, options ...nats.Option) *nats.Conn {

@@ -1,0 +1,305 @@
+// Consumers under virtual time, on a store in memory.
+#include <map>
+#include <random>
+#include <set>
+
+#include "actors/jetstream/commit_core.hpp"
+#include "actors/jetstream/consumer/consumer_set.hpp"
+#include "actors/jetstream/source/source_core.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
+#include "storage/memory_file_system.hpp"
+#include "test/catch.hpp"
+#include "test/effort.hpp"
+
+using namespace troupe;
+using namespace troupe::jetstream;
+using namespace std::chrono_literals;
+
+namespace {
+
+using numbers = std::vector<uint64_t>;
+
+struct consumer_bench : stream_port, consumer_listener, delivery_sink {
+  storage::memory_file_system files;
+  std::optional<stream_core> stream;
+  std::unique_ptr<storage::consumer_log> log;
+  std::optional<consumer_set> set;
+  int64_t now = std::chrono::nanoseconds(1000h).count();
+  std::vector<notice> notices;
+  numbers got;
+  std::map<uint64_t, std::string> acks;
+  bool takes = true;
+
+  consumer_bench() {
+    REQUIRE(files.make_directory("/s"));
+    storage::store_options options;
+    options.directory = "/s";
+    opened_store opened;
+    opened.store = std::move(*storage::stream_store::open(files, options));
+    stream_config config;
+    config.max_msg_size = -1;
+    const auto meter = std::make_shared<usage_meter>();
+    stream.emplace(config, std::move(opened),
+                   std::make_unique<stream_usage>(meter, meter, storage_type::file));
+    reopen();
+  }
+  void reopen() {
+    if (const auto job = log ? log->take_job() : nullptr) REQUIRE(job->run());
+    set.reset();
+    log = std::move(*storage::consumer_log::open(files, "/s", store().state().last));
+    set.emplace(*stream, log.get(), consumer_settings{"S", "", "hash"}, *this, *this);
+    set->set_time(now);
+    for (const auto& one : log->take_consumers())
+      set->load(one);
+  }
+
+  bool has_interest(std::string_view subject) const override { return subject == "inbox"; }
+  void post(notice what) override { notices.push_back(std::move(what)); }
+  void on_added(consumer_core&) override {}
+  void on_updated(consumer_core&) override {}
+  void on_removed(consumer_core&) override {}
+  bool send(const delivery& what) override {
+    if (!takes) return false;
+    got.push_back(parse_ack_subject(what.reply)->stream_seq);
+    acks[got.back()] = what.reply;
+    return true;
+  }
+
+  storage::stream_store& store() { return stream->store(); }
+  consumer_core& c() { return *set->find("C"); }
+  void create(consumer_config config = {}) {
+    config.ack = ack_policy::explicit_acks;
+    config.max_waiting = 10;
+    set->create("C", std::move(config), stream_seq{1});
+  }
+  uint64_t publish(std::string_view subject = "a") {
+    const stream_seq seq = store().append(subject, {}, "x", now);
+    set->set_committed(seq);
+    return value(seq);
+  }
+  numbers after(std::chrono::nanoseconds span) {
+    now += span.count();
+    c().on_time(now);
+    int64_t budget = INT64_MAX;
+    c().deliver(*this, budget, now);
+    return std::exchange(got, {});
+  }
+  numbers pull(std::string_view request) {
+    c().on_pull("inbox", request, now);
+    return after(0s);
+  }
+  void answer(uint64_t seq, std::string_view body) { c().on_ack(acks.at(seq), {}, body, now); }
+  std::chrono::nanoseconds sleeps() {
+    return std::chrono::nanoseconds(c().next_deadline(now) - now);
+  }
+};
+
+} // namespace
+
+TEST_CASE_METHOD(consumer_bench,
+                 "consumer: redeliveries follow the back-off, also over a restart") {
+  consumer_config config;
+  config.backoff = {1min, 24h};
+  config.max_deliver = 3;
+  create(config);
+  publish();
+  CHECK(pull("9") == numbers{1});
+  CHECK(sleeps() == 1min);
+  CHECK(after(59s).empty());
+  answer(1, "+WPI");
+  CHECK(after(59s).empty());
+  CHECK(after(1s) == numbers{1});
+  reopen();
+  CHECK(pull("9").empty());
+  CHECK(after(24h - 1ns).empty());
+  CHECK(after(1ns) == numbers{1});
+  CHECK(after(24h).empty());
+  CHECK(c().next_deadline(now) == never);
+  reopen();
+  CHECK(c().ack_floor() == stream_seq{1});
+  CHECK(c().needs(stream_seq{1}));
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: a late ack takes back the redelivery") {
+  consumer_config config;
+  config.ack_wait = 1s;
+  create(config);
+  publish(), publish();
+  pull("2");
+  after(1h);
+  answer(1, "");
+  CHECK(pull("2") == numbers{2});
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: uncommitted and untaken messages are not delivered") {
+  create();
+  store().append("a", {}, "x", now);
+  CHECK(pull(R"({"batch":1,"no_wait":true})").empty());
+  CHECK(notices.empty());
+  set->set_committed(stream_seq{1});
+  takes = false;
+  after(0s);
+  takes = true;
+  CHECK(after(0s) == numbers{1});
+  CHECK(c().info(now).delivered.consumer_seq == 1);
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: a pause ends by itself, and a replay keeps distances") {
+  publish();
+  now += std::chrono::nanoseconds(5min).count();
+  publish();
+  consumer_config config;
+  config.replay = replay_policy::original;
+  config.pause_until = api_time::at(later_by(now, 720h));
+  create(config);
+  CHECK(pull("9").empty());
+  CHECK(sleeps() == 720h);
+  CHECK(after(720h) == numbers{1});
+  CHECK(sleeps() == 5min);
+  publish();
+  CHECK(after(5min) == numbers{2, 3});
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: a pin and an unused consumer end in time") {
+  consumer_config config;
+  config.priority = priority_policy::pinned_client;
+  config.priority_groups = {"g"};
+  config.priority_timeout = 1min;
+  config.ack_wait = 1h;
+  config.inactive_threshold = 10min;
+  create(config);
+  publish(), publish();
+  CHECK(pull(R"({"group":"g"})") == numbers{1});
+  CHECK(pull(R"({"group":"g"})").empty());
+  CHECK(after(1min) == numbers{2});
+  CHECK(c().on_time(later_by(now, 69min)));
+  CHECK(!c().on_time(later_by(now, 71min)));
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: restarts from its state, or stays offline") {
+  create();
+  publish(), publish();
+  pull("1");
+  set->restart(c(), "");
+  CHECK(pull("1") == numbers{2});
+  set->restart(c(), "it failed");
+  CHECK(set->find("C") == nullptr);
+  CHECK(set->offline().at("C").reason == "it failed");
+  reopen();
+  CHECK(c().info(now).num_ack_pending == 2);
+}
+
+TEST_CASE("consumer: counts and deliveries agree with a model under random removals") {
+  const std::vector<std::vector<std::string>> filters{{}, {"a.x"}, {"a.*"}, {"a.*", "*.y"}};
+  const std::vector<std::string> subjects{"a.x", "a.y", "b.x", "b.y"};
+  for (unsigned seed = 0; seed < 8; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    consumer_bench b;
+    consumer_config config;
+    config.filter_subjects = filters[seed % filters.size()];
+    b.create(config);
+    std::set<uint64_t> left, pending;
+    for (int step = 0; step < 400; ++step) {
+      const auto state = b.store().state();
+      const uint64_t draw = random() % 100,
+                     some = value(state.first) + random() % (draw == 0 ? 3000 : 6);
+      if (draw < 4 && some <= value(state.last)) {
+        b.store().remove_before(stream_seq{some});
+        for (auto* one : {&left, &pending})
+          one->erase(one->begin(), one->lower_bound(some));
+      } else if (draw < 15) {
+        if (b.store().remove(stream_seq{some})) left.erase(some), pending.erase(some);
+      } else if (draw < 17) {
+        b.reopen();
+      } else if (draw < 35 && !pending.empty()) {
+        b.answer(pending.extract(std::next(pending.begin(), random() % pending.size())).value(),
+                 "");
+      } else if (draw < 60) {
+        const numbers expected(left.begin(),
+                               std::next(left.begin(), std::min<size_t>(left.size(), 2)));
+        REQUIRE(b.pull(R"({"batch":2,"no_wait":true})") == expected);
+        for (const uint64_t seq : expected)
+          pending.insert(left.extract(seq));
+      } else {
+        for (int n = draw == 99 && step > 200 ? 2000 : 1; n > 0; --n) {
+          const std::string& subject = subjects[random() % subjects.size()];
+          const uint64_t seq = b.publish(subject);
+          if (b.c().cursor().matches(subject)) left.insert(seq);
+        }
+      }
+      REQUIRE(b.c().cursor().remaining() == left.size());
+      REQUIRE(b.c().info(b.now).num_ack_pending == std::ssize(pending));
+    }
+  }
+}
+
+TEST_CASE("pending table: a million messages, acknowledged out of order") {
+  const uint64_t count = test::rounds(1'000'000);
+  pending_table table;
+  table.set_waits({1s});
+  for (uint64_t n = 1; n <= count; ++n)
+    table.add({stream_seq{2 * n}, storage::consumer_seq{n}, static_cast<int64_t>(n), 1});
+  for (uint64_t n = count; n > 0; --n)
+    if (n % 1000 != 0) table.remove(stream_seq{2 * n});
+  uint64_t expired = 0;
+  while (const auto* late = table.next_expired(never - 1)) {
+    REQUIRE(value(late->consumer) == ++expired * 1000);
+    table.make_due(late->stream);
+  }
+  CHECK(table.due() == count / 1000);
+  CHECK(table.next_due() == table.first());
+}
+
+TEST_CASE_METHOD(consumer_bench,
+                 "commits: answers wait for their unit, and plain acks do not hurry") {
+  commit_core commits(store(), log.get(), {});
+  const auto finish = [&](const std::optional<commit_unit>& unit) {
+    REQUIRE(unit);
+    REQUIRE(commits.take_ready().empty());
+    if (unit->messages) REQUIRE(unit->messages->run());
+    if (unit->consumers) REQUIRE(unit->consumers->run());
+    commits.on_committed(*unit, 0s);
+    return !commits.take_ready().empty();
+  };
+  publish();
+  commits.after_messages().add(answer_kind::stored, "to", {}, {});
+  CHECK(finish(commits.take_unit(0s)));
+  CHECK(commits.committed() == stream_seq{1});
+  create();
+  commits.touch_log(0s);
+  CHECK(!commits.take_unit(1ms));
+  CHECK(!finish(commits.take_unit(commits.next_due())));
+  // Written, but not synced: a repeated double ack has to wait although it changes nothing.
+  pull("1");
+  commits.touch_log(30ms);
+  CHECK(!finish(commits.take_unit(commits.next_due())));
+  commits.after_consumers().add(answer_kind::plain, "to", {}, {});
+  CHECK(finish(commits.take_unit(60ms)));
+}
+
+TEST_CASE_METHOD(consumer_bench,
+                 "source: asks again behind its last message after a gap or silence") {
+  source_host host{*stream, *this, "A", ""};
+  stream_source origin;
+  origin.name = "O";
+  source_core source(host, origin, false);
+  held_answers out;
+  const auto asks_for = [&](std::string_view text) {
+    for (notices.clear(); notices.empty();)
+      source.on_time(now = std::max(now, source.next_deadline()));
+    source.on_message(
+        {"", "", "", R"({"config":{"ack_policy":"none"},"delivered":{"stream_seq":0}})"}, now, out);
+    return notices.front().body.find(text) != std::string::npos;
+  };
+  CHECK(asks_for(R"("deliver_policy":"all")"));
+  source.on_message({"a", "$JS.ACK.O.c.1.5.1.1.9", "", "x"}, now, out);
+  source.on_message({"a", "$JS.ACK.O.c.1.7.3.1.9", "", "x"}, now, out);
+  CHECK(store().state().messages == 1);
+  CHECK(asks_for(R"("opt_start_seq":6)"));
+  source.on_message({"a", "$JS.API.STREAM.DELETE.S", flow_control_headers, ""}, now, out);
+  CHECK(out.empty());
+  const int64_t heard = now;
+  CHECK(asks_for(R"("opt_start_seq":6)"));
+  CHECK(now >= later_by(heard, 10s));
+}
