@@ -90,7 +90,9 @@ void route_link::shake_hands() {
   opening_ = false;
   owner_.on_open(*this);
   set_events();
-  read_on();
+  // Input that waits in the stage is left to the timer. This may run within `drain_inbound`, while
+  // the reactor's read block holds another connection's bytes that are not parsed yet.
+  arm();
 }
 
 void route_link::step_done() {

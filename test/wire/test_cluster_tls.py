@@ -1,5 +1,6 @@
 """TLS between the servers of a cluster, also where some are Go servers: who gets in, and what the others' logs say."""
 
+import threading
 import unittest
 
 from harness import RawClient, server_binary, wait_until
@@ -44,6 +45,27 @@ class Own(TlsClusterCase):
             peer.start_tls(client_context(CA, SERVER))
             info = peer.read_info()
         self.assertTrue(info["tls_required"] and info["tls_verify"])
+
+    def test_handshakes_leave_the_input_of_clients_alone(self) -> None:
+        """A peer's first line comes with the end of its handshake, while the same reactor reads many clients."""
+        server, done = self.node(cluster=tls(), more="reactors: 1"), threading.Event()
+        clients = [self.client(server) for _ in range(20)]
+
+        def publish() -> None:
+            while not done.wait(0.001):
+                for client in clients:
+                    client.send_quietly("PUB a 0\r\n\r\n" * 50)
+
+        publishing, context = threading.Thread(target=publish), client_context(CA, SERVER)
+        publishing.start()
+        self.addCleanup(done.set)
+        for _ in range(40):
+            with RawClient(route_port(server)) as peer:
+                peer.start_tls(context).send("NONSENSE\r\n").wait_closed()
+        done.set()
+        publishing.join()
+        for client in clients:
+            client.fence()
 
     def test_a_certificate_of_nobody_known(self) -> None:
         self.stranger_stays_out(tls(certificate=STRANGER), "signed by unknown authority (CN=stranger SHA-256: ")

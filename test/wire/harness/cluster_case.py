@@ -1,6 +1,7 @@
 """Base class of tests with several servers: starts them with routes to each other, and knows when messages pass."""
 
 import itertools
+import signal
 from collections.abc import Iterable
 
 from .case import WireCase
@@ -16,6 +17,14 @@ def cluster_url(server: Server, login: str = "") -> str:
     return server.ports["cluster"][0].replace("://", f"://{login}@" if login else "://")
 
 
+def _end(server: Server) -> None:
+    """A test may have stopped or killed it. `stop` reports any other end, with the log."""
+    if server.process.poll() in (0, -signal.SIGKILL):
+        server.kill()
+    else:
+        server.stop()
+
+
 class ClusterCase(WireCase):
     """Servers are told apart by their names, which are theirs alone."""
 
@@ -29,7 +38,7 @@ class ClusterCase(WireCase):
         config = (f"server_name: {name or f'node-{next(_names)}'}\n{more}\n"
                   f'cluster {{ name: west, listen: "127.0.0.1:-1", routes: [{listed}]\n{cluster}\n}}\n')
         server = Server(config=config, binary=binary, monitor=monitor, port=port)
-        self.addCleanup(lambda: server.stop() if server.alive() else server.kill())
+        self.addCleanup(_end, server)
         return server
 
     def route_peer(self, server: Server, **options: str) -> RoutePeer:
