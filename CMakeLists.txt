@@ -7,7 +7,7 @@ option(TROUPE_WERROR "Warnings are errors (CI)" OFF)
 option(TROUPE_TESTS "Build the tests" ON)
 option(TROUPE_BENCH "Build the load generator and the micro benchmarks" ON)
 option(TROUPE_FUZZ "Build the libFuzzer targets (clang)" OFF)
-set(TROUPE_UNIT_SIZE 16 CACHE STRING "How many files of a folder are compiled as one unit; 0: each alone")
+set(TROUPE_UNIT_SIZE 8 CACHE STRING "How many files of a folder are compiled as one unit; 0: each alone")
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined")
 
 set(CMAKE_CXX_STANDARD 20)
