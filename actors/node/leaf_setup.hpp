@@ -1,0 +1,63 @@
+// From the leafnodes block to the node's leaf connections.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/observe/leaf_snapshot.hpp"
+#include "actors/session/session_messages.hpp"
+#include "config/options.hpp"
+#include "protocol/result.hpp"
+
+namespace troupe {
+
+class reactor;
+namespace links {
+class link_directory;
+}
+
+/// Whether leaf nodes connect to the node, or it has remotes.
+bool has_leafs(const config::server_options& options);
+
+/// The node's leaf connections. Belongs to the thread that has the node. Without a listener and
+/// remotes it has no socket and no thread, and waits for a reload that brings the first remote.
+class leaf_service {
+public:
+  /// Binds the port for leaf nodes and reads their rules. All that can fail is here.
+  static result<std::unique_ptr<leaf_service>> bind(const node_policy& policy);
+  leaf_service();
+  ~leaf_service();
+
+  /// Spawns the actor of the leaf connections on `home`, the reactor of `directory`.
+  void open(reactor& home, const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
+            std::shared_ptr<links::link_directory> directory);
+  /// After each reload, whatever changed: users and accounts matter too. Any thread.
+  void reload(const node_policy& policy);
+  /// The cluster's name, and the `url()` of its other servers. Any thread, after `open`.
+  void cluster_changed(std::string name, std::vector<std::string> peer_urls);
+  /// The node takes no more leaf nodes and will end. Any thread.
+  void enter_lame_duck();
+  /// Tells the log of it.
+  void announce(const config::server_options& options) const;
+  /// Asks for the end of all connections; the actor system waits for it. The service has to
+  /// outlive that.
+  void close();
+
+  // Any thread that may wait, until `close`.
+  result<observe::leaf_snapshot> report(caf::actor_system& system,
+                                        observe::routed_interest what) const;
+  /// The rows of /actorz.
+  result<actor_report_ptr> describe(caf::actor_system& system) const;
+
+  /// Where leaf nodes connect; 0: nowhere.
+  uint16_t port() const;
+  /// "host:port" for `leafnode_urls` in the INFO of routes; empty: nothing is advertised.
+  std::string url() const;
+
+private:
+  struct inside;
+  std::unique_ptr<inside> inside_;
+};
+
+} // namespace troupe
