@@ -1,6 +1,8 @@
 // One block of a file, read by the names of its options' rows. Private to config/.
 #pragma once
 
+#include <algorithm>
+
 #include "config/declared_parts.hpp"
 #include "config/duration.hpp"
 #include "config/load_context.hpp"
@@ -66,6 +68,19 @@ public:
       if (auto hp = parse_listen(*listen)) return hp->port;
     return integer("port");
   }
+  /// From `listen`, or from `host` and `port`.
+  host_port listen_address() const {
+    host_port out{text("host"), static_cast<int>(std::clamp<int64_t>(port(), random_port, UINT16_MAX))};
+    if (const value* listen = at("listen"))
+      if (auto hp = parse_listen(*listen); hp && !hp->host.empty()) out.host = hp->host;
+    return out;
+  }
+  /// Seconds, whole or not, or a duration.
+  nanoseconds seconds(std::string_view option) const {
+    const value* v = at(option);
+    const auto s = v != nullptr ? read_seconds(*v) : result<double>(0.0);
+    return s ? nanoseconds{static_cast<int64_t>(*s * 1e9)} : nanoseconds{};
+  }
   compression_wish compression() const {
     compression_wish out;
     const value* v = at("compression");
@@ -82,6 +97,20 @@ private:
   const map* map_;
   std::string_view name_;
 };
+
+/// Reads a field whose problems have been told already.
+template <class Read>
+auto read_silently(const load_context& ctx, const value* field, Read read)
+    -> decltype(read(std::declval<load_context&>(), *field)) {
+  if (field == nullptr || !field->get<map>()) return std::nullopt;
+  load_result unheard;
+  load_context quiet{unheard.options, unheard, false, {}, ctx.env};
+  return read(quiet, *field);
+}
+
+/// The tls block in `block`, of routes or gateways. `whose` names the block in notices.
+std::optional<tls_options> read_peer_tls(load_context& ctx, const block_view& block,
+                                         const std::string& whose);
 
 /// A leaf node's remote as messages name it, without secrets; URLs without a port get this one, 0: none.
 std::string shown_leaf_remote(const block_view& remote, int default_port);

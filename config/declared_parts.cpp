@@ -7,27 +7,6 @@ namespace troupe::config {
 
 namespace {
 
-declared_gateway read_gateway(const block_view& block) {
-  declared_gateway out{block.text("name"), block.port(), {}};
-  for (const block_view& one : block.blocks("gateways", "remote_gateway")) {
-    declared_remote remote{one.text("name"), one.texts("urls"), {}, {}, {}, {}, {}};
-    if (one.has("url")) remote.urls.push_back(one.text("url"));
-    out.gateways.push_back(std::move(remote));
-  }
-  return out;
-}
-
-declared_leafnodes read_leafnodes(const block_view& block) {
-  const block_view auth = block.block("authorization", "leaf_auth");
-  declared_leafnodes out{block.port(), auth.text("account"), {}, {}, block.compression()};
-  for (const block_view& user : auth.blocks("users", "leaf_user"))
-    out.user_accounts.push_back(user.text("account"));
-  for (const block_view& one : block.blocks("remotes", "remote_leaf"))
-    out.remotes.push_back({{}, one.texts("url"), one.text("account"), one.compression(),
-                           shown_leaf_remote(one, leafnode_port), one.texts("deny_imports"), one.texts("deny_exports")});
-  return out;
-}
-
 declared_mqtt read_mqtt(const block_view& block) {
   const block_view auth = block.block("authorization", "simple_auth");
   return {block.port(), block.text("no_auth_user"), auth.text("user"), auth.text("token"),
@@ -62,11 +41,27 @@ bool jetstream_enabled(const value& v) {
   return b ? *b : v.get<map>() != nullptr;
 }
 
+/// As much of the block as validate_parts.cpp judges.
+void read_declared_leafnodes(const value& v, leaf_options& out) {
+  const block_view block(&v, "leafnodes"), auth = block.block("authorization", "leaf_auth");
+  out.port = block.listen_address().port;
+  out.account = auth.text("account");
+  out.compression = block.compression();
+  for (const block_view& user : auth.blocks("users", "leaf_user"))
+    out.users.emplace_back().account = user.text("account");
+  for (const block_view& one : block.blocks("remotes", "remote_leaf")) {
+    leaf_remote_options& remote = out.remotes.emplace_back();
+    remote.urls = one.texts("url");
+    remote.account = one.text("account");
+    remote.compression = one.compression();
+    remote.deny_imports = one.texts("deny_imports");
+    remote.deny_exports = one.texts("deny_exports");
+  }
+}
+
 declared_parts read_declared(const value& root) {
   const block_view top(&root, "");
   declared_parts out;
-  out.gateway = read_gateway(top.block("gateway", "gateway"));
-  out.leafnodes = read_leafnodes(top.block("leafnodes", "leafnodes"));
   out.mqtt = read_mqtt(top.block("mqtt", "mqtt"));
   out.jetstream = read_jetstream(top.block("jetstream", "jetstream"), top.at("accounts"));
   return out;

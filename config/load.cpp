@@ -250,6 +250,11 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
     load_websocket(ctx, v);
   } else if (name == "cluster") {
     load_cluster(ctx, std::string(name), v);
+  } else if (name == "gateway") {
+    load_gateway(ctx, std::string(name), v);
+  } else if (name == "leafnodes") {
+    read_declared_leafnodes(v, o.leafnodes);
+    return false;
   } else if (name == "lame_duck_duration" || name == "lame_duck_grace_period") {
     load_lame_duck(ctx, name, v);
   } else if (name == "server_name") {
@@ -301,6 +306,7 @@ void fill_defaults(server_options& o) {
   fill(o.write_deadline, fresh.write_deadline);
   fill(o.lame_duck_grace_period, fresh.lame_duck_grace_period);
   if (o.websocket.port != 0) fill(o.websocket.host, fresh.host);
+  fill(o.cluster.name, o.gateway.name);
 }
 
 void sort_by_place(std::vector<diagnostic>& list) {

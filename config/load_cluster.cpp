@@ -13,21 +13,6 @@
 namespace troupe::config {
 namespace {
 
-/// Reads a field whose problems have been told already.
-template <class Read>
-auto read_silently(const load_context& ctx, const value* field, Read read)
-    -> decltype(read(std::declval<load_context&>(), *field)) {
-  if (field == nullptr || !field->get<map>()) return std::nullopt;
-  load_result unheard;
-  load_context quiet{unheard.options, unheard, false, {}, ctx.env};
-  return read(quiet, *field);
-}
-
-nanoseconds seconds_in(const value* v) {
-  const auto s = v != nullptr ? read_seconds(*v) : result<double>(0.0);
-  return s ? nanoseconds{static_cast<int64_t>(*s * 1e9)} : nanoseconds{};
-}
-
 result<void> listen_by_flag(const std::string& text, cluster_options& o) {
   o.user.clear(), o.pass.clear();
   o.port = 0;
@@ -61,40 +46,38 @@ std::vector<std::string> split_routes(std::string_view list) {
   return out;
 }
 
-std::optional<tls_options> load_route_tls(load_context& ctx, const value& v) {
-  return load_tls(ctx, v, tls_user::servers);
-}
-
-/// What is no part of TLS between servers, as in the NATS server.
-void tell_without_effect(load_context& ctx, const block_view& tls) {
-  for (const std::string_view name : {"connection_rate_limit", "handshake_first", "ocsp_peer"})
-    if (const value* field = tls.at(name))
-      ctx.out.notices.push_back(
-          {field->at, go_quote(name) + " has no effect in the tls block of cluster"});
-}
-
 } // namespace
+
+std::optional<tls_options> read_peer_tls(load_context& ctx, const block_view& block,
+                                         const std::string& whose) {
+  // These are no part of TLS between servers, as in the NATS server.
+  for (const std::string_view name : {"connection_rate_limit", "handshake_first", "ocsp_peer"})
+    if (const value* field = block.block("tls", "tls").at(name))
+      ctx.out.notices.push_back(
+          {field->at, go_quote(name) + " has no effect in the tls block of " + whose});
+  return read_silently(ctx, block.at("tls"), [](load_context& quiet, const value& v) {
+    return load_tls(quiet, v, tls_user::servers);
+  });
+}
 
 void load_cluster(load_context& ctx, const std::string& key, const value& v) {
   check_option(ctx, *find_option("", "cluster"), key, v);
   const block_view block(&v, "cluster");
   const block_view login = block.block("authorization", "route_auth");
   cluster_options& o = ctx.options.cluster;
-  const value* const listen = block.at("listen");
-  const auto address = listen != nullptr ? parse_listen(*listen) : result<host_port>(host_port{});
+  const host_port address = block.listen_address();
   o.name = block.text("name");
-  o.host = address && !address->host.empty() ? address->host : block.text("host");
-  o.port = static_cast<int>(std::clamp<int64_t>(block.port(), random_port, UINT16_MAX));
+  o.host = address.host;
+  o.port = address.port;
   o.user = login.text("user");
   o.pass = login.text("pass");
-  o.auth_timeout = seconds_in(login.at("timeout"));
+  o.auth_timeout = login.seconds("timeout");
   o.routes = block.texts("routes");
   o.advertise = block.text("advertise");
   o.no_advertise = block.flag("no_advertise");
   o.connect_retries = block.integer("connect_retries");
   o.connect_backoff = block.flag("connect_backoff");
-  o.tls = read_silently(ctx, block.at("tls"), load_route_tls);
-  tell_without_effect(ctx, block.block("tls", "tls"));
+  o.tls = read_peer_tls(ctx, block, "cluster");
   o.perms = read_silently(ctx, block.at("permissions"), load_permissions);
   if (!o.perms) o.perms = read_silently(ctx, login.at("permissions"), load_permissions);
   o.pool_size = block.integer("pool_size");

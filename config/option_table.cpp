@@ -265,6 +265,8 @@ constexpr compared special[] = {
     {"ocsp_cache", unlike<&o::ocsp_cache>},
     {"websocket", unlike<&o::websocket>},
     {"cluster", unlike<&o::cluster>},
+    {"gateway", unlike<&o::gateway>},
+    {"leafnodes", unlike<&o::leafnodes>},
     {"default_js_domain", unlike<&o::default_js_domain>},
     {"jetstream",
      [](const o& a, const o& b) { return a.jetstream != b.jetstream || a.js != b.js; }},

@@ -7,7 +7,9 @@
 
 #include "config/cluster_options.hpp"
 #include "config/declared_parts.hpp"
+#include "config/gateway_options.hpp"
 #include "config/jetstream_options.hpp"
+#include "config/leaf_options.hpp"
 #include "config/security_options.hpp"
 #include "protocol/limits.hpp"
 
@@ -146,6 +148,8 @@ struct server_options {
 
   // -- other servers
   cluster_options cluster;
+  gateway_options gateway;
+  leaf_options leafnodes;
 
   // -- what else the file says of parts that are not built
   declared_parts declared;

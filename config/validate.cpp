@@ -123,6 +123,8 @@ result<void> validate_no_auth_user(const server_options& o, const std::string& n
 result<void> validate_protection(const server_options& o) {
   if (o.cluster.port != 0 && o.cluster.user.empty() && !o.cluster.pass.empty())
     return bad("cluster authorization has a password but no user: every server could join");
+  if (o.gateway.port != 0 && o.gateway.user.empty() && !o.gateway.pass.empty())
+    return bad("gateway authorization has a password but no user: every cluster could join");
   const authorization_options& auth = o.authorization;
   if (auth.required() || o.operators.enabled()) return {};
   if (!auth.pass.empty())

@@ -1,4 +1,4 @@
-// What has to fit together in the blocks whose parts are not built. The texts, and what is asked of whom,
+// What has to fit together in the blocks of links, MQTT and JetStream. The texts, and what is asked of whom,
 // are the NATS server's.
 #include "config/duration.hpp"
 #include "config/fault.hpp"
@@ -22,7 +22,7 @@ bool has_cluster(const server_options& o) {
   return o.cluster.port != 0;
 }
 bool has_gateway(const server_options& o) {
-  return !o.declared.gateway.name.empty() || o.declared.gateway.port != 0;
+  return !o.gateway.name.empty() || o.gateway.port != 0;
 }
 
 template <class Range, class Text>
@@ -70,16 +70,16 @@ result<void> check_leaf_account(const server_options& o, const std::string& name
 }
 
 result<void> check_leaf_accounts(const server_options& o) {
-  const declared_leafnodes& leaf = o.declared.leafnodes;
+  const leaf_options& leaf = o.leafnodes;
   if (o.operators.jwts.empty()) {
     if (auto ok = check_leaf_account(o, leaf.account, "authorization"); !ok) return ok;
-    for (auto& name : leaf.user_accounts)
-      if (auto ok = check_leaf_account(o, name, "authorization"); !ok) return ok;
+    for (auto& user : leaf.users)
+      if (auto ok = check_leaf_account(o, user.account, "authorization"); !ok) return ok;
     for (auto& remote : leaf.remotes)
       if (auto ok = check_leaf_account(o, remote.account, "remote"); !ok) return ok;
     return {};
   }
-  if (!leaf.user_accounts.empty())
+  if (!leaf.users.empty())
     return bad("operator mode does not allow specifying users in leafnode config");
   for (auto& remote : leaf.remotes)
     if (!is_public_nkey(remote.account, nkey_role::account))
@@ -91,20 +91,20 @@ result<void> check_leaf_accounts(const server_options& o) {
   return {};
 }
 
-result<void> check_remote(const declared_remote& remote) {
+result<void> check_remote(const leaf_remote_options& remote) {
   size_t websockets = 0;
   for (auto& url : remote.urls)
     if (is_websocket_url(url)) ++websockets;
   if (websockets != 0 && websockets != remote.urls.size())
     return bad("remote leaf node configuration cannot have a mix of websocket and non-websocket urls: "
-               + go_list(remote.urls, [](auto& url) { return go_quote(shown_url(url, leafnode_port)); }));
+               + go_list(remote.urls, [](auto& url) { return go_quote(shown_url(url, default_leaf_port)); }));
   compression_wish wish = remote.compression;
   if (wish.mode.empty()) wish.mode = "s2_auto";
   return check_compression(wish, compression_mode::s2_auto);
 }
 
 /// Functions in what is denied, as far as they are known before there is a connection.
-result<void> check_denied(const declared_remote& remote, const char* option, const std::vector<std::string>& subjects) {
+result<void> check_denied(const leaf_remote_options& remote, const char* option, const std::vector<std::string>& subjects) {
   const account_names names{.account = remote.account.empty() ? global_account : remote.account.c_str(),
                             .remote_later = true};
   std::string faults;
@@ -112,11 +112,11 @@ result<void> check_denied(const declared_remote& remote, const char* option, con
     if (auto filled = fill_account_functions(subject.substr(0, subject.find(' ')), names); !filled)
       faults += (faults.empty() ? "" : "\n") + ("permission subject " + go_quote(subject) + ": " + filled.error().context);
   if (faults.empty()) return {};
-  return bad("invalid " + std::string(option) + " for remote " + remote.shown + ": " + faults);
+  return bad("invalid " + std::string(option) + " for remote " + go_list(remote.urls, [](auto& url) { return shown_url(url, default_leaf_port); }) + ": " + faults);
 }
 
 result<void> check_leafnodes(const server_options& o) {
-  const declared_leafnodes& leaf = o.declared.leafnodes;
+  const leaf_options& leaf = o.leafnodes;
   for (auto& remote : leaf.remotes) {
     if (auto ok = check_denied(remote, "deny_imports", remote.deny_imports); !ok) return ok;
     if (auto ok = check_denied(remote, "deny_exports", remote.deny_exports); !ok) return ok;
@@ -134,7 +134,7 @@ result<void> check_leafnodes(const server_options& o) {
 }
 
 result<void> check_gateway(const server_options& o) {
-  const declared_gateway& gateway = o.declared.gateway;
+  const gateway_options& gateway = o.gateway;
   if (!has_gateway(o)) return {};
   if (gateway.name.empty()) return bad("gateway has no name");
   if (gateway.port == 0)
@@ -172,10 +172,10 @@ result<void> check_cluster(const server_options& o) {
   if (name.find(' ') != std::string::npos) return bad("cluster name cannot contain spaces");
   if (!cluster.compression.mode.empty())
     if (auto ok = check_compression(cluster.compression, compression_mode::s2_fast); !ok) return ok;
-  if (!o.declared.gateway.name.empty() && !name.empty() && name != o.declared.gateway.name)
+  if (!o.gateway.name.empty() && !name.empty() && name != o.gateway.name)
     return bad("cluster name conflicts between cluster and gateway definitions");
-  const bool named_by_server = name.empty() && o.declared.gateway.name.empty()
-                               && !o.declared.leafnodes.remotes.empty() && !has_cluster(o);
+  const bool named_by_server = name.empty() && o.gateway.name.empty()
+                               && !o.leafnodes.remotes.empty() && !has_cluster(o);
   if ((named_by_server ? o.server_name : name) == "_") return bad("cluster name is reserved");
   return check_pinned_accounts(o);
 }
@@ -183,7 +183,7 @@ result<void> check_cluster(const server_options& o) {
 result<void> check_mqtt(const server_options& o) {
   const declared_mqtt& mqtt = o.declared.mqtt;
   if (mqtt.port == 0) return {};
-  const bool gateway = o.declared.gateway.port != 0;
+  const bool gateway = o.gateway.port != 0;
   if (o.server_name.empty() && (has_cluster(o) || gateway))
     return bad("mqtt requires server name to be explicitly set");
   if (auto ok = validate_no_auth_user(o, mqtt.no_auth_user); !ok) return ok;
@@ -195,8 +195,8 @@ result<void> check_mqtt(const server_options& o) {
   }
   if (mqtt.ack_wait < 0s) return bad("ack wait must be a positive value");
   if (mqtt.js_api_timeout < 0s) return bad("JS API timeout must be a positive value");
-  if (!o.jetstream && !has_cluster(o) && !gateway && o.declared.leafnodes.port == 0
-      && o.declared.leafnodes.remotes.empty())
+  if (!o.jetstream && !has_cluster(o) && !gateway && o.leafnodes.port == 0
+      && o.leafnodes.remotes.empty())
     return bad("mqtt requires JetStream to be enabled if running in standalone mode");
   return {};
 }
@@ -223,7 +223,7 @@ result<void> check_jetstream(const server_options& o) {
   if (auto ok = check_domain(js.domain); !ok) return ok;
   if (!o.jetstream || !has_cluster(o)) return {};
   if (o.server_name.empty()) return bad("jetstream cluster requires `server_name` to be set");
-  if (o.cluster.name.empty() && o.declared.gateway.name.empty())
+  if (o.cluster.name.empty() && o.gateway.name.empty())
     return bad("jetstream cluster requires `cluster.name` to be set");
   std::string hint = js.extension_hint;
   for (char& c : hint) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
