@@ -9,6 +9,8 @@
 #include "actors/jetstream/account_share.hpp"
 #include "actors/node/certificate_change.hpp"
 #include "actors/node/websocket_setup.hpp"
+#include "actors/observe/incidents.hpp"
+#include "actors/observe/log_fields.hpp"
 #include "actors/observe/logger.hpp"
 
 namespace troupe {
@@ -20,6 +22,13 @@ std::string joined(const std::vector<config::diagnostic>& list) {
   std::string out;
   for (const config::diagnostic& d : list) out += (out.empty() ? "" : "\n") + d.to_string();
   return out;
+}
+
+void record_refused_reload(const std::string& why) {
+  observe::incident event;
+  event.kind = observe::incident_kind::reload_failed;
+  event.reason = why;
+  observe::record_incident(std::move(event));
 }
 
 class reload {
@@ -181,11 +190,14 @@ reload_handle::behavior_type reload_actor(reload_handle::pointer self,
     try {
       why = reload(self->system(), *parts).run();
     } catch (...) {
+      record_refused_reload("internal failure");
       note(false);
       throw;
     }
+    if (!why.empty()) record_refused_reload(why);
     note(why.empty());
     if (!why.empty()) {
+      const log::field_scope fields({.reason = why});
       log::error("Failed to reload server configuration: {}", why);
       return why;
     }

@@ -100,6 +100,7 @@ private:
     }
     torn_ = torn_ || (written > 0 && written < line.size());
     ++lost_;
+    ++lost_by_sinks;
     if (failing_) return;
     failing_ = true;
     cause_ = why(bad);

@@ -40,7 +40,7 @@ public:
 
   /// Any thread. False, and `x` untouched: full.
   bool push(line&& x) {
-    auto size = x.what.text.size();
+    auto size = x.what.text.size() + x.what.json_members.size();
     if (bytes_.fetch_add(size, std::memory_order_relaxed) + size > bytes_max) return give_up(size);
     auto at = tail_.load(std::memory_order_relaxed);
     for (;;) {
@@ -64,7 +64,7 @@ public:
     out = std::exchange(slot.what, {});
     slot.ticket.store(head_ + lines_max, std::memory_order_release);
     ++head_;
-    bytes_.fetch_sub(out.what.text.size(), std::memory_order_relaxed);
+    bytes_.fetch_sub(out.what.text.size() + out.what.json_members.size(), std::memory_order_relaxed);
     return true;
   }
 

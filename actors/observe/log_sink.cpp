@@ -15,6 +15,7 @@
 namespace troupe::log {
 
 std::atomic<bool> hurry{false};
+std::atomic<uint64_t> lost_by_sinks{0};
 
 namespace {
 
@@ -72,6 +73,7 @@ std::string json_line(const record& r, const settings& s) {
   json.member("pid", getpid());
   json.member("subsystem", config::log_subsystems[static_cast<size_t>(r.from)]);
   json.member("message", std::string_view(r.text));
+  out += r.json_members;
   json.end_object();
   out.push_back('\n');
   return out;

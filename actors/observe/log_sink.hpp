@@ -19,6 +19,7 @@ struct record {
   subsystem from{};
   wall_time at{};
   std::string text;
+  std::string json_members = {}; // see field_scope
 };
 
 /// "[pid] date time [INF] text\n" or a JSON object, as the settings want it. Control characters
@@ -43,6 +44,9 @@ result<std::unique_ptr<sink>> open_sink(const settings& s);
 
 /// Set when the log ends: whoever waits for a reader that does not read gives up soon.
 extern std::atomic<bool> hurry;
+
+/// Lines that a file or a syslog server did not take. Any thread may read it.
+extern std::atomic<uint64_t> lost_by_sinks;
 
 /// Writes all of it, waiting for a slow pipe, or until `hurry`. 0, or the errno of the failure;
 /// `written` tells how far it came.

@@ -98,6 +98,7 @@ private:
     while (kept_bytes_ > kept_bytes_max) {
       forget_front();
       ++lost_;
+      ++lost_by_sinks;
     }
   }
 

@@ -1,5 +1,6 @@
 #include "actors/observe/logger.hpp"
 
+#include "actors/observe/log_fields.hpp"
 #include "actors/observe/log_queue.hpp"
 #include "config/options.hpp"
 
@@ -107,6 +108,7 @@ public:
   void log(level l, subsystem from, std::string text) {
     line x{{l, from, std::chrono::system_clock::now(), std::move(text)}, nullptr};
     if (!running_.load(std::memory_order_acquire)) return write_directly(x.what);
+    if (json_.load(std::memory_order_relaxed)) x.what.json_members = field_scope::json_members();
     if (queue_.push(std::move(x))) return bell_.ring();
     dropped_.fetch_add(1, std::memory_order_relaxed);
   }
@@ -145,7 +147,8 @@ public:
   uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
 
 private:
-  static void set_levels(const settings& s) {
+  void set_levels(const settings& s) {
+    json_.store(s.json, std::memory_order_relaxed);
     auto rest = static_cast<uint8_t>(usual | (s.debug ? bit(level::debug) : 0)
                                      | (s.trace ? bit(level::trace) : 0));
     std::array<uint8_t, config::log_subsystems.size()> masks;
@@ -224,6 +227,7 @@ private:
   line_queue queue_;
   doorbell bell_;
   std::atomic<bool> running_{false};
+  std::atomic<bool> json_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> dropped_{0};
   std::chrono::steady_clock::time_point stop_at_; // written before stopping_, read after it

@@ -219,12 +219,16 @@ bool client_connection::drained() {
 void client_connection::teardown() {
   if (state_ == state::closed) return;
   state_ = state::closed;
-  log::debug("{} - Client connection closed: {}", label(), to_text(reason_));
+  if (log::debug_enabled()) {
+    const auto fields = log_fields(to_text(reason_));
+    log::debug("{} - Client connection closed: {}", label(), to_text(reason_));
+  }
   observe::connection_snapshot last = last_words_ ? std::move(*last_words_) : snapshot(false);
   last.out_msgs = static_cast<int64_t>(out_msgs_);
   last.out_bytes = static_cast<int64_t>(out_bytes_);
   last.stop = observe::wall_now();
   last.reason = std::string(to_text(reason_));
+  record_end(last);
   if (std::exchange(counted_, false)) {
     account_->leave();
     try {

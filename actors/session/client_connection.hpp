@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "actors/auth/permission_core.hpp"
+#include "actors/observe/log_fields.hpp"
 #include "actors/reactor/outbox.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/reactor/transport.hpp"
@@ -57,6 +58,7 @@ public:
   /// Whether it obeys the hub's newest.
   bool obeys() const;
   bool closing() const { return state_ > state::open; }
+  bool lags() const { return blocked_ && static_cast<int64_t>(out_.pending()) > gate_.quick_limit(); }
   bool is_in(const routing::account& account) const { return account_.get() == &account; }
   /// Queues an INFO; false: the client does not understand it, or not yet.
   bool announce_lame_duck();
@@ -109,6 +111,7 @@ private:
     bool refused = false;             // what CONNECT told is for monitoring alone
     std::string nonce;                // as INFO told
     std::string proxy_key;            // of the trusted proxy that it came through
+    std::unique_ptr<std::string> failure;  // why its login or TLS handshake failed
     user_rules_ptr rules;
     std::unique_ptr<permission_state> permissions;  // of a user who may not do everything
   };
@@ -136,6 +139,7 @@ private:
   bool may_subscribe(std::string_view subject, std::string_view queue) override;
   void connected(const connect_options& who) override;
   void log_error(std::string_view text) override;
+  void log_violation(std::string_view subject, std::string_view text) override;
   void log_debug(std::string_view text) override;
   void log_refused(const connect_options& who) override;
   void refused(const connect_options& who, const auth_outcome& outcome) override;
@@ -236,6 +240,9 @@ private:
   void arm_flow_timer();
   void teardown();
   std::string label() const;
+  log::field_scope log_fields(std::string_view reason = {}, std::string_view subject = {}) const;
+  void note_failure(const std::string& why);
+  void record_end(const observe::connection_snapshot& last) const;
   std::string identity(const connect_options& who) const;
   void log_login_failure(const std::string& identity);
   void log_withdrawn(std::string_view subject, std::string_view queue, std::string_view sid) const;

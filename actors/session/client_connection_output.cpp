@@ -206,6 +206,7 @@ void client_connection::on_write_deadline(nanos now) {
                                              static_cast<int64_t>(out_.pending()));
   if (verdict == write_deadline::verdict::in_time) return;
   count_slow_consumer();
+  const auto fields = log_fields(to_text(closed_reason::slow_consumer_write_deadline));
   log::info("{} - Slow Consumer {}: WriteDeadline of {} exceeded with {} chunks of {} total bytes.",
             label(), slow_ ? "State" : "Detected", go_duration_text(limit.count()), out_.chunks(),
             out_.pending());
@@ -217,6 +218,7 @@ void client_connection::on_write_deadline(nanos now) {
 void client_connection::overflow() {
   if (state_ != state::open) return;
   count_slow_consumer();
+  const auto fields = log_fields(to_text(closed_reason::slow_consumer_pending_bytes));
   log::info("{} - Slow Consumer Detected: MaxPending of {} Exceeded", label(), gate_.max_pending());
   close(closed_reason::slow_consumer_pending_bytes);
 }

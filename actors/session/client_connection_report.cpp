@@ -1,4 +1,5 @@
 // What a connection says of itself: in logs, in monitoring, in traces.
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "actors/session/client_connection.hpp"
@@ -26,6 +27,23 @@ std::string named(const std::string& identity) {
 std::string account_label(const routing::account& account) {
   const std::string tag = account.name_tag();
   return tag.empty() || tag == account.name() ? account.name() : account.name() + "/" + tag;
+}
+
+std::optional<observe::incident_kind> incident_of(closed_reason reason) {
+  switch (reason) {
+    case closed_reason::authentication_timeout:
+    case closed_reason::authentication_failure:
+    case closed_reason::missing_account:
+    case closed_reason::credentials_revoked:
+    case closed_reason::proxy_not_trusted:
+    case closed_reason::proxy_required: return observe::incident_kind::login_failed;
+    case closed_reason::tls_handshake_failure: return observe::incident_kind::tls_failed;
+    case closed_reason::slow_consumer_pending_bytes:
+    case closed_reason::slow_consumer_write_deadline: return observe::incident_kind::slow_consumer;
+    case closed_reason::max_account_connections_exceeded:
+    case closed_reason::max_connections_exceeded: return observe::incident_kind::connection_limit;
+    default: return std::nullopt;
+  }
 }
 
 } // namespace
@@ -68,10 +86,50 @@ void client_connection::choose_trace() {
   core_.trace(policy.traced.matches(mine));
 }
 
-void client_connection::log_error(std::string_view text) { log::error("{} - {}", label(), text); }
+log::field_scope client_connection::log_fields(std::string_view reason, std::string_view subject) const {
+  log::fields f{.connection = value(id_), .ip = ip_, .subject = subject, .reason = reason};
+  if (profile_) {
+    f.name = profile_->name;
+    f.user = profile_->user;
+    if (profile_->rules) f.account = account_->name();
+  }
+  return log::field_scope(f);
+}
+
+void client_connection::note_failure(const std::string& why) {
+  who().failure = std::make_unique<std::string>(why);
+}
+
+void client_connection::record_end(const observe::connection_snapshot& last) const {
+  const auto kind = incident_of(reason_);
+  if (!kind) return;
+  observe::incident event;
+  event.kind = *kind;
+  event.category = last.reason;
+  event.reason = profile_ && profile_->failure ? *profile_->failure : last.reason;
+  if (event.reason == "EOF") return;  // a load balancer's port check
+  if (profile_ && profile_->rules) event.account = last.account;
+  event.user = last.authorized_user;
+  event.client_name = last.name;
+  event.ip = last.ip;
+  event.cid = last.cid;
+  observe::record_incident(std::move(event));
+}
+
+void client_connection::log_error(std::string_view text) {
+  const auto fields = log_fields(profile_ && profile_->failure ? std::string_view(*profile_->failure) : text);
+  log::error("{} - {}", label(), text);
+}
+
+void client_connection::log_violation(std::string_view subject, std::string_view text) {
+  const auto fields = log_fields(text.substr(0, text.find(" - ")), subject);
+  log::error("{} - {}", label(), text);
+}
 
 void client_connection::log_debug(std::string_view text) {
-  if (log::debug_enabled()) log::debug("{} - {}", label(), text);
+  if (!log::debug_enabled()) return;
+  const auto fields = log_fields();
+  log::debug("{} - {}", label(), text);
 }
 
 void client_connection::log_refused(const connect_options& who) {
@@ -87,11 +145,15 @@ void client_connection::log_login_failure(const std::string& identity) {
 
 void client_connection::log_withdrawn(std::string_view subject, std::string_view queue, std::string_view sid) const {
   const std::string group = queue.empty() ? "" : " using queue " + go_quote(queue);
+  const auto fields = log_fields("not authorized", subject);
   log::info("Removed sub {}{} (sid {}) for {} - not authorized", go_quote(subject), group, go_quote(sid),
             named(profile_->identity));
 }
 
-void client_connection::trace(std::string_view line) { log::traced("{} - {}", label(), line); }
+void client_connection::trace(std::string_view line) {
+  const auto fields = log_fields();
+  log::traced("{} - {}", label(), line);
+}
 
 void client_connection::trace_delivery(std::string_view line, std::string_view payload,
                                        int32_t header_bytes) {

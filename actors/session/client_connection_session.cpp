@@ -124,6 +124,7 @@ auth_outcome client_connection::admit(const auth_decision& decision) {
   if (decision.what == auth_decision::outcome::asks) return full;  // without asking
   if (decision.what != auth_decision::outcome::accepted) {
     hub_.counters().auth_errors.add(1);
+    note_failure(decision.why);
     log_debug("Login refused: " + decision.why);
     return {.reason = decision.reason,
             .heard_by = decision.heard_by,

@@ -38,7 +38,7 @@ bool client_connection::begin_trace(const op& pub) {
     return !asked.only;
   }
   if (is_reserved_destination(to, account_->is_system()) || (profile_ && profile_->permissions && !may_publish(to))) {
-    log_error("Publish Violation - Subject " + go_quote(to));
+    log_violation(to, "Publish Violation - Subject " + go_quote(to));
     send(err_line(err_text::publish_denied(to)));
     return false;
   }

@@ -311,16 +311,16 @@ void client_core::publish(const op& o) {
     if (o.subject.starts_with(gateway_reply_prefix)
         || o.subject.starts_with(old_gateway_reply_prefix)
         || (o.subject.starts_with(raft_prefix) && !in_system_account_)) {
-      port_.log_error("Publish Violation - Subject " + go_quote(o.subject));
+      port_.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject));
       return refuse_publish(err_text::publish_denied(o.subject));
     }
   }
   if (restricted_ && !port_.may_publish(o.subject)) {
-    port_.log_error("Publish Violation - Subject " + go_quote(o.subject));
+    port_.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject));
     return refuse_publish(err_text::publish_denied(o.subject));
   }
   if (!o.reply.empty() && is_reserved_reply(o.reply)) {
-    port_.log_error("Publish Violation - Reply " + go_quote(o.reply));
+    port_.log_violation(o.reply, "Publish Violation - Reply " + go_quote(o.reply));
     return refuse_publish(err_text::reply_denied(o.reply));
   }
   if (verbose_) send_ok();
@@ -332,7 +332,7 @@ void client_core::publish(const op& o) {
 void client_core::on_spaced_pub(const op& o) {
   ++in_msgs_;
   in_bytes_ += o.payload.size();
-  port_.log_error("Publish Violation - Subject " + go_quote(o.subject) + " has blanks");
+  port_.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject) + " has blanks");
   send_err(err_text::blanks_in_subject(o.subject));
 }
 
@@ -356,11 +356,11 @@ void client_core::answer_no_responders(std::string_view subject, std::string_vie
 
 void client_core::on_sub(const op& o) {
   if (o.queue == reserved_queue || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
-    port_.log_error("Subscription Violation - " + described(o));
+    port_.log_violation(o.subject, "Subscription Violation - " + described(o));
     return send_err(err_text::subscription_denied(o.subject, o.queue));
   }
   if (settings_->max_sub_tokens > 0 && num_tokens(o.subject) > settings_->max_sub_tokens) {
-    port_.log_error("Subscription Violation Too Many Tokens - Subject " + go_quote(o.subject)
+    port_.log_violation(o.subject, "Subscription Violation Too Many Tokens - Subject " + go_quote(o.subject)
                     + ", SID " + std::string(o.sid));
     return send_err(err_text::too_many_tokens(o.subject));
   }

@@ -80,6 +80,8 @@ public:
   /// A CONNECT was accepted: names of the client may be shown from now on.
   virtual void connected(const connect_options& who) = 0;
   virtual void log_error(std::string_view text) = 0;
+  /// An error about a subject that the client may not use.
+  virtual void log_violation(std::string_view /*subject*/, std::string_view text) { log_error(text); }
   virtual void log_debug(std::string_view text) = 0;
   /// A login was refused: for the log, whom it named.
   virtual void log_refused(const connect_options& who) = 0;

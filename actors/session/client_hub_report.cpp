@@ -102,6 +102,7 @@ void client_hub::report_open(const connections_slice& q, hub_report& to) const {
       to.actors.push_back(describe_connection(*c, now));
       continue;
     }
+    if (q.lagging && !c->lags()) continue;
     if (!q.account.empty() && c->account_name() != q.account) continue;
     observe::connection_snapshot& shown = to.open.emplace_back(c->snapshot(false));
     if (!q.subs) continue;

@@ -43,6 +43,7 @@ result<connections_report> gather_connections(caf::actor_system& sys,
   connections_report all;
   connections_slice first;
   first.subs = q.subs;
+  first.lagging = q.lagging;
   first.cid = q.cid;
   first.account = q.account;
   for (const hub_handle& hub : hubs) {

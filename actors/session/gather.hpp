@@ -21,6 +21,7 @@ struct connections_query {
   bool subs = false;    // of the open ones; closed ones have theirs anyway
   uint64_t cid = 0;     // 0: all
   std::string account = {};  // empty: all
+  bool lagging = false;      // as in connections_slice
 };
 /// What is open is told as it was when it was looked at, within the call. A connection stands in one
 /// of both lists: one that was closed meanwhile among the closed ones.

@@ -93,6 +93,7 @@ struct connections_slice {
   std::string account;   // empty: all
   report_place from{};
   uint64_t before = UINT64_MAX;  // of the numbers of `from`: newer ones do not count
+  bool lagging = false;  // of the open ones only those that do not keep up with their messages
 };
 struct hub_report {
   /// In the order of their numbers. The first may be the last of the slice before, with more of its

@@ -1,0 +1,63 @@
+// Events that an operator has to know of and that leave no state behind, such as a refused login.
+// Repetitions are counted in one entry.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "actors/observe/snapshots.hpp"
+
+namespace troupe::observe {
+
+enum class incident_kind : uint8_t {
+  login_failed,
+  tls_failed,
+  slow_consumer,
+  connection_limit,
+  reload_failed,
+};
+
+struct incident {
+  incident_kind kind = incident_kind::login_failed;
+  /// One of a fixed set of texts, so it can be the label of a metric.
+  std::string category;
+  // Incidents with equal values here are repetitions.
+  std::string reason, account, user;
+  // Of the latest repetition. The name tells slow consumers apart too.
+  std::string client_name, ip;
+  uint64_t cid = 0;
+
+  uint64_t count = 0;
+  wall_time first{}, last{};
+};
+
+/// Pure. Each kind has its own bound, so a flood of one kind hides no other.
+class incident_table {
+public:
+  static constexpr size_t entries_max = 32;
+  static constexpr size_t text_bytes_max = 512;
+  /// After such a pause a repetition counts from 1 again.
+  static constexpr std::chrono::minutes episode_gap{5};
+
+  struct of_kind {
+    std::vector<incident> entries;          // the latest last
+    std::map<std::string, uint64_t> totals; // by category, since the start
+  };
+
+  void add(incident event, wall_time now);
+  const of_kind& operator[](incident_kind kind) const { return kinds_[static_cast<size_t>(kind)]; }
+
+private:
+  std::array<of_kind, static_cast<size_t>(incident_kind::reload_failed) + 1> kinds_;
+};
+
+/// The table of the process. Any thread: its lock is held for one update or one copy.
+void record_incident(incident event);
+incident_table recorded_incidents();
+
+} // namespace troupe::observe
