@@ -34,6 +34,7 @@ enum class system_call : uint8_t {
   ipqueuesz,
   raftz,
   actorz,
+  statusz,
   // Orders to one server.
   reload,
   kick,

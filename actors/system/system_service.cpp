@@ -169,7 +169,7 @@ bool system_service::wanted(std::string_view subject) const {
 /// As clients are traced, when trace_verbose asks for it. What may hold a token is not shown.
 void system_service::trace_publish(std::string_view subject, std::string_view payload) const {
   const node_policy_ptr policy = parts_.context->policy();
-  if (!policy->options->trace_verbose) return;
+  if (!policy->options->trace_verbose || !policy->traced.empty()) return;
   const std::string what = std::string(subject) + "  " + std::to_string(payload.size());
   log::trace("SYSTEM - {}", traced_op(trace_in, "PUB", what));
   if (payload.find("eyJ") != std::string_view::npos) payload = "[REDACTED]";
@@ -179,7 +179,8 @@ void system_service::trace_publish(std::string_view subject, std::string_view pa
 
 /// A request of somebody, without its payload, which may be an account's JWT.
 void system_service::trace_request(const routing::internal_message& m) const {
-  if (!parts_.context->policy()->options->trace_verbose) return;
+  const node_policy_ptr policy = parts_.context->policy();
+  if (!policy->options->trace_verbose || !policy->traced.empty()) return;
   log::trace("SYSTEM - {}", traced_op(trace_out, "MSG", m.subject + ' ' + m.reply + ' '
                                                           + std::to_string(m.payload.size())));
 }
