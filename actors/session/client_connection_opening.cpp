@@ -239,6 +239,7 @@ void client_connection::on_half_closed() {
 }
 
 void client_connection::fail_handshake(const std::string& why) {
+  note_failure(why);
   log_error("TLS handshake error: " + why);
   close(closed_reason::tls_handshake_failure);
 }
