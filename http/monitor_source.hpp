@@ -6,7 +6,9 @@
 #pragma once
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/observe/leaf_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/result.hpp"
 
@@ -23,6 +25,7 @@ struct connections_request {
   std::string account;    // empty: all. The source filters by it and tells whether it exists.
   bool want_subs = false; // fill connection_snapshot::subs
   uint64_t cid = 0;       // 0: all; else no other is needed
+  bool lagging = false;   // only open ones that do not keep up with their messages
 };
 
 struct subs_request {
@@ -66,6 +69,10 @@ public:
   virtual result<observe::cluster_snapshot> cluster(routed_interest) {
     return observe::cluster_snapshot{};
   }
+  virtual result<observe::gateway_snapshot> gateways(routed_interest) {
+    return observe::gateway_snapshot{};
+  }
+  virtual result<observe::leaf_snapshot> leafs(routed_interest) { return observe::leaf_snapshot{}; }
   /// nullptr without JetStream.
   virtual result<observe::jetstream_snapshot_ptr> jetstream(const observe::jetstream_query&) {
     return observe::jetstream_snapshot_ptr{};

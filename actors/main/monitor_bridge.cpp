@@ -147,6 +147,7 @@ result<observe::connections_snapshot> monitor_bridge::connections(
   query.closed = q.state != http::connection_state::open;
   query.subs = q.want_subs;
   query.cid = q.cid;
+  query.lagging = q.lagging;
   query.account = q.account;
   auto report = node_.connections(query);
   if (!report) return report.error();
