@@ -71,8 +71,14 @@ const option_row* load_context::known(std::string_view block, const std::string&
 }
 
 void load_context::wrong_type(const value& at, const char* wanted) {
-  error(at,
-        std::string("interface conversion: interface {} is ") + type_name(at) + ", not " + wanted);
+  const std::string_view type = wanted;
+  const char* const advice = type == "int64"           ? "a whole number, without quotes"
+                             : type == "bool"          ? "true or false, without quotes"
+                             : type == "string"        ? "a text in quotes"
+                             : type.starts_with("map") ? "a block in { }"
+                                                       : "a list in [ ]";
+  error(at, std::string("interface conversion: interface {} is ") + type_name(at) + ", not " + wanted
+              + "; write " + advice);
 }
 
 result<host_port> parse_listen(const value& v) {

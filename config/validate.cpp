@@ -64,7 +64,8 @@ result<void> validate_system_account(const server_options& o) {
     return {};
   for (auto& account : o.accounts)
     if (account.name == o.system_account) return {};
-  return bad("error resolving system account: account missing");
+  return bad("error resolving system account: account missing; add " + go_quote(o.system_account)
+             + " to accounts { }, or correct system_account");
 }
 
 /// Accounts that are to have a JetStream domain are there.

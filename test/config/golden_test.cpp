@@ -84,6 +84,12 @@ std::string outcome(const golden_case& one) {
   base.allow_unsupported = true;
   auto loaded = load(tree.root, base, &world);
   auto all = loaded.to_string();
+  // The files have Go's words for a wrong type; load_test.cpp checks the advice behind them.
+  for (size_t at = 0; (at = all.find("interface conversion", at)) != all.npos;) {
+    at = all.find("; write ", at);
+    REQUIRE(at != all.npos);
+    all.erase(at, all.find('\n', at) - at);
+  }
   if (!all.empty()) return all;
   auto valid = validate(loaded.options);
   return valid ? "fine\n" : valid.error().context + "\n";

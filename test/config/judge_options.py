@@ -84,7 +84,7 @@ def judge(binary, text, folder, *more):
     path = folder / "t.conf"
     path.write_text(text, encoding="utf-8")
     done = subprocess.run([binary, "-t", "-c", "t.conf", *more], cwd=folder, capture_output=True, timeout=60, check=False)
-    said = done.stderr.decode(errors="replace").splitlines()
+    said = re.sub(r"(interface conversion.*); write .*", r"\1", done.stderr.decode(errors="replace")).splitlines()
     return done.returncode, [x.removeprefix("nats-server: ") for x in said if x and "is not built yet" not in x]
 
 

@@ -192,7 +192,7 @@ TEST_CASE("load: errors in users and permissions", "[config]") {
       {"authorization { users: [ {user: a, permissions: {allow_responses: 1}} ] }",
        "1:49: error parsing response permissions, expected a boolean or a map"},
       {"authorization { users: [ {user: a, permissions: {allow_responses: {max: x}}} ] }",
-       "1:67: interface conversion: interface {} is string, not int64"},
+       "1:67: interface conversion: interface {} is string, not int64; write a whole number, without quotes"},
       {"authorization { users: [ {user: a, permissions: {allow_responses: {expires: 1}}} ] }",
        "1:67: error parsing expires, not a duration string"},
       {"authorization { users: [ {user: a, permissions: {allow_responses: {ttl: \"1x\"}}} ] }",
@@ -239,7 +239,7 @@ TEST_CASE("load: errors in accounts and mappings", "[config]") {
       {"accounts: { A { nkey: foo,  limits: {max_foo: 1, max_conn: a} } }",
        "1:16: Not a valid public nkey for an account: \"foo\"\n"
        "t.conf:1:37: Unknown field \"max_foo\" parsing account limits\n"
-       "t.conf:1:49: interface conversion: interface {} is string, not int64"},
+       "t.conf:1:49: interface conversion: interface {} is string, not int64; write a whole number, without quotes"},
       {"accounts: { A { foo: 1, default_permissions: 1, limits: 1 } }",
        "1:16: unknown field \"foo\"\n"
        "t.conf:1:24: Expected permissions to be a map/struct, got 1\n"
@@ -313,7 +313,7 @@ TEST_CASE("load: errors in exports and imports", "[config]") {
       {"accounts: { A { exports: [{service: b, latency: {sampling: 10}}] } }",
        "1:39: Latency subject required, but missing"},
       {"accounts: { A { exports: [{service: b, accounts: X}] } }",
-       "1:39: interface conversion: interface {} is string, not []interface {}"},
+       "1:39: interface conversion: interface {} is string, not []interface {}; write a list in [ ]"},
       {"accounts: { A { imports: 1 } }", "1:16: Imports should be an array, got int64"},
       {"accounts: { A { imports: [{service: 1}] } }",
        "1:27: Service entry should be an account map, got int64"},
@@ -399,7 +399,7 @@ TEST_CASE("load: imports find their exports and form no cycle", "[config]") {
 TEST_CASE("validate: users and accounts that others name exist", "[config]") {
   server_options o;
   o.system_account = "S";
-  CHECK(validate(o).error().context == "error resolving system account: account missing");
+  CHECK(validate(o).error().context.starts_with("error resolving system account: account missing; add \""));
   o.accounts.push_back({});
   o.accounts[0].name = "S";
   CHECK(validate(o));

@@ -91,7 +91,7 @@ TEST_CASE("load: all problems come at once, sorted by place", "[config]") {
            "to a "
            "duration\n"
            "t.conf:2:1: unknown field \"foo\"\n"
-           "t.conf:3:1: interface conversion: interface {} is string, not int64\n"
+           "t.conf:3:1: interface conversion: interface {} is string, not int64; write a whole number, without quotes\n"
            "t.conf:4:1: max_payload value is too big\n"
            "t.conf:6:2: unknown field \"bar\"\n"
            "t.conf:7:1: write_timeout must be 'default', 'close' or 'retry'\n"

@@ -73,7 +73,7 @@ TEST_CASE("load: a login has a second more than the TLS handshake", "[config]") 
 
 TEST_CASE("load: what is wrong in a tls block is said in the server's words", "[config]") {
   CHECK(error_of("tls: true")
-        == "interface conversion: interface {} is bool, not map[string]interface {}");
+        == "interface conversion: interface {} is bool, not map[string]interface {}; write a block in { }");
   CHECK(error_of("tls { x: 1 }") == "error parsing tls config, unknown field \"x\"");
   CHECK(error_of("tls { key_file: 1 }")
         == "error parsing tls config, expected 'key_file' to be filename");
