@@ -40,8 +40,12 @@ result<std::string> pages::varz() {
   auto counts = request_counts();
   auto streams = source_.jetstream({});
   if (!streams) return streams.error();
+  auto gateways = source_.gateways(routed_interest::nothing);
+  if (!gateways) return gateways.error();
+  auto leafs = source_.leafs(routed_interest::nothing);
+  if (!leafs) return leafs.error();
   return render_varz({*node, *reactors, *cluster, measure(), counts, now_(),
-                      source_.pinned_account_fails(), streams->get()});
+                      source_.pinned_account_fails(), streams->get(), *gateways, *leafs});
 }
 
 result<std::string> pages::metrics(metrics_format format) {
@@ -109,7 +113,9 @@ result<std::string> pages::routez(const routez_options& options) {
 result<std::string> pages::gatewayz(const gatewayz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();
-  return render_gatewayz(options, *node, now_());
+  auto gateways = source_.gateways(options.shows_accounts() ? routed_interest::list : routed_interest::count);
+  if (!gateways) return gateways.error();
+  return render_gatewayz(options, node->server_id, *gateways, now_());
 }
 
 result<std::string> pages::leafz(const leafz_options& options) {

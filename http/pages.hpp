@@ -11,6 +11,7 @@
 
 #include "http/endpoints/accounts.hpp"
 #include "http/endpoints/connz.hpp"
+#include "http/endpoints/gatewayz.hpp"
 #include "http/endpoints/jsz.hpp"
 #include "http/endpoints/routez.hpp"
 #include "http/endpoints/subsz.hpp"

@@ -86,6 +86,8 @@ void write_tls(json_writer& w, const connection_snapshot& c, bool auth) {
   w.member_if("tls_first", c.tls_first);
 }
 
+} // namespace
+
 void write_connection(json_writer& w, const connection_snapshot& c, const connz_options& options,
                       wall_time now) {
   auto end = c.stop.value_or(now);
@@ -133,6 +135,8 @@ void write_connection(json_writer& w, const connection_snapshot& c, const connz_
   }
   w.end_object();
 }
+
+namespace {
 
 bool collides(const connection_snapshot& c, const std::string& filter) {
   return std::any_of(c.subs.begin(), c.subs.end(),

@@ -3,6 +3,7 @@
 
 #include "http/monitor_source.hpp"
 #include "http/query.hpp"
+#include "protocol/json/writer.hpp"
 
 #include <cstdint>
 #include <string>
@@ -54,6 +55,10 @@ result<connz_options> check_connz(connz_options options);
 
 /// What the source is to be asked for.
 connections_request connz_request(const connz_options& options);
+
+/// One connection, as an object.
+void write_connection(json_writer& w, const observe::connection_snapshot& c, const connz_options& options,
+                      observe::wall_time now);
 
 std::string render_connz(const connz_options& options, const observe::connections_snapshot& all,
                          const std::string& server_id, observe::wall_time now);

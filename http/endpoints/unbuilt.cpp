@@ -14,21 +14,6 @@ void write_empty(json_writer& w, const char* name, bool array) {
 
 } // namespace
 
-result<gatewayz_options> parse_gatewayz(const query& params) {
-  gatewayz_options out;
-  auto subs = params.get_subs();
-  if (!subs) return subs.error();
-  out.subs = subs->subjects;
-  out.subs_detail = subs->detail;
-  if (auto good =
-          read_flags<gatewayz_options>(params, out, {{"accs", &gatewayz_options::accounts}});
-      !good)
-    return good.error();
-  out.name = params.get("gw_name");
-  out.account = params.get("acc_name");
-  return out;
-}
-
 result<leafz_options> parse_leafz(const query& params) {
   leafz_options out;
   if (auto good = read_flags<leafz_options>(params, out, {{"subs", &leafz_options::subs}}); !good)
@@ -46,16 +31,6 @@ result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
     return good.error();
   out.filter = params.get("queues");
   return out;
-}
-
-std::string render_gatewayz(const gatewayz_options&, const observe::node_snapshot& node,
-                            wall_time now) {
-  return document([&](json_writer& w) {
-    w.member("server_id", node.server_id);
-    w.member("now", format_time(now));
-    write_empty(w, "outbound_gateways", false);
-    write_empty(w, "inbound_gateways", false);
-  });
 }
 
 std::string render_leafz(const leafz_options&, const observe::node_snapshot& node, wall_time now) {

@@ -10,14 +10,6 @@
 
 namespace troupe::http {
 
-struct gatewayz_options {
-  std::string name; // only this remote gateway
-  bool accounts = false;
-  std::string account; // only this account; implies `accounts`
-  bool subs = false;
-  bool subs_detail = false;
-};
-
 struct leafz_options {
   bool subs = false;
   std::string account; // empty: all
@@ -34,13 +26,10 @@ struct ipqueuesz_options {
 };
 
 /// An error is the text of a 400.
-result<gatewayz_options> parse_gatewayz(const query& params);
 result<leafz_options> parse_leafz(const query& params);
 raftz_options parse_raftz(const query& params);
 result<ipqueuesz_options> parse_ipqueuesz(const query& params);
 
-std::string render_gatewayz(const gatewayz_options& options, const observe::node_snapshot& node,
-                            observe::wall_time now);
 std::string render_leafz(const leafz_options& options, const observe::node_snapshot& node,
                          observe::wall_time now);
 /// Always the text of a 404: there is no group.

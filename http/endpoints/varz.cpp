@@ -1,5 +1,6 @@
 #include "http/endpoints/varz.hpp"
 
+#include <algorithm>
 #include <set>
 #include <string_view>
 
@@ -10,6 +11,7 @@
 #include "protocol/auth/claims_write.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/peer/route_url.hpp"
+#include "protocol/service_url.hpp"
 
 namespace troupe::http {
 
@@ -120,6 +122,93 @@ std::vector<std::string> route_addresses(const std::vector<std::string>& urls) {
   return out;
 }
 
+template <class Block>
+void write_write_limits(json_writer& w, const Block& block) {
+  w.member_if("write_deadline", block.write_deadline.count());
+  if (block.write_timeout != "default") w.member_if("write_timeout", block.write_timeout);
+}
+
+/// Of gateways and leaf nodes.
+template <class Block>
+void write_link_listener(json_writer& w, const Block& block, int port) {
+  w.member("host", block.host);
+  w.member("port", port);
+  w.member("auth_timeout", in_seconds(block.auth_timeout));
+  w.member("tls_timeout", block.tls ? in_seconds(block.tls->timeout) : 2.0);
+  w.member_if("tls_required", block.tls.has_value());
+}
+
+void write_gateway(json_writer& w, const observe::gateway_snapshot& state,
+                   const config::server_options& options) {
+  if (options.gateway.port == 0) return write_empty(w, "gateway");
+  const config::gateway_options own = config::gateway_with_defaults(options);
+  w.key("gateway");
+  w.begin_object();
+  w.member("name", own.name);
+  write_link_listener(w, own, state.listen_port);
+  w.member_if("tls_verify", own.tls.has_value());
+  w.member_if("advertise", own.advertise);
+  w.member_if("connect_retries", own.connect_retries);
+  if (!own.gateways.empty()) {
+    w.key("gateways");
+    w.begin_array();
+    for (const config::remote_gateway_options& remote : own.gateways) {
+      const auto known = std::ranges::find(state.remotes, remote.name, &observe::remote_gateway_snapshot::name);
+      w.begin_object();
+      w.member("name", remote.name);
+      if (remote.tls) w.member("tls_timeout", in_seconds(remote.tls->timeout));
+      w.member_if("urls", known != state.remotes.end() ? known->urls : route_addresses(remote.urls));
+      w.end_object();
+    }
+    w.end_array();
+  }
+  w.member_if("reject_unknown", own.reject_unknown);
+  write_write_limits(w, options.gateway);
+  if (state.cert_not_after) w.member("tls_cert_not_after", format_time(*state.cert_not_after));
+  w.end_object();
+}
+
+void write_ocsp_verify(json_writer& w, const std::optional<config::tls_options>& tls) {
+  w.member_if("tls_ocsp_peer_verify", tls && tls->ocsp_peer && tls->ocsp_peer->verify);
+}
+
+void write_leaf_remote(json_writer& w, const config::leaf_remote_options& remote) {
+  std::vector<std::string> urls;
+  for (const std::string& url : remote.urls)
+    urls.push_back(shown_url(url, config::default_leaf_port));
+  w.begin_object();
+  w.member("local_account", remote.account.empty() ? config::global_account : remote.account);
+  if (remote.tls) w.member("tls_timeout", in_seconds(remote.tls->timeout));
+  w.member_if("urls", route_addresses(urls));
+  if (!remote.deny_exports.empty() || !remote.deny_imports.empty()) {
+    w.key("deny");
+    w.begin_object();
+    w.member_if("exports", remote.deny_exports);
+    w.member_if("imports", remote.deny_imports);
+    w.end_object();
+  }
+  write_ocsp_verify(w, remote.tls);
+  w.end_object();
+}
+
+void write_leaf(json_writer& w, const observe::leaf_snapshot& state, const config::server_options& options) {
+  const config::leaf_options& own = options.leafnodes;
+  w.key("leaf");
+  w.begin_object();
+  if (own.port != 0) write_link_listener(w, own, state.port);
+  w.member_if("tls_verify", own.tls && own.tls->verify);
+  if (!own.remotes.empty()) {
+    w.key("remotes");
+    w.begin_array();
+    for (const config::leaf_remote_options& remote : own.remotes)
+      write_leaf_remote(w, remote);
+    w.end_array();
+  }
+  write_ocsp_verify(w, own.tls);
+  write_write_limits(w, own);
+  w.end_object();
+}
+
 void write_cluster(json_writer& w, const observe::cluster_snapshot& cluster,
                    const config::server_options& options) {
   w.key("cluster");
@@ -135,8 +224,9 @@ void write_cluster(json_writer& w, const observe::cluster_snapshot& cluster,
     w.member_if("tls_required", own.tls.has_value());
     w.member_if("tls_verify", own.tls.has_value());
     w.member("pool_size", own.pool_size);
-    w.member_if("write_deadline", options.cluster.write_deadline.count());
-    if (own.write_timeout != "default") w.member_if("write_timeout", own.write_timeout);
+    write_write_limits(w, options.cluster);
+  } else {
+    w.member_if("name", options.gateway.name);
   }
   w.end_object();
 }
@@ -156,8 +246,9 @@ void write_limits(json_writer& w, const varz_view& view, const config::server_op
   w.member("max_payload", o.max_payload);
   w.member("max_pending", o.max_pending);
   write_cluster(w, view.cluster, o);
-  for (auto block : {"gateway", "leaf", "mqtt"})
-    write_empty(w, block);
+  write_gateway(w, view.gateways, o);
+  write_leaf(w, view.leafs, o);
+  write_empty(w, "mqtt");
   write_websocket(w, node, o.websocket);
   if (view.jetstream != nullptr) write_jetstream_block(w, *view.jetstream);
   else write_empty(w, "jetstream");
@@ -192,7 +283,7 @@ void write_process(json_writer& w, const varz_view& view) {
 }
 
 void write_traffic(json_writer& w, const observe::reactor_snapshot& sum,
-                   const observe::cluster_snapshot& cluster) {
+                   const observe::cluster_snapshot& cluster, size_t leafs) {
   w.member("connections", sum.connections);
   w.member("total_connections", sum.total_connections);
   std::set<std::string_view> remotes;
@@ -200,7 +291,7 @@ void write_traffic(json_writer& w, const observe::reactor_snapshot& sum,
     remotes.insert(route.remote_id);
   w.member("routes", cluster.routes.size());
   w.member("remotes", remotes.size());
-  w.member("leafnodes", 0);
+  w.member("leafnodes", leafs);
   w.member("in_msgs", sum.in_msgs);
   w.member("in_bytes", sum.in_bytes);
   w.member("in_client_msgs", sum.in_client_msgs);
@@ -229,7 +320,7 @@ std::string render_varz(const varz_view& view) {
     write_identity(w, view.node, options);
     write_limits(w, view, options);
     write_process(w, view);
-    write_traffic(w, sum, view.cluster);
+    write_traffic(w, sum, view.cluster, view.leafs.links.size());
     write_map(w, "http_req_stats", view.http_req_stats);
     w.member("config_load_time", format_time(view.node.config_load_time));
     w.member("config_digest", options.config_digest);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/observe/leaf_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "config/feature_flags.hpp"
 
@@ -31,6 +33,8 @@ struct varz_view {
   observe::wall_time now;
   uint64_t pinned_account_fails = 0;
   const observe::jetstream_snapshot* jetstream = nullptr;
+  const observe::gateway_snapshot& gateways;
+  const observe::leaf_snapshot& leafs;
 };
 
 std::string render_varz(const varz_view& view);
