@@ -21,6 +21,12 @@ inline constexpr uint8_t gossip_usual = 0;
 inline constexpr uint8_t gossip_disabled = 1;
 inline constexpr uint8_t gossip_forced = 2;
 
+/// `gateway_command`: the INFO is about a third cluster, or it brackets the whole interest of the
+/// account in `gateway_payload`, which is in interest-only mode from then on.
+inline constexpr uint8_t gateway_gossip = 1;
+inline constexpr uint8_t gateway_interest_begins = 2;
+inline constexpr uint8_t gateway_interest_complete = 3;
+
 /// `proto` of servers that trace messages from others.
 inline constexpr int32_t trace_protocol = 3;
 
