@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/main/banner.hpp"
+#include "actors/main/operator_commands.hpp"
 #include "actors/main/process_title.hpp"
 #include "actors/main/process_windows.hpp"
 #include "actors/main/send_signal.hpp"
@@ -103,6 +104,7 @@ public:
       log::info("Listening for client connections on {}", join_host_port(options().host, node_.client_port()));
       if (options().proxy_protocol) log::info("PROXY protocol enabled for client connections");
       log_tls(options());
+      windows_.start_background();
       windows_.write_ports_file(options());
       log::info("Server is ready");
       service_.ready([this] { return static_cast<bool>(node_.subscriptions({})); },
@@ -201,6 +203,7 @@ int main(int argc, char** argv) {
   std::vector<std::string> args(argv + 1, argv + argc);
   hide_arguments(argc, argv);
   if (!args.empty() && args[0] == "store") return run_store_command(std::span{args}.subspan(1));
+  if (const auto code = run_operator_command(args)) return *code;
   config::cli_result cli = config::parse_command_line(args, environment());
   if (!cli.output.empty()) std::fputs(cli.output.c_str(), stdout);
   if (!cli.diagnostics.empty()) std::fputs(cli.diagnostics.c_str(), stderr);

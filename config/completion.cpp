@@ -2,6 +2,7 @@
 
 #include "config/cli.hpp"
 #include "config/flag_help.hpp"
+#include "config/subcommands.hpp"
 
 #include <map>
 
@@ -22,6 +23,7 @@ flag_values_help values_of(const flag_help& flag) {
   if (flag.value == "<dir>") return {completes::folders};
   if (flag.value.starts_with("<signal>"))
     return {completes::words, "ldm stop quit term reopen reload"};
+  if (flag.value == "<order>") return {completes::words, top_orders};
   if (flag.value == "<format>") return {completes::words, "text json"};
   return {};
 }
@@ -76,48 +78,72 @@ std::string zsh_values(const flag_help& flag) {
   return flag.value.empty() ? "" : ":" + name + ": ";
 }
 
-} // namespace
-
-std::string bash_completion() {
-  std::string all, cases;
+/// A `case` that completes the values of these flags, and else the flags and `words`.
+std::string bash_flags(const std::vector<flag_help>& flags, std::string words) {
+  std::string out = "    case $flag in\n";
   std::map<std::string, std::vector<std::string>> by_values;
-  for (auto& flag : list_flags(help_text())) {
-    all += " " + joined(flag.spellings, " ");
+  for (auto& flag : flags) {
+    words += " " + joined(flag.spellings, " ");
     if (flag.value.empty()) continue;
     auto& same = by_values[bash_values(values_of(flag))];
     same.insert(same.end(), flag.spellings.begin(), flag.spellings.end());
   }
-  for (auto& [values, flags] : by_values)
-    cases += "    " + joined(flags, " | ") + ") " + values + " ;;\n";
-  return R"(# shellcheck shell=bash
-# Completion of troupe's command line.
-_troupe() {
-  local cur=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]}
-  # "--flag=value" comes as three words.
-  if [[ $cur == = ]]; then
-    cur=
-  elif [[ $flag == = ]]; then
-    flag=${COMP_WORDS[COMP_CWORD - 2]}
-  fi
-  case $flag in
-)" + cases
-         + "    *) mapfile -t COMPREPLY < <(compgen -W \"" + all.substr(1) + R"(" -- "$cur") ;;
-  esac
-}
-complete -F _troupe troupe nats-server
-)";
+  for (auto& [values, names] : by_values)
+    out += "      " + joined(names, " | ") + ") " + values + " ;;\n";
+  return out + "      *) " + bash_values({completes::words, words}) + " ;;\n    esac ;;\n";
 }
 
-std::string zsh_completion() {
-  std::string out = "#compdef troupe nats-server\n\n_arguments";
-  for (auto& flag : list_flags(help_text())) {
+std::string zsh_flags(const std::vector<flag_help>& flags) {
+  std::string out = "_arguments";
+  for (auto& flag : flags) {
     const auto text = "[" + zsh_text(flag.doc) + "]" + zsh_values(flag) + "'";
     if (flag.spellings.size() == 1) out += " \\\n  '" + flag.spellings[0] + text;
     else
       out += " \\\n  '(" + joined(flag.spellings, " ") + ")'{" + joined(flag.spellings, ",") + "}'"
              + text;
   }
-  return out + "\n";
+  return out;
+}
+
+std::string subcommand_names() {
+  std::vector<std::string> names;
+  for (auto& command : subcommands())
+    names.push_back(command.name);
+  return joined(names, " ");
+}
+
+} // namespace
+
+std::string bash_completion() {
+  std::string cases;
+  for (auto& command : subcommands())
+    cases += "  " + command.name + ")\n    compopt -o default 2>/dev/null\n"
+             + bash_flags(command.flags, command.verbs + " --help");
+  return R"(# shellcheck shell=bash
+# Completion of troupe's command line.
+_troupe() {
+  local cur=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]} command='' commands=''
+  # "--flag=value" comes as three words.
+  if [[ $cur == = ]]; then
+    cur=
+  elif [[ $flag == = ]]; then
+    flag=${COMP_WORDS[COMP_CWORD - 2]}
+  fi
+  if ((COMP_CWORD > 1)); then command=${COMP_WORDS[1]}; else commands=')"
+         + subcommand_names() + "'; fi\n  case $command in\n" + cases + "  *)\n"
+         + bash_flags(list_flags(help_text()), "$commands") + R"(  esac
+}
+complete -F _troupe troupe nats-server
+)";
+}
+
+std::string zsh_completion() {
+  std::string out = "#compdef troupe nats-server\n\n((CURRENT > 2)) && case $words[2] in\n";
+  for (auto& command : subcommands())
+    out += command.name + ") " + zsh_flags(command.flags) + " \\\n  '1: :'"
+           + (command.verbs.empty() ? "" : " '2:command:(" + command.verbs + ")'")
+           + " '*:argument:_files'; return ;;\n";
+  return out + "esac\n\n" + zsh_flags(list_flags(help_text())) + " \\\n  '1::command:(" + subcommand_names() + ")'\n";
 }
 
 } // namespace troupe::config

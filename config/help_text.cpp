@@ -52,7 +52,6 @@ Logging Options:
         --trace_connections <list>   Trace some only: cid:7,account:A,user:app,name:svc,ip:::1
 
 JetStream Options:
-    (not built yet: accepted with a warning, without effect)
     -js, --jetstream                 Enable JetStream
     -sd, --store_dir <dir>           Store streams in this directory
 
@@ -69,7 +68,6 @@ TLS Options:
         --tlscacert <file>           Authorities that clients' certificates are checked against
 
 Cluster Options:
-    (not built yet: accepted with a warning, without effect)
         --routes <rurl-1, rurl-2>    Servers to connect to
         --cluster <cluster-url>      Listen for the other servers of the cluster here
         --cluster_name <string>      Name of the cluster (default: made up)
@@ -87,7 +85,11 @@ Common Options:
         --help_tls                   Show help on TLS
         --help_config                Show all options of the configuration file, as a page
 
-`troupe store --help` shows how to check, dump and import the streams of a stopped server.
+Commands, each with its own --help:
+  troupe reload    Reload the configuration of a running server and print the result
+  troupe status    Show the problems, figures, peers and links of a server
+  troupe top       Show problems, rates and connections until interrupted
+  troupe store     Check, dump or import the streams of a stopped server
 
 )";
 

@@ -3,6 +3,7 @@
 #include "config/cli.hpp"
 #include "config/flag_help.hpp"
 #include "config/reference_page.hpp"
+#include "config/subcommands.hpp"
 #include "config/version.hpp"
 #include "protocol/text.hpp"
 
@@ -43,8 +44,9 @@ constexpr std::string_view command_intro = R"(.SH SYNOPSIS
 .B troupe
 .RI [ options ]
 .br
-.B troupe store
-.I command
+.B troupe
+.BR reload | status | top | store
+.RI [ arguments ]
 .SH DESCRIPTION
 .B troupe
 is a messaging server that speaks NATS. It takes the flags and configuration files of nats\-server.
@@ -94,8 +96,8 @@ Clients on port 4222, monitoring on 8222.
 .B troupe \-t \-c my.conf
 Is this configuration file right?
 .TP
-.B troupe \-\-signal reload
-Have the running server read its file again.
+.B troupe reload
+Have the running server read its file again, and see whether it did.
 .SH SEE ALSO
 .BR troupe.conf (5)
 )";
@@ -171,6 +173,13 @@ std::string command_manual() {
     if (flag.group != group) out += ".SS " + plain_roff(flag.group) + "\n";
     group = flag.group;
     out += flag_entry(flag);
+  }
+  out += ".SH COMMANDS\n";
+  for (const subcommand& command : subcommands()) {
+    out += ".SS troupe " + command.name + " " + plain_roff(command.arguments) + "\n"
+           + plain_roff(command.summary + ".\n" + command.description);
+    for (auto& flag : command.flags)
+      out += flag_entry(flag);
   }
   return out + std::string(command_rest);
 }

@@ -7,12 +7,14 @@
 
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/result.hpp"
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -54,10 +56,28 @@ struct reload_outcomes {
   bool last_failed = false;
 };
 
+struct certificate_facts {
+  std::string use; // client, websocket, route, leafnode, gateway
+  std::string file;
+  std::chrono::sys_seconds not_after; // the earliest of its chain
+};
+
+/// What is known without asking a reactor. A limit or size of 0 is unknown.
+struct process_facts {
+  uint64_t descriptors = 0, descriptors_max = 0;
+  uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
+  uint64_t log_lines_lost = 0;
+  std::vector<certificate_facts> certificates;
+  observe::incident_table incidents;
+};
+
 class monitor_source {
 public:
   virtual ~monitor_source() = default;
   virtual reload_outcomes reloads() { return {}; }
+  virtual process_facts process() { return {}; }
+  /// What these servers of the cluster answer to STATUSZ or STATSZ, by their ids.
+  virtual std::map<std::string, std::string> ask_peers(const std::vector<std::string>&) { return {}; }
   /// Logins refused because their accounts are not pinned.
   virtual uint64_t pinned_account_fails() { return 0; }
   virtual result<observe::node_snapshot> node(const accounts_request& accounts = {}) = 0;

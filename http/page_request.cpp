@@ -158,6 +158,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (page == "RAFTZ") return answer(in, read_raftz, from, &pages::raftz);
   if (page == "EXPVARZ") return as_answer(from.expvarz());
   if (page == "ACTORZ") return as_answer(from.actorz());
+  if (page == "STATUSZ") return as_answer(from.statusz({}));
   if (page == "HEALTHZ")
     return answer(in, read_healthz, [&](const health_request& request) {
       return result<std::string>(render_healthz(from.healthz(request), true));

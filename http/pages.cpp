@@ -67,7 +67,7 @@ result<std::string> pages::metrics(metrics_format format) {
   auto counts = request_counts();
   return render_metrics(
       {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads(),
-       streams->get()},
+       streams->get(), status().get()},
       format);
 }
 
@@ -160,6 +160,23 @@ result<std::string> pages::actorz() {
   if (!streams) streams = source_.jetstream({jetstream_depth::statuses}); // a reactor is stuck
   if (streams && *streams) root->children.push_back(stream_actors(**streams));
   return render_actorz(*root, node->server_id, now_());
+}
+
+result<std::string> pages::statusz(const statusz_options& options) {
+  auto node = source_.node();
+  if (!node) return node.error();
+  const auto current = status();
+  auto reactors = source_.reactors();
+  if (!reactors) return reactors.error();
+  auto streams = source_.jetstream({});
+  statusz_view view{*node, *current, {}, measure(), streams ? *streams : nullptr, {}, now_()};
+  for (const auto& reactor : *reactors)
+    view.totals += reactor;
+  std::vector<std::string> peers;
+  for (const link_state& link : current->evidence.links)
+    if (options.peers && link.kind == "route" && link.connections > 0) peers.push_back(link.server_id);
+  if (!peers.empty()) view.peer_answers = source_.ask_peers(peers);
+  return render_statusz(options, view);
 }
 
 observe::health_snapshot pages::healthz(const health_request& request) {

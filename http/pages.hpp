@@ -19,6 +19,7 @@
 #include "http/monitor_source.hpp"
 #include "http/open_metrics.hpp"
 #include "http/process_usage.hpp"
+#include "http/status/statusz.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -49,6 +50,8 @@ public:
   result<std::string> raftz(const raftz_options& options);
   result<std::string> ipqueuesz(const ipqueuesz_options& options);
   result<std::string> actorz();
+  result<std::string> statusz(const statusz_options& options);
+  std::shared_ptr<const node_status> status() { return board_.current(now_()); }
   result<std::string> metrics(metrics_format format);
   /// Health is never an error: the page says what is wrong, with a status code of HTTP.
   observe::health_snapshot healthz(const health_request& request);
@@ -66,6 +69,7 @@ private:
 
   monitor_source& source_;
   clock now_;
+  status_board board_{source_};
   mutable std::mutex mutex_; // of what follows
   usage_meter usage_;
   std::map<std::string, uint64_t> counts_;

@@ -1,6 +1,9 @@
 #include "http/render.hpp"
 
+#include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
+
+#include <fmt/core.h>
 
 namespace troupe::http {
 
@@ -12,6 +15,19 @@ std::string format_rtt(nanoseconds span) {
   using namespace std::chrono;
   if (span > microseconds{1} && span < milliseconds{1}) span = duration_cast<microseconds>(span);
   return go_duration_text(span.count());
+}
+
+std::string format_bytes(double bytes) {
+  constexpr const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+  size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < std::size(units); ++unit) bytes /= 1024;
+  return fmt::format("{:.{}f} {}", bytes, unit == 0 ? 0 : 1, units[unit]);
+}
+
+bool matches_search(std::string_view search, std::initializer_list<std::string_view> texts) {
+  return search.empty() || std::ranges::any_of(texts, [&](std::string_view text) {
+           return text.size() >= search.size() && lower_case(text).find(lower_case(search)) != text.npos;
+         });
 }
 
 std::string document(const std::function<void(json_writer&)>& body) {

@@ -23,6 +23,12 @@ std::string format_uptime(nanoseconds span);
 /// A round trip as /connz shows it: whole microseconds below a millisecond.
 std::string format_rtt(nanoseconds span);
 
+/// "512 B", "1.5 MiB".
+std::string format_bytes(double bytes);
+
+/// The parameter `search`: whether one of the texts contains it, whatever the case of ASCII letters.
+bool matches_search(std::string_view search, std::initializer_list<std::string_view> texts);
+
 /// One indented object, its members written by `body`.
 std::string document(const std::function<void(json_writer&)>& body);
 

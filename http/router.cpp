@@ -108,6 +108,9 @@ response subsz(pages& from, const query& q) { return answer(from, q, parse_subsz
 response leafz(pages& from, const query& q) { return answer(from, q, parse_leafz, &pages::leafz); }
 response jsz(pages& from, const query& q) { return answer(from, q, parse_jsz, &pages::jsz); }
 
+response statusz(pages& from, const query& q) {
+  return answer(from, q, parse_statusz, &pages::statusz);
+}
 response routez(pages& from, const query& q) {
   return answer(from, q, parse_routez, &pages::routez);
 }
@@ -160,6 +163,7 @@ constexpr route routes[] = {
     {"/debug/vars", nullptr, expvarz},
     {"/expvarz", nullptr, expvarz},
     {"/actorz", "/actorz", actorz},
+    {"/statusz", "/statusz", statusz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
 

@@ -4,6 +4,7 @@
 #include <unordered_map>
 
 #include "actors/main/build_commit.hpp"
+#include "actors/main/process_survey.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
 #include "actors/session/node_context.hpp"
@@ -216,6 +217,20 @@ void monitor_bridge::note_failure(const std::string& why) {
   std::lock_guard lock(mutex_);
   ++failures_;
   last_failure_ = why;
+}
+
+void monitor_bridge::note_certificates(const config::server_options& options) {
+  auto read = read_certificates(options);
+  std::lock_guard lock(mutex_);
+  certificates_ = std::move(read);
+}
+
+http::process_facts monitor_bridge::process() {
+  const auto streams = node_.streams({});
+  http::process_facts facts = survey_process(streams && *streams ? (*streams)->directory : "");
+  std::lock_guard lock(mutex_);
+  facts.certificates = certificates_;
+  return facts;
 }
 
 http::reload_outcomes monitor_bridge::reloads() {

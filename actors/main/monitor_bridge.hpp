@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/main/peer_poll.hpp"
 #include "actors/node/node.hpp"
 #include "actors/routing/account.hpp"
 #include "http/monitor_source.hpp"
@@ -28,6 +29,12 @@ public:
   http::reload_outcomes reloads() override;
   uint64_t pinned_account_fails() override { return node_.unpinned_logins(); }
   observe::health_snapshot health(const http::health_request& q) override;
+  http::process_facts process() override;
+  std::map<std::string, std::string> ask_peers(const std::vector<std::string>& ids) override {
+    return peers_.ask(node_.context(), ids);
+  }
+  /// When these options take effect. Any thread.
+  void note_certificates(const config::server_options& options);
   void set_monitor_port(int port) { monitor_port_ = port; }
   /// A request made the monitor throw: for /actorz. Any thread.
   void note_failure(const std::string& why);
@@ -39,7 +46,9 @@ private:
   class node& node_;
   std::atomic<int> monitor_port_;
   observe::wall_time start_;
+  peer_poll peers_;
   std::mutex mutex_;  // of what follows
+  std::vector<http::certificate_facts> certificates_;
   uint64_t failures_ = 0;
   std::string last_failure_;
 };

@@ -1,5 +1,7 @@
 #include "actors/main/process_windows.hpp"
 
+#include <condition_variable>
+
 #include "actors/main/profile_hooks.hpp"
 #include "actors/main/subject_warnings.hpp"
 #include "actors/observe/logger.hpp"
@@ -24,6 +26,19 @@ result<void> check_monitor(const config::server_options& o) {
 
 bool same_address(const http::monitor_config& a, const http::monitor_config& b) {
   return a.host == b.host && a.port == b.port && static_cast<bool>(a.tls) == static_cast<bool>(b.tls);
+}
+
+void survey_periodically(const std::stop_token& stop, http::pages& pages) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any pause;
+  while (!pause.wait_for(lock, stop, http::survey_interval, [&] { return stop.stop_requested(); })) {
+    try {
+      pages.status();
+    } catch (const std::exception& e) {
+      log::error("The survey of problems failed: {}", e.what());
+    }
+  }
 }
 
 } // namespace
@@ -85,6 +100,7 @@ result<void> process_windows::open(const config::server_options& o) {
   std::lock_guard lock(mutex_);
   if (!o.pid_file.empty())
     if (auto ok = write_pid_file(o.pid_file); !ok) return ok.error();
+  bridge_.note_certificates(o);
   if (auto ok = open_profiler(o); !ok) return ok;
   if (auto ok = check_monitor(o); !ok) return ok;
   const http::monitor_config config = monitor_config_of(o);
@@ -136,6 +152,7 @@ void process_windows::commit(const reload_plan& plan, monitor_ptr fresh,
                              const http::monitor_config& config, bool replace) {
   std::lock_guard lock(mutex_);
   if (closed_) return;
+  bridge_.note_certificates(plan.options);
   if (replace && !fresh && config.port != 0) { // other paths at the same address
     http::monitor_config same = config;
     if (monitor_) same.port = monitor_->port();
@@ -152,7 +169,23 @@ void process_windows::commit(const reload_plan& plan, monitor_ptr fresh,
   write_ports_file(plan.options);
 }
 
+void process_windows::start_background() {
+  const auto listening = reloads_.start([this]() -> result<std::string> {
+    if (auto done = node_.reload(); !done) return done.error();
+    return node_.options()->config_digest;
+  });
+  if (!listening)
+    log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
+  try {
+    surveys_ = std::jthread(survey_periodically, std::ref(pages_));
+  } catch (const std::system_error& e) {
+    log::warn("Problems are noticed only when monitoring asks for them: {}", e.what());
+  }
+}
+
 void process_windows::close_monitor() {
+  reloads_.stop();  // without the lock, which a reload takes
+  surveys_ = {};
   std::lock_guard lock(mutex_);
   closed_ = true;
   if (monitor_) monitor_->stop();

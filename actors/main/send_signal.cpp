@@ -12,11 +12,20 @@
 #include <fstream>
 #include <vector>
 
+#include "config/subcommands.hpp"
+
 namespace troupe {
 
 namespace {
 
 bool is_server_name(const std::string& name) { return name == "nats-server" || name == "troupe"; }
+
+/// `troupe top` in another terminal is no server.
+bool runs_subcommand(const std::filesystem::path& process) {
+  std::ifstream words(process / "cmdline");
+  std::string word;
+  return std::getline(words, word, '\0') && std::getline(words, word, '\0') && config::find_subcommand(word);
+}
 
 /// Processes whose program is a NATS server, ours included under either name; not this one.
 std::vector<pid_t> running_servers() {
@@ -30,7 +39,7 @@ std::vector<pid_t> running_servers() {
     std::ifstream comm(entry.path() / "comm");
     std::string name;
     std::getline(comm, name);
-    if (is_server_name(name)) found.push_back(pid);
+    if (is_server_name(name) && !runs_subcommand(entry.path())) found.push_back(pid);
   }
   std::sort(found.begin(), found.end());
   return found;
@@ -44,7 +53,7 @@ std::string cannot_signal(const config::signal_request& request, pid_t pid) {
 
 } // namespace
 
-result<void> send_signal(const config::signal_request& request) {
+result<std::vector<pid_t>> find_servers(const config::signal_request& request) {
   std::vector<pid_t> targets;
   if (!request.pid.empty() && !request.is_prefix) {
     pid_t pid = 0;
@@ -65,8 +74,14 @@ result<void> send_signal(const config::signal_request& request) {
     }
     if (targets.empty()) return error{errc::not_found, "no nats-server processes running"};
   }
+  return targets;
+}
+
+result<void> send_signal(const config::signal_request& request) {
+  const auto targets = find_servers(request);
+  if (!targets) return targets.error();
   std::string failures; // one line each, also before the first, as the NATS server prints them
-  for (pid_t pid : targets)
+  for (pid_t pid : *targets)
     if (::kill(pid, request.number) != 0) failures += cannot_signal(request, pid);
   if (!failures.empty()) return error{errc::unavailable, failures};
   return {};

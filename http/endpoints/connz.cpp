@@ -149,6 +149,7 @@ connections choose(const connz_options& options, const observe::connections_snap
   auto wanted = [&](const connection_snapshot& c) {
     return (options.cid == 0 || c.cid == options.cid)
            && (options.user.empty() || c.authorized_user == options.user)
+           && matches_search(options.search, {c.name, c.ip, c.authorized_user, c.account, c.name_tag, c.reason})
            && (options.mqtt_client.empty() || c.mqtt_client == options.mqtt_client);
   };
   if (options.state != connection_state::closed)
@@ -196,6 +197,7 @@ result<connz_options> parse_connz(const query& params) {
   out.limit = *limit;
   out.cid = *cid;
   out.state = *state;
+  out.search = params.get("search");
   out.user = params.get("user");
   out.account = params.get("acc");
   out.mqtt_client = params.get("mqtt_client");

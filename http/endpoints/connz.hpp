@@ -42,6 +42,7 @@ struct connz_options {
   std::string account;
   std::string mqtt_client;
   std::string filter_subject; // only connections with a subscription that collides; needs `account`
+  std::string search;         // ours: a part of name, address, user, account or reason
 };
 
 /// Reads the parameters of a page; an error is the text of a 400.

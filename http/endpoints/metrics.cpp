@@ -2,6 +2,7 @@
 
 #include "config/version.hpp"
 #include "http/endpoints/stream_metrics.hpp"
+#include "http/status/status_metrics.hpp"
 
 #include <algorithm>
 #include <array>
@@ -258,6 +259,7 @@ std::string render_metrics(const metrics_view& view, metrics_format format) {
   metrics_writer w(format);
   write_node(w, view);
   write_reloads(w, view.reloads);
+  if (view.status != nullptr) write_status_metrics(w, *view.status);
   write_per_reactor(w, view);
   reactor_snapshot sum;
   for (auto& reactor : view.reactors)

@@ -17,6 +17,8 @@ namespace troupe::http {
 /// At most so many accounts have figures of their own; the others are counted.
 inline constexpr size_t metrics_accounts_max = 1000;
 
+struct node_status;
+
 struct metrics_view {
   const observe::node_snapshot& node;
   const std::vector<observe::reactor_snapshot>& reactors;
@@ -28,6 +30,7 @@ struct metrics_view {
   const std::map<std::string, uint64_t>& requests;
   reload_outcomes reloads = {};
   const observe::jetstream_snapshot* jetstream = nullptr;
+  const node_status* status = nullptr;
 };
 
 std::string render_metrics(const metrics_view& view, metrics_format format = metrics_format::open_metrics);

@@ -21,6 +21,7 @@ result<subsz_options> parse_subsz(const query& params) {
   out.offset = *offset;
   out.limit = *limit;
   out.account = params.get("acc");
+  out.search = params.get("search");
   out.test = params.get("test");
   return check_subsz(std::move(out));
 }
@@ -39,7 +40,9 @@ std::string render_subsz(const subsz_options& options, const observe::subs_snaps
   std::vector<const observe::sub_snapshot*> chosen;
   if (options.subs)
     for (auto& sub : all.subs)
-      if (options.test.empty() || matches_filter(options.test, sub.subject)) chosen.push_back(&sub);
+      if ((options.test.empty() || matches_filter(options.test, sub.subject))
+          && matches_search(options.search, {sub.subject, sub.queue, sub.account}))
+        chosen.push_back(&sub);
   // The same order at every call, so that pages fit together.
   std::sort(chosen.begin(), chosen.end(), [](auto a, auto b) {
     return std::tie(a->cid, a->sid, a->subject) < std::tie(b->cid, b->sid, b->subject);

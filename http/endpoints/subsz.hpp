@@ -14,6 +14,7 @@ struct subsz_options {
   int64_t limit = 1024;
   std::string account;
   std::string test; // only subscriptions that a publish to this subject would reach
+  std::string search = {}; // ours: a part of subject, queue group or account
 };
 
 result<subsz_options> parse_subsz(const query& params);

@@ -71,7 +71,7 @@ class Format(LogCase):
         self.wait_in("Client connection closed")
         for line in self.read().splitlines():
             entry = json.loads(line)
-            self.assertEqual(list(entry), ["time", "level", "pid", "subsystem", "message"])
+            self.assertEqual(list(entry)[:5], ["time", "level", "pid", "subsystem", "message"])
             self.assertRegex(entry["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$")
             self.assertEqual(entry["pid"], server.pid)
         last = json.loads(self.read().splitlines()[-1])

@@ -1,5 +1,6 @@
 """Drives a headless Chromium over its debugging pipe: JSON messages, each ended by a zero byte."""
 
+import base64
 import json
 import os
 import select
@@ -8,8 +9,9 @@ import signal
 import subprocess
 import tempfile
 import time
+import unittest
 
-from .server import Timeout, die_with_parent, wait_until
+from .server import Timeout, die_with_parent, server_binary, wait_until
 
 NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable")
 
@@ -17,6 +19,14 @@ NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable"
 def find():
     """The browser's path, or None."""
     return os.environ.get("CHROMIUM") or next(filter(None, map(shutil.which, NAMES)), None)
+
+
+def require() -> None:
+    """Skips the test unless it should drive a browser."""
+    if os.environ.get("WIRE_SANITIZED"):
+        raise unittest.SkipTest("the browser's side is the same in every build")
+    if not find():
+        raise unittest.SkipTest("no Chromium on this machine (apt-get install chromium)")
 
 
 class Browser:
@@ -108,6 +118,31 @@ class Browser:
 
     def screenshot(self):
         return self._call("Page.captureScreenshot", format="png")["data"]
+
+    def save(self, name: str) -> None:
+        """A screenshot in the folder of the server's binary."""
+        with open(os.path.join(os.path.dirname(server_binary()), f"ui-{name}.png"), "wb") as f:
+            f.write(base64.b64decode(self.screenshot()))
+
+    def emulate(self, width: int, height: int, scheme: str = "light") -> None:
+        self._call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+        self._call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+
+    def press(self, *keys: str) -> None:
+        for key in keys:
+            code, text = {"Enter": (13, "\r"), "Tab": (9, "")}.get(key, (0, key))
+            self._call("Input.dispatchKeyEvent", type="keyDown", key=key, text=text, windowsVirtualKeyCode=code)
+            self._call("Input.dispatchKeyEvent", type="keyUp", key=key, windowsVirtualKeyCode=code)
+
+    def shows(self, selector: str, *texts: str) -> None:
+        """Waits until an element has all these texts."""
+        self.wait(f"[...document.querySelectorAll({json.dumps(selector)})]"
+                  f".some((e) => {json.dumps(texts)}.every((text) => e.innerText.includes(text)))", f"{texts} in {selector}")
+
+    def follow(self, text: str) -> None:
+        """Activates the first link or button that begins with the text, by keyboard."""
+        self.wait(f"[...document.querySelectorAll('a, button')].some((a) => a.innerText.startsWith({json.dumps(text)}) && !a.focus())", text)
+        self.press("Enter")
 
     def close(self):
         if self.process.poll() is None:

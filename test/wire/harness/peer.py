@@ -21,12 +21,6 @@ def _build(folder: str) -> None:
                    stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
 
 
-def _unpack(folder: str) -> None:
-    subprocess.run(["apt-get", "download", "-qq", _PACKAGE], cwd=folder, check=True, capture_output=True, timeout=60)
-    (package,) = glob.glob(os.path.join(folder, f"{_PACKAGE}_*.deb"))
-    subprocess.run(["dpkg", "-x", package, folder], check=True, capture_output=True, timeout=60)
-
-
 @functools.lru_cache(maxsize=None)
 def recent_go_server() -> str | None:
     """NATS_SERVER, the one in PATH, or one built once for all tests. Unlike Debian's 2.9 it has pools, S2 and traces."""
@@ -52,7 +46,7 @@ def debian_go_server() -> str | None:
     if not shutil.which("apt-get"):
         return None
     try:
-        folder = toolbox.installed(toolbox.cache("nats-server"), _unpack)
+        folder = toolbox.debian_package(_PACKAGE)
     except (OSError, ValueError, subprocess.SubprocessError):
         return None
     found = [path for path in glob.glob(f"{folder}/usr/*bin/nats-server") if os.access(path, os.X_OK)]

@@ -1,6 +1,7 @@
 """What the tests install for themselves, once for all clones: under ${XDG_CACHE_HOME:-~/.cache}/troupe-test."""
 
 import fcntl
+import glob
 import hashlib
 import os
 import shutil
@@ -32,6 +33,16 @@ def installed(path: str, install: Callable[[str], None]) -> str:
             with open(os.path.join(path, ".complete"), "w", encoding="ascii"):
                 pass
     return path
+
+
+def debian_package(name: str) -> str:
+    """The folder with its files: unpacked and not installed, which would start its service."""
+    def unpack(folder: str) -> None:
+        subprocess.run(["apt-get", "download", "-qq", name], cwd=folder, check=True, capture_output=True, timeout=60)
+        (package,) = glob.glob(os.path.join(folder, f"{name}_*.deb"))
+        subprocess.run(["dpkg", "-x", package, folder], check=True, capture_output=True, timeout=60)
+
+    return installed(cache(name), unpack)
 
 
 def python_packages(kind: str, requirements: str) -> str:

@@ -1,0 +1,132 @@
+#include "actors/main/operator_commands.hpp"
+
+#include <fmt/core.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <thread>
+
+#include "actors/fetch/fetch_tls.hpp"
+#include "actors/fetch/http_fetch.hpp"
+#include "actors/fetch/http_url.hpp"
+#include "actors/main/reload_socket.hpp"
+#include "actors/main/send_signal.hpp"
+#include "config/subcommands.hpp"
+#include "http/status/status_text.hpp"
+#include "protocol/json/writer.hpp"
+
+namespace troupe {
+namespace {
+
+using config::operator_command;
+
+constexpr int exit_failed = 1, exit_wrong_use = 2, exit_critical = 3;
+
+bool print_now(std::string_view text) {
+  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
+}
+
+int command_failed(const operator_command& command, const error& why) {
+  if (command.json) {
+    std::string line = "{\"error\":";
+    append_json_string(line, why.context);
+    print_now(line + "}\n");
+  } else {
+    std::fprintf(stderr, "troupe %s: %s\n", command.name.c_str(), why.context.c_str());
+  }
+  return exit_failed;
+}
+
+int run_reload(const operator_command& command) {
+  const auto request = config::parse_signal(command.target.empty() ? "reload" : "reload=" + command.target, config::system_environment());
+  if (!request) return command_failed(command, request.error());
+  if (!command.target.empty() && (request->is_prefix || request->pid.empty()))
+    return command_failed(command, {errc::malformed, command.target + " does not name one process"});
+  const auto servers = find_servers(*request);
+  if (!servers) return command_failed(command, servers.error());
+  const pid_t pid = servers->front();
+  const auto digest = request_reload(pid, command.timeout);
+  if (!digest) return command_failed(command, digest.error());
+  print_now(command.json ? fmt::format("{{\"reloaded\":true,\"pid\":{},\"config_digest\":\"{}\"}}\n", pid, *digest)
+                         : fmt::format("Reloaded the configuration of process {} ({})\n", pid, *digest));
+  return 0;
+}
+
+result<std::string> fetch_page(const operator_command& command, const std::string& path) {
+  http_question question;
+  const std::string base = config::monitor_url(command.target);
+  question.url = base + path;
+  question.timeout = command.timeout;
+  question.max_body_bytes = 64 * 1024 * 1024;
+  if (!command.ca_file.empty()) {
+    config::tls_options trust;
+    trust.ca_file = command.ca_file;
+    auto tls = make_fetch_tls(trust);
+    if (!tls) return tls.error();
+    question.tls = *tls;
+  }
+  auto answer = http_fetch(std::move(question), {});
+  if (answer && answer->status == 200) return std::move(answer->body);
+  return error{errc::unavailable,
+               fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
+                           answer ? fmt::format("HTTP status {}", answer->status) : answer.error().context, redacted_url(base))};
+}
+
+int run_status(const operator_command& command) {
+  const auto page = fetch_page(command, "/statusz?peers=1&links=1");
+  if (!page) return command_failed(command, page.error());
+  const auto report = http::report_status(*page);
+  if (!report) return command_failed(command, report.error());
+  print_now(command.json ? report->json + "\n" : report->text);
+  return report->critical ? exit_critical : 0;
+}
+
+result<http::top_sample> take_top_sample(const operator_command& command) {
+  const std::chrono::duration<double> now = std::chrono::steady_clock::now().time_since_epoch();
+  auto status = fetch_page(command, "/statusz?peers=1");
+  if (!status) return status.error();
+  auto clients = fetch_page(command, fmt::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
+  if (!clients) return clients.error();
+  return http::top_sample{std::move(*status), std::move(*clients), now.count()};
+}
+
+/// On a terminal it replaces the previous screen.
+std::string as_screen(const std::string& text) {
+  winsize size{};
+  if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0) return text + "\n";
+  return "\x1b[H\x1b[J" + http::clip_to_screen(text, size.ws_col, size.ws_row - 1U);
+}
+
+/// Goes on while the server restarts; the exit code is that of the last screen.
+int run_top(const operator_command& command) {
+  constexpr std::chrono::milliseconds first_pause{500};
+  auto before = take_top_sample(command);
+  if (!before) return command_failed(command, before.error());
+  int code = 0;
+  for (int64_t shown = 0; command.count == 0 || shown < command.count; ++shown) {
+    std::this_thread::sleep_for(shown == 0 ? std::min(first_pause, command.interval) : command.interval);
+    auto now = take_top_sample(command);
+    const auto report = now ? http::report_top(*before, *now) : now.error();
+    code = report ? 0 : command_failed(command, report.error());
+    if (report && !print_now(command.json ? report->json + "\n" : as_screen(report->text))) return exit_failed;
+    if (now) before = std::move(now);
+  }
+  return code;
+}
+
+} // namespace
+
+std::optional<int> run_operator_command(std::span<const std::string> args) {
+  if (args.empty() || (args[0] != "reload" && args[0] != "status" && args[0] != "top")) return std::nullopt;
+  const auto command = config::parse_operator_command(args);
+  if (!command) {
+    fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0], command.error().context);
+    return exit_wrong_use;
+  }
+  if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;
+  if (command->name == "reload") return run_reload(*command);
+  return command->name == "status" ? run_status(*command) : run_top(*command);
+}
+
+} // namespace troupe

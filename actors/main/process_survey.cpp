@@ -1,0 +1,73 @@
+#include "actors/main/process_survey.hpp"
+
+#include <dirent.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <ctime>
+
+#include "actors/observe/log_sink.hpp"
+#include "actors/reactor/tls_files.hpp"
+
+namespace troupe {
+namespace {
+
+uint64_t count_descriptors(uint64_t limit) {
+  constexpr const char* path = "/proc/self/fd";
+  // From Linux 6.2 on the size is the count, which saves a walk over all connections.
+  if (struct stat folder{}; ::stat(path, &folder) == 0 && folder.st_size > 0) return static_cast<uint64_t>(folder.st_size);
+  DIR* const listing = ::opendir(path);
+  if (listing == nullptr) return errno == EMFILE ? limit : 0;
+  uint64_t count = 0;
+  while (::readdir(listing) != nullptr) ++count;
+  ::closedir(listing);
+  return count - std::min<uint64_t>(count, 3); // ".", ".." and the listing itself
+}
+
+std::chrono::sys_seconds earliest_expiry(const std::vector<x509_ptr>& chain) {
+  auto earliest = std::chrono::sys_seconds::max();
+  for (const x509_ptr& cert : chain)
+    if (std::tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(cert.get()), &end) == 1)
+      earliest = std::min(earliest, std::chrono::sys_seconds(std::chrono::seconds(::timegm(&end))));
+  return earliest;
+}
+
+} // namespace
+
+std::vector<http::certificate_facts> read_certificates(const config::server_options& options) {
+  std::vector<http::certificate_facts> out;
+  const auto add = [&](const char* use, const std::optional<config::tls_options>& tls) {
+    if (!tls) return;
+    for (const config::cert_pair& pair : tls->certs) {
+      const auto same = [&](const auto& c) { return c.use == use && c.file == pair.cert_file; };
+      if (std::ranges::any_of(out, same)) continue;
+      if (const auto chain = load_authorities(pair.cert_file)) out.push_back({use, pair.cert_file, earliest_expiry(*chain)});
+    }
+  };
+  add("client", options.tls);
+  add("websocket", options.websocket.tls);
+  add("route", options.cluster.tls);
+  add("leafnode", options.leafnodes.tls);
+  for (const auto& remote : options.leafnodes.remotes) add("leafnode", remote.tls);
+  add("gateway", options.gateway.tls);
+  for (const auto& remote : options.gateway.gateways) add("gateway", remote.tls);
+  return out;
+}
+
+http::process_facts survey_process(const std::string& store_directory) {
+  http::process_facts out;
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) out.descriptors_max = limit.rlim_cur;
+  out.descriptors = count_descriptors(out.descriptors_max);
+  if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
+    out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
+    out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
+  }
+  out.log_lines_lost = log::dropped() + log::lost_by_sinks.load();
+  out.incidents = observe::recorded_incidents();
+  return out;
+}
+
+} // namespace troupe

@@ -1,0 +1,112 @@
+#include "actors/main/reload_socket.hpp"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cstddef>
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "protocol/rollback.hpp"
+#include "protocol/system_error.hpp"
+
+namespace troupe {
+namespace {
+
+/// The answer is one packet: '+' and the digest, or '-' and the reason.
+constexpr size_t reload_answer_max = 32 * 1024;
+
+/// Calls bind or connect. Containers may share the network and have equal pids, so the name has the
+/// pid namespace in it.
+int at_reload_address(int (*call)(int, const sockaddr*, socklen_t), int fd, pid_t server) {
+  struct stat space {};
+  ::stat("/proc/self/ns/pid", &space);
+  const std::string name = "troupe/reload/" + std::to_string(space.st_ino) + "/" + std::to_string(server);
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  const size_t length = offsetof(sockaddr_un, sun_path) + 1 + name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
+  return call(fd, reinterpret_cast<const sockaddr*>(&address), static_cast<socklen_t>(length));
+}
+
+/// With pid 0 if they are unknown, or of another pid namespace.
+ucred credentials_of_peer(int fd) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 ? peer : ucred{};
+}
+
+void answer_reload(int fd, const reload_listener::handler& reload) {
+  const ucred peer = credentials_of_peer(fd);
+  std::string answer = "-permission denied: run this as root or as the server's user";
+  if (peer.pid != 0 && (peer.uid == 0 || peer.uid == ::geteuid())) {
+    const auto done = reload();
+    answer = done ? "+" + *done : "-refused, nothing has changed: " + done.error().context;
+  }
+  ::send(fd, answer.data(), std::min(answer.size(), reload_answer_max), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+} // namespace
+
+result<void> reload_listener::start(handler reload) {
+  fd_ = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  try {
+    if (fd_ < 0 || at_reload_address(::bind, fd_, ::getpid()) != 0 || ::listen(fd_, SOMAXCONN) != 0)
+      throw std::system_error(errno, std::generic_category());
+    thread_ = std::jthread([this, reload = std::move(reload)](const std::stop_token& token) { serve(token, reload); });
+  } catch (const std::system_error& e) {
+    stop();
+    return error{errc::unavailable, e.what()};
+  }
+  return {};
+}
+
+void reload_listener::stop() {
+  if (fd_ < 0) return;
+  thread_.request_stop();
+  ::shutdown(fd_, SHUT_RDWR); // ends the thread's poll
+  thread_ = {};
+  ::close(std::exchange(fd_, -1));
+}
+
+void reload_listener::serve(const std::stop_token& stop, const handler& reload) const {
+  for (;;) {
+    pollfd waiting{fd_, POLLIN, 0};
+    ::poll(&waiting, 1, -1);
+    if (stop.stop_requested()) return;
+    const int client = ::accept4(fd_, nullptr, nullptr, SOCK_CLOEXEC);
+    if (client < 0) { // mostly for want of descriptors
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      continue;
+    }
+    try {
+      answer_reload(client, reload);
+    } catch (const std::exception& e) {
+      log::error("A request of `troupe reload` failed: {}", e.what());
+    }
+    ::close(client);
+  }
+}
+
+result<std::string> request_reload(pid_t server, std::chrono::milliseconds timeout) {
+  const auto failed = [&](const std::string& why) { return error{errc::unavailable, "process " + std::to_string(server) + why}; };
+  const int fd = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return failed(" cannot be asked: " + system_error_text(errno));
+  const rollback close_socket([fd] { ::close(fd); });
+  if (at_reload_address(::connect, fd, server) != 0 || credentials_of_peer(fd).pid != server)
+    return failed(" is not a Troupe server that is ready. Run this in the server's container; "
+                  "for nats-server or an older Troupe use --signal reload");
+  pollfd waiting{fd, POLLIN, 0};
+  if (::poll(&waiting, 1, static_cast<int>(timeout.count())) <= 0)
+    return failed(" did not answer in time. It may still reload: see its log");
+  std::string answer(reload_answer_max, '\0');
+  const ssize_t size = ::recv(fd, answer.data(), answer.size(), 0);
+  if (size <= 0) return failed(" gave no answer: see its log");
+  std::string text = answer.substr(1, static_cast<size_t>(size) - 1);
+  if (answer[0] != '+') return error{errc::malformed, std::move(text)};
+  return text;
+}
+
+} // namespace troupe

@@ -1,0 +1,128 @@
+#include "config/subcommands.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+
+#include "protocol/client/go_quote.hpp"
+#include "protocol/text.hpp"
+
+namespace troupe::config {
+namespace {
+
+std::vector<subcommand> make_subcommands() {
+  const auto flag = [](const char* name, const char* value, const char* doc) { return flag_help{"", {name}, value, doc}; };
+  const auto json = flag("--json", "", "Print each result or error as one line of JSON");
+  const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
+  const auto ca = flag("--tlscacert", "<file>", "Trust these authorities for https");
+  const std::string address = "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n";
+  return {
+      {"reload", "[<pid>|<pid file>]", "Reload the configuration of a running server and print the result",
+       "Without an argument it asks the only server on this machine. Run it as root or as the server's user.\n"
+       "Exit code: 0 reloaded, 1 refused or no answer, 2 wrong use.\n",
+       {json, timeout}, ""},
+      {"status", "[<address>]", "Show the problems, figures, peers and links of a server",
+       address + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n",
+       {json, timeout, ca}, ""},
+      {"top", "[<address>]", "Show problems, rates and connections until interrupted",
+       address + "<order> is one of: " + std::string(top_orders) + ".\n",
+       {json, timeout, ca, flag("--interval", "<seconds>", "Time between two screens (default: 2)"),
+        flag("--count", "<number>", "End after this many screens"),
+        flag("--sort", "<order>", "Order of the connections (default: pending)"),
+        flag("--limit", "<number>", "Connections to show (default: 20)")}, ""},
+      {"store", "<command>", "Check, dump or import the streams of a stopped server", "",
+       {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")}, "check dump import"},
+  };
+}
+
+/// Returns what the flag expects if `text` is not that.
+std::string set_command_flag(operator_command& out, std::string_view flag, const std::string& text) {
+  if (flag == "--tlscacert") {
+    out.ca_file = text;
+    return text.empty() ? "a file" : "";
+  }
+  if (flag == "--sort") {
+    out.sort = text;
+    const std::string all = " " + std::string(top_orders);
+    const bool known = text.find(' ') == text.npos && (all + " ").find(" " + text + " ") != all.npos;
+    return known ? "" : "one of" + all;
+  }
+  double n = 0;
+  const char* const end = text.data() + text.size();
+  const bool in_range = std::from_chars(text.data(), end, n).ptr == end && n >= 0.01 && n <= 1e6;
+  if (flag == "--count" || flag == "--limit") {
+    if (!in_range || n != std::floor(n)) return "a whole number from 1 to 1000000";
+    (flag == "--count" ? out.count : out.limit) = static_cast<int64_t>(n);
+  } else {
+    if (!in_range) return "seconds from 0.01 to 1000000";
+    (flag == "--timeout" ? out.timeout : out.interval) = std::chrono::milliseconds(std::llround(n * 1000));
+  }
+  return {};
+}
+
+} // namespace
+
+const std::vector<subcommand>& subcommands() {
+  static const std::vector<subcommand> all = make_subcommands();
+  return all;
+}
+
+const subcommand* find_subcommand(std::string_view name) {
+  for (const subcommand& one : subcommands())
+    if (one.name == name) return &one;
+  return nullptr;
+}
+
+std::string subcommand::help() const {
+  constexpr size_t doc_column = 28;
+  std::string out = "Usage: troupe " + name + " " + arguments + " [options]\n\n" + summary + ".\n\n";
+  for (const flag_help& flag : flags) {
+    std::string left = "    " + flag.spellings.front() + " " + flag.value;
+    left.resize(doc_column, ' ');
+    out += left + flag.doc + "\n";
+  }
+  return out + "\n" + description;
+}
+
+result<operator_command> parse_operator_command(std::span<const std::string> args) {
+  const auto wrong = [](std::string why) { return troupe::error{errc::malformed, std::move(why)}; };
+  const subcommand* const command = args.empty() ? nullptr : find_subcommand(args[0]);
+  if (command == nullptr) return wrong("no such command");
+  operator_command out;
+  out.name = args[0];
+  for (size_t i = 1; i < args.size(); ++i) {
+    const std::string& arg = args[i];
+    if (!arg.starts_with('-')) {
+      // An empty one is mostly a variable that is not set: the default may be another server.
+      if (arg.empty() || !out.target.empty()) return wrong("unexpected argument " + go_quote(arg));
+      out.target = arg;
+      continue;
+    }
+    const size_t equals = arg.find('=');
+    const std::string name = (arg.starts_with("--") ? "" : "-") + arg.substr(0, equals);
+    const auto is_named = [&](const flag_help& f) { return f.spellings.front() == name; };
+    if (name == "--h" || name == "--help") {
+      out.help = true;
+    } else if (std::ranges::none_of(command->flags, is_named)) {
+      return wrong("unknown flag " + go_quote(arg));
+    } else if (name == "--json") {
+      if (equals != arg.npos) return wrong("--json takes no value");
+      out.json = true;
+    } else {
+      std::string value;
+      if (equals != arg.npos) value = arg.substr(equals + 1);
+      else if (++i < args.size()) value = args[i];
+      if (std::string wanted = set_command_flag(out, name, value); !wanted.empty())
+        return wrong(wanted.insert(0, name + " takes ") + ", not " + go_quote(value));
+    }
+  }
+  return out;
+}
+
+std::string monitor_url(std::string_view target) {
+  const std::string text(target.empty() ? "8222" : trim(target, "/"));
+  if (std::ranges::all_of(text, is_digit)) return "http://127.0.0.1:" + text;
+  return text.find("://") == text.npos ? "http://" + text : text;
+}
+
+} // namespace troupe::config

@@ -1,0 +1,47 @@
+// The commands of `troupe <command>`: one table for their parser, help, manual page and completion.
+// Pure.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/flag_help.hpp"
+#include "protocol/result.hpp"
+
+namespace troupe::config {
+
+struct subcommand {
+  std::string name, arguments, summary, description;
+  std::vector<flag_help> flags;
+  std::string verbs; // that may follow the name, parted by blanks
+
+  std::string help() const;
+};
+
+const std::vector<subcommand>& subcommands();
+/// nullptr: there is none of that name.
+const subcommand* find_subcommand(std::string_view name);
+
+inline constexpr std::string_view top_orders = "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
+
+/// A call of reload, status or top.
+struct operator_command {
+  std::string name;
+  std::string target; // a pid, a pid file or an address; empty: the default
+  bool help = false, json = false;
+  std::string ca_file, sort = "pending";
+  std::chrono::milliseconds timeout{30'000}, interval{2'000};
+  int64_t count = 0, limit = 20;
+};
+
+/// `args` begin with the command's name.
+result<operator_command> parse_operator_command(std::span<const std::string> args);
+
+/// The URL, without a slash at its end, for "", "8222", "host:8222" or a URL.
+std::string monitor_url(std::string_view target);
+
+} // namespace troupe::config

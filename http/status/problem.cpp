@@ -1,0 +1,63 @@
+#include "http/status/problem.hpp"
+
+namespace troupe::http {
+
+constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{{
+    {"unresponsive", "critical", "",
+     "Check the load of the machine and its disk. /stacksz shows what each thread does."},
+    {"certificate_expired", "critical", "",
+     "Replace the file with a renewed certificate, then run `troupe reload`."},
+    {"storage_full", "critical", "",
+     "Purge or limit the largest streams, or raise the limit and restart or reload."},
+    {"stream_failed", "critical", "",
+     "If the disk is full, free space or purge a stream: writing resumes by itself. Otherwise stop "
+     "the server and run `troupe store check`."},
+    {"link_down", "critical", "",
+     "Check that the other server runs, that its port can be reached, and that credentials and "
+     "certificates match."},
+    {"connection_limit", "critical", "clients refused",
+     "Look for an application that leaks connections, or raise `max_connections` and reload."},
+    {"reload_failed", "warning", "",
+     "Correct the file and run `troupe reload`. The old configuration stays in force, but a "
+     "restart may fail."},
+    {"link_lost", "warning", "connections lost",
+     "A count that keeps rising means that the link flaps: check the network, proxies on the way, "
+     "and whether the other server restarts."},
+    {"link_closed", "warning", "",
+     "Unless that server was stopped on purpose, read its log: it has to dial again."},
+    {"client_lagging", "warning", "",
+     "Check whether the application hangs, or spread its work over a queue group. It slows its "
+     "publishers and is closed at `max_pending`."},
+    {"slow_consumer", "warning", "connections closed",
+     "The client lost messages. Make it read faster, spread its work over a queue group, or use a "
+     "stream."},
+    {"login_failed", "warning", "logins refused",
+     "Correct the credentials of the client at that address, or block the address if it is not "
+     "yours."},
+    {"tls_failed", "warning", "handshakes failed",
+     "Check that the client uses TLS, trusts this server's authority, and that both certificates "
+     "are valid."},
+    {"certificate_expiring", "warning", "",
+     "Renew the certificate in time, then run `troupe reload`."},
+    {"storage_low", "warning", "",
+     "Give the largest streams `max_bytes` or `max_age`, or add space."},
+    {"stream_full", "warning", "",
+     "Consume or purge its messages, or raise the limit with `nats stream edit`."},
+    {"source_failed", "warning", "",
+     "Check that the origin stream exists and that this account can reach it."},
+    {"consumer_stalled", "warning", "",
+     "Start or repair the application that reads it, or delete the consumer if it is no longer "
+     "needed."},
+    {"consumer_lagging", "warning", "",
+     "Add workers, fetch larger batches, or raise `max_ack_pending`."},
+    {"descriptors_low", "warning", "",
+     "Raise `LimitNOFILE` or `ulimit -n` and restart, or lower `max_connections`."},
+    {"actor_restarted", "warning", "restarts",
+     "Read the log around that time. Report it as a defect unless the machine ran out of a "
+     "resource."},
+    {"log_lines_lost", "warning", "lines lost",
+     "Check the log's disk or syslog server. Switch `trace` off, or narrow it with "
+     "`trace_connections`."},
+}};
+
+} // namespace troupe::http

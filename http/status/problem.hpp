@@ -1,0 +1,65 @@
+// Something that is wrong with a node: what, since when, why, and what to do.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "actors/observe/snapshots.hpp"
+
+namespace troupe::http {
+
+/// In the order in which they are shown: critical ones first, causes before their effects.
+enum class problem_kind : uint8_t {
+  unresponsive,
+  certificate_expired,
+  storage_full,
+  stream_failed,
+  link_down,
+  connection_limit,
+  reload_failed,
+  link_lost,
+  link_closed,
+  client_lagging,
+  slow_consumer,
+  login_failed,
+  tls_failed,
+  certificate_expiring,
+  storage_low,
+  stream_full,
+  source_failed,
+  consumer_stalled,
+  consumer_lagging,
+  descriptors_low,
+  actor_restarted,
+  log_lines_lost,
+};
+inline constexpr size_t problem_kind_count = static_cast<size_t>(problem_kind::log_lines_lost) + 1;
+
+struct problem_kind_info {
+  std::string_view name;
+  std::string_view severity; // "critical" or "warning"
+  std::string_view counts;   // what problem::count counts
+  std::string_view advice;
+};
+extern const std::array<problem_kind_info, problem_kind_count> problem_kinds;
+
+inline const problem_kind_info& info_of(problem_kind kind) {
+  return problem_kinds[static_cast<size_t>(kind)];
+}
+
+struct problem {
+  problem_kind kind = problem_kind::unresponsive;
+  std::string title, reason;
+  // The things concerned, where there are any.
+  std::string account, user, stream, consumer, link;
+  uint64_t cid = 0;
+
+  uint64_t count = 0; // of events; 0: the problem is a state
+  observe::wall_time since{};
+  observe::wall_time last{}; // the latest event, or when the state was last seen
+};
+
+} // namespace troupe::http

@@ -1,0 +1,269 @@
+#include "http/status/problem_rules.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "http/render.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::chrono::seconds client_patience{2}, link_patience{2};
+constexpr std::chrono::seconds stall_patience{30}, lag_patience{60};
+constexpr std::chrono::days certificate_notice{14};
+constexpr uint64_t lag_messages = 10'000;
+
+bool nine_tenths_used(uint64_t used, uint64_t limit) {
+  return limit > 0 && used >= limit - limit / 10;
+}
+
+std::string client_title(const std::string& name) {
+  return name.empty() ? "A client" : "Client " + go_quote(name.substr(0, 200));
+}
+
+/// nats-server's reasons speak of a client, also for a link.
+std::string link_error_text(const std::string& error) {
+  if (error == "Client Closed") return "the other side closed the connection";
+  if (error == "Stale Connection") return "the other side stopped answering pings";
+  return error.empty() ? "no connection yet" : error;
+}
+
+class problem_finder {
+public:
+  explicit problem_finder(const survey& node) : node_(node) {}
+
+  std::vector<finding> run() && {
+    check_process();
+    check_incidents();
+    check_actor(node_.actors);
+    for (const auto& certificate : node_.process.certificates)
+      check_certificate(certificate);
+    for (const auto& client : node_.lagging)
+      check_client(client);
+    for (const auto& link : node_.links)
+      check_link(link);
+    if (node_.jetstream) check_jetstream(*node_.jetstream);
+    return std::move(found_);
+  }
+
+private:
+  using kind = problem_kind;
+
+  /// The reference is valid until the next call.
+  finding& add(kind what, std::string title, std::string reason) {
+    finding& f = found_.emplace_back();
+    f.kind = what;
+    f.title = std::move(title);
+    f.reason = std::move(reason);
+    return f;
+  }
+
+  void add_counter(kind what, uint64_t value, std::string title, std::string reason) {
+    finding& f = add(what, std::move(title), std::move(reason));
+    f.when = finding::trigger::counter;
+    f.value = value;
+  }
+
+  /// Says of the findings from `first` on what they concern.
+  void attribute(size_t first, std::string problem::*field, const std::string& name) {
+    for (size_t i = first; i < found_.size(); ++i)
+      found_[i].*field = name;
+  }
+
+  void check_process() {
+    const process_facts& p = node_.process;
+    if (!node_.failure.empty())
+      add(kind::unresponsive, "A part of the server does not answer", node_.failure);
+    if (nine_tenths_used(p.descriptors, p.descriptors_max))
+      add(kind::descriptors_low, "File descriptors are running out",
+          fmt::format("{} of {} are open", p.descriptors, p.descriptors_max));
+    if (p.log_lines_lost > 0)
+      add_counter(kind::log_lines_lost, p.log_lines_lost, "The log loses lines",
+                  "its queue was full, or its file or syslog server did not take them");
+    const auto& reloads = p.incidents[observe::incident_kind::reload_failed].entries;
+    if (node_.last_reload_failed && !reloads.empty())
+      add(kind::reload_failed, "The last reload was refused", reloads.back().reason).since =
+          reloads.back().last;
+  }
+
+  void check_incidents() {
+    using event = observe::incident_kind;
+    const observe::incident_table& all = node_.process.incidents;
+    for (const auto& e : all[event::login_failed].entries)
+      add_incident(kind::login_failed, e,
+                   e.user.empty() ? "Logins without a user fail"
+                                  : "Logins of user " + go_quote(e.user) + " fail");
+    for (const auto& e : all[event::tls_failed].entries)
+      add_incident(kind::tls_failed, e, "TLS handshakes fail");
+    for (const auto& e : all[event::slow_consumer].entries)
+      add_incident(kind::slow_consumer, e,
+                   client_title(e.client_name) + " was closed for not reading");
+    for (const auto& e : all[event::connection_limit].entries)
+      add_incident(kind::connection_limit, e, "A connection limit refuses clients");
+  }
+
+  void add_incident(kind what, const observe::incident& e, std::string title) {
+    if (node_.at - e.last > event_window) return;
+    const std::string client = e.client_name.empty() ? "" : go_quote(e.client_name) + " at ";
+    finding& f = add(what, std::move(title), e.reason + "; last from " + client + e.ip);
+    f.variant = e.reason + '\0' + e.user;
+    f.account = e.account;
+    f.user = e.user;
+    f.cid = e.cid;
+    f.count = e.count;
+    f.since = e.first;
+    f.last = e.last;
+  }
+
+  void check_actor(const observe::actor_snapshot& actor) {
+    if (actor.restarts > 0 && !actor.link)
+      add_counter(kind::actor_restarted, actor.restarts,
+                  "Actor " + go_quote(actor.name) + " was restarted", actor.last_error);
+    for (const auto& child : actor.children)
+      check_actor(child);
+  }
+
+  void check_certificate(const certificate_facts& c) {
+    // In seconds: nanoseconds end in the year 2262.
+    const auto now = std::chrono::floor<std::chrono::seconds>(node_.at);
+    if (c.not_after - now > certificate_notice) return;
+    const wall_time end = std::max(c.not_after, std::chrono::sys_seconds{});
+    const bool expired = c.not_after < now;
+    finding& f = add(expired ? kind::certificate_expired : kind::certificate_expiring,
+                     "The certificate for " + c.use + " connections "
+                         + (expired ? "has expired" : "expires soon"),
+                     c.file + (expired ? " was" : " is") + " valid until " + format_time(end));
+    f.variant = c.file;
+    if (expired) f.since = end;
+  }
+
+  void check_client(const observe::connection_snapshot& c) {
+    finding& f =
+        add(kind::client_lagging, client_title(c.name) + " does not read its messages fast enough",
+            format_bytes(static_cast<double>(c.pending_bytes)) + " wait for it at " + c.ip);
+    f.variant = std::to_string(c.cid);
+    f.patience = client_patience;
+    f.account = c.account;
+    f.user = c.authorized_user;
+    f.cid = c.cid;
+  }
+
+  void check_link(const link_state& link) {
+    const size_t first = found_.size();
+    const std::string name = fmt::format("The {} link to {}", link.kind, go_quote(link.peer));
+    const std::string why = link.address + ": " + link_error_text(link.last_error);
+    if (link.connections == 0)
+      add(kind::link_down, name + " is down", why).patience = link_patience;
+    if (link.losses > 0) add_counter(kind::link_lost, link.losses, name + " was interrupted", why);
+    // A link that was never up goes by its address, and vanishes when the peer tells its name.
+    if (link.connections > 0 || link.losses > 0)
+      add(kind::link_closed, name + " has closed", link.address + " is no longer connected").when =
+          finding::trigger::absence;
+    attribute(first, &problem::link, link.peer);
+    attribute(first, &problem::account, link.account);
+  }
+
+  void check_quota(std::string_view what, std::string_view owner, uint64_t used, int64_t max) {
+    const auto limit = static_cast<uint64_t>(std::max<int64_t>(max, 0));
+    if (!nine_tenths_used(used, limit)) return;
+    const bool full = used >= limit - limit / 100; // a limit refuses the message that would pass it
+    add(full ? kind::storage_full : kind::storage_low,
+        fmt::format("The {} storage of {} is {}", what, owner, full ? "full" : "nearly full"),
+        "streams use " + format_bytes(static_cast<double>(used)) + " of a limit of "
+            + format_bytes(static_cast<double>(limit)));
+  }
+
+  void check_jetstream(const observe::jetstream_snapshot& all) {
+    const process_facts& p = node_.process;
+    if (p.disk_free_bytes < p.disk_bytes / 20)
+      add(kind::storage_low, "The disk of the store is nearly full",
+          all.directory + " has " + format_bytes(static_cast<double>(p.disk_free_bytes))
+              + " free of " + format_bytes(static_cast<double>(p.disk_bytes)));
+    check_quota("file", "the server", all.storage, all.options.max_storage);
+    check_quota("memory", "the server", all.memory, all.options.max_memory);
+    for (const auto& account : all.accounts) {
+      const size_t first = found_.size();
+      const auto tier = account.info.tiers.find("R1");
+      const account_usage& usage =
+          tier == account.info.tiers.end() ? account.info.usage : tier->second;
+      const std::string owner = "account " + go_quote(account.name);
+      check_quota("file", owner, usage.storage, usage.limits.max_storage);
+      check_quota("memory", owner, usage.memory, usage.limits.max_memory);
+      for (const auto& status : account.statuses)
+        check_supervision(status);
+      for (const auto& stream : account.streams)
+        check_stream(stream);
+      attribute(first, &problem::account, account.name);
+    }
+  }
+
+  void check_supervision(const observe::stream_status& s) {
+    const size_t first = found_.size();
+    const auto title = [&](const char* rest) { return "Stream " + go_quote(s.name) + rest; };
+    if (!s.offline.empty()) add(kind::stream_failed, title(" is offline"), s.offline);
+    else if (!s.write_error.empty())
+      add(kind::stream_failed, title(" cannot write"), s.write_error);
+    if (s.restarts > 0)
+      add_counter(kind::actor_restarted, s.restarts, title(" was restarted"), s.last_error);
+    attribute(first, &problem::stream, s.name);
+  }
+
+  void check_stream(const observe::stream_snapshot& stream) {
+    const size_t first = found_.size();
+    const stream_config& config = stream.info.config;
+    const stream_state& state = stream.info.state;
+    const auto title = [&](const std::string& rest) {
+      return "Stream " + go_quote(config.name) + rest;
+    };
+    const auto exceeds = [](uint64_t n, int64_t limit) {
+      return limit > 0 && std::cmp_greater(n, limit);
+    };
+    if (config.discard == discard_policy::new_messages && state.messages > 0) {
+      const bool by_count = exceeds(state.messages + 1, config.max_msgs);
+      if (by_count || exceeds(state.bytes + state.bytes / state.messages, config.max_bytes))
+        add(kind::stream_full, title(" is full and refuses new messages"),
+            by_count ? fmt::format("it has reached max_msgs of {}", config.max_msgs)
+                     : fmt::format("it has reached max_bytes of {}", config.max_bytes));
+    }
+    const auto check_origin = [&](const stream_source_info& origin) {
+      if (origin.error)
+        add(kind::source_failed, title(" cannot read from " + go_quote(origin.name)),
+            origin.error->description);
+    };
+    if (stream.info.mirror) check_origin(*stream.info.mirror);
+    std::ranges::for_each(stream.info.sources, check_origin);
+    for (const consumer_info& consumer : stream.consumers)
+      check_consumer(consumer);
+    attribute(first, &problem::stream, config.name);
+  }
+
+  void check_consumer(const consumer_info& c) {
+    if (c.paused || (c.num_pending == 0 && c.num_ack_pending == 0)) return;
+    const size_t first = found_.size();
+    const std::string name =
+        "Consumer " + go_quote(c.name) + " of stream " + go_quote(c.stream_name);
+    const std::string why = fmt::format(
+        "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
+        c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");
+    finding& stalled = add(kind::consumer_stalled, name + " makes no progress", why);
+    // Changes with each ack; a redelivery is no progress.
+    stalled.value = c.delivered.stream_seq - static_cast<uint64_t>(c.num_ack_pending);
+    stalled.patience = std::max<nanoseconds>(
+        stall_patience, c.num_ack_pending > 0 ? c.config.ack_wait : nanoseconds{});
+    if (c.num_pending >= lag_messages)
+      add(kind::consumer_lagging, name + " lags", why).patience = lag_patience;
+    attribute(first, &problem::consumer, c.name);
+  }
+
+  const survey& node_;
+  std::vector<finding> found_;
+};
+
+} // namespace
+
+std::vector<finding> find_problems(const survey& node) { return problem_finder(node).run(); }
+
+} // namespace troupe::http

@@ -1,0 +1,64 @@
+#include "http/status/status_board.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "http/status/problem_rules.hpp"
+
+namespace troupe::http {
+
+survey status_board::take_survey(observe::wall_time now) {
+  survey s;
+  s.at = now;
+  s.last_reload_failed = source_.reloads().last_failed;
+  s.process = source_.process();
+  // After one failure nothing more is asked: each question would wait for the same reactor.
+  const auto ask = [&](auto question) -> std::decay_t<decltype(*question())> {
+    if (!s.failure.empty()) return {};
+    auto answer = question();
+    if (answer) return std::move(*answer);
+    s.failure = answer.error().context;
+    return {};
+  };
+  connections_request lagging;
+  lagging.lagging = true;
+  s.lagging = ask([&] { return source_.connections(lagging); }).open;
+  s.actors = ask([&] { return source_.actors(false); });
+  const auto cluster = ask([&] { return source_.cluster(routed_interest::nothing); });
+  const auto leafs = ask([&] { return source_.leafs(routed_interest::nothing); });
+  const auto gateways = ask([&] { return source_.gateways(routed_interest::nothing); });
+  s.cluster_name = cluster.name;
+  s.links = link_states(cluster, leafs, gateways);
+  s.jetstream = ask([&] { return source_.jetstream({observe::jetstream_depth::consumers}); });
+  if (s.jetstream)
+    for (const auto& account : s.jetstream->accounts) {
+      s.streams += account.statuses.size();
+      s.consumers += static_cast<uint64_t>(account.info.usage.consumers);
+    }
+  return s;
+}
+
+std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {
+  using namespace std::chrono_literals;
+  if (!taken.failure.empty()) return survey_interval;
+  const uint64_t assets = taken.streams + taken.consumers + taken.links.size();
+  const std::chrono::nanoseconds time = 500us * taken.process.descriptors + 5ms * assets;
+  return time < 250ms ? 0ns : std::min<std::chrono::nanoseconds>(time, survey_interval);
+}
+
+std::shared_ptr<const node_status> status_board::current(observe::wall_time now) {
+  const std::lock_guard lock(mutex_);
+  if (latest_ && std::chrono::steady_clock::now() < fresh_until_) return latest_;
+  auto next = std::make_shared<node_status>();
+  next->evidence = take_survey(now);
+  next->problems =
+      history_.update(find_problems(next->evidence), next->evidence.failure.empty(), now);
+  next->resolved = history_.resolved();
+  // Both are large, and only the rules read them.
+  next->evidence.jetstream = nullptr;
+  next->evidence.actors = {};
+  fresh_until_ = std::chrono::steady_clock::now() + reuse_time(next->evidence);
+  return latest_ = std::move(next);
+}
+
+} // namespace troupe::http

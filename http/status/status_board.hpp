@@ -1,0 +1,43 @@
+// Surveys a node and keeps its problems. Any thread that may wait for the reactors.
+#pragma once
+
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "http/status/problem_history.hpp"
+#include "http/status/survey.hpp"
+
+namespace troupe::http {
+
+/// The process asks this often, so that problems have their start although nobody looks.
+inline constexpr std::chrono::seconds survey_interval{10};
+
+struct node_status {
+  survey evidence;
+  std::vector<problem> problems;
+  std::deque<problem> resolved;
+};
+
+class status_board {
+public:
+  explicit status_board(monitor_source& source) : source_(source) {}
+
+  /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost
+  /// does not depend on the number of viewers.
+  std::shared_ptr<const node_status> current(observe::wall_time now);
+
+private:
+  survey take_survey(observe::wall_time now);
+  static std::chrono::nanoseconds reuse_time(const survey& taken);
+
+  monitor_source& source_;
+  std::mutex mutex_; // of what follows; held during a survey
+  problem_history history_;
+  std::shared_ptr<const node_status> latest_;
+  std::chrono::steady_clock::time_point fresh_until_;
+};
+
+} // namespace troupe::http

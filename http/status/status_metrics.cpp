@@ -1,0 +1,79 @@
+#include "http/status/status_metrics.hpp"
+
+#include <algorithm>
+#include <array>
+#include <span>
+
+namespace troupe::http {
+namespace {
+
+constexpr size_t metrics_links_max = 1000;
+
+void write_process_metrics(metrics_writer& w, const process_facts& p) {
+  constexpr auto gauge = metric_type::gauge;
+  w.family("troupe_open_fds", gauge, "Open file descriptors.");
+  w.sample(p.descriptors);
+  w.family("troupe_max_fds", gauge, "Limit of open file descriptors.");
+  w.sample(p.descriptors_max);
+  w.family("troupe_log_lines_lost", metric_type::counter, "Log lines that were not written.");
+  w.sample(p.log_lines_lost);
+  w.family("troupe_certificate_expiry_time_seconds", gauge,
+           "When the first certificate of the file expires, Unix time.", "seconds");
+  for (const certificate_facts& c : p.certificates)
+    w.sample({{"use", c.use}, {"file", c.file}}, c.not_after.time_since_epoch().count());
+  w.family("troupe_clients_refused", metric_type::counter,
+           "Clients closed for a failed login, a failed TLS handshake or a connection limit.");
+  using event = observe::incident_kind;
+  for (const event kind : {event::login_failed, event::tls_failed, event::connection_limit})
+    for (const auto& [reason, count] : p.incidents[kind].totals)
+      w.sample({{"reason", reason}}, count);
+  if (p.disk_bytes == 0) return;
+  w.family("troupe_jetstream_disk_free_bytes", gauge, "Free space on the disk of the store.",
+           "bytes");
+  w.sample(p.disk_free_bytes);
+  w.family("troupe_jetstream_disk_size_bytes", gauge, "Size of the disk of the store.", "bytes");
+  w.sample(p.disk_bytes);
+}
+
+void write_link_metrics(metrics_writer& w, std::span<const link_state> links) {
+  const auto samples = [&](auto value) {
+    for (const link_state& l : links.first(std::min(links.size(), metrics_links_max)))
+      w.sample({{"kind", l.kind}, {"peer", l.peer}, {"account", l.account}}, value(l));
+  };
+  const auto family = [&](std::string_view name, metric_type type, const char* help,
+                          uint64_t link_state::*member) {
+    w.family(name, type, help, name.ends_with("_bytes") ? "bytes" : "");
+    samples([&](const link_state& l) { return l.*member; });
+  };
+  constexpr auto gauge = metric_type::gauge, counter = metric_type::counter;
+  w.family("troupe_link_up", gauge, "1 if the route, leaf node or gateway is connected.");
+  samples([](const link_state& l) { return l.connections > 0 ? 1 : 0; });
+  w.family("troupe_link_round_trip_seconds", gauge, "Longest round trip of its connections.",
+           "seconds");
+  samples([](const link_state& l) { return std::chrono::duration<double>(l.rtt).count(); });
+  family("troupe_link_losses", counter, "Connections to the peer that were lost.",
+         &link_state::losses);
+  family("troupe_link_pending_bytes", gauge, "Bytes that wait for the peer.",
+         &link_state::pending_bytes);
+  family("troupe_link_received_messages", counter, "Messages from the peer.", &link_state::in_msgs);
+  family("troupe_link_received_bytes", counter, "Payload and headers from the peer.",
+         &link_state::in_bytes);
+  family("troupe_link_sent_messages", counter, "Messages to the peer.", &link_state::out_msgs);
+  family("troupe_link_sent_bytes", counter, "Payload and headers to the peer.",
+         &link_state::out_bytes);
+}
+
+} // namespace
+
+void write_status_metrics(metrics_writer& w, const node_status& status) {
+  std::array<uint64_t, problem_kind_count> counts{};
+  for (const problem& p : status.problems)
+    ++counts[static_cast<size_t>(p.kind)];
+  w.family("troupe_problems", metric_type::gauge, "Current problems, as /statusz lists them.");
+  for (size_t i = 0; i < counts.size(); ++i)
+    w.sample({{"kind", problem_kinds[i].name}, {"severity", problem_kinds[i].severity}}, counts[i]);
+  write_process_metrics(w, status.evidence.process);
+  write_link_metrics(w, status.evidence.links);
+}
+
+} // namespace troupe::http

@@ -1,0 +1,220 @@
+#include "http/status/status_text.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "http/render.hpp"
+#include "http/status/json_path.hpp"
+#include "http/status/problem.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/utf8.hpp"
+
+namespace troupe::http {
+namespace {
+
+using text_rows = std::vector<std::vector<std::string>>;
+
+std::string printable_at(json_element in, std::string_view path) {
+  std::string out;
+  for (std::string_view rest = text_at(in, path); !rest.empty();) {
+    const decoded_rune r = decode_rune(rest);
+    if (is_go_printable(r.rune)) append_rune(out, r.rune);
+    else if (r.rune == '\n') out += ' ';
+    else out += fmt::format("\\u{:04x}", static_cast<uint32_t>(r.rune));
+    rest.remove_prefix(r.bytes);
+  }
+  return out;
+}
+
+std::string whole_text(double n) { return fmt::format("{:.0f}", n); }
+std::string whole_at(json_element in, std::string_view path) {
+  return whole_text(number_at(in, path));
+}
+std::string bytes_at(json_element in, std::string_view path) {
+  return format_bytes(number_at(in, path));
+}
+
+/// The first row is the head; without another there is no table.
+std::string text_table(const text_rows& rows) {
+  constexpr size_t widest = 56; // a server id
+  if (rows.size() < 2) return {};
+  std::vector<size_t> widths(rows.front().size());
+  for (const auto& row : rows)
+    for (size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::clamp(row[i].size(), widths[i], widest);
+  std::string out = "\n";
+  for (const auto& row : rows) {
+    for (size_t i = 0; i + 1 < row.size(); ++i)
+      out += fmt::format("{:{}.{}}  ", row[i], widths[i], widest);
+    out += row.back();
+    out.resize(out.find_last_not_of(' ') + 1);
+    out += '\n';
+  }
+  return out;
+}
+
+std::string headline_text(json_element s) {
+  const bool leaving = s["lame_duck"].is_bool() && s["lame_duck"].get_bool().value_unsafe();
+  return fmt::format("{}: {}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
+                     printable_at(s, "/status"), leaving ? ", in lame duck mode" : "",
+                     printable_at(s, "/version"), printable_at(s, "/uptime"));
+}
+
+std::string figures_text(json_element s) {
+  std::string out =
+      fmt::format("\nClients    {} connections, {} subscriptions, {} slow consumers\n"
+                  "Process    {:.1f}% of a core, {}, {} of {} descriptors\n",
+                  whole_at(s, "/connections"), whole_at(s, "/subscriptions"),
+                  whole_at(s, "/slow_consumers"), number_at(s, "/cpu"), bytes_at(s, "/mem"),
+                  whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
+  if (json_element js; s["jetstream"].get(js) == simdjson::SUCCESS)
+    out += fmt::format("JetStream  {} streams, {} consumers, files {} of {}, memory {} of {}\n",
+                       whole_at(js, "/streams"), whole_at(js, "/consumers"),
+                       bytes_at(js, "/storage"), bytes_at(js, "/max_storage"),
+                       bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
+  return out
+         + fmt::format("Traffic    in {} messages, {}; out {} messages, {}\n",
+                       whole_at(s, "/in_msgs"), bytes_at(s, "/in_bytes"), whole_at(s, "/out_msgs"),
+                       bytes_at(s, "/out_bytes"));
+}
+
+/// "login_failed: 2, link_down: 1", and their sum.
+std::pair<std::string, double> counted_problems(json_element s) {
+  std::string text;
+  double total = 0;
+  for (const problem_kind_info& kind : problem_kinds) {
+    const double n = number_at(s, "/problem_counts/" + std::string(kind.name));
+    if (n > 0) text += fmt::format("{}{}: {:.0f}", text.empty() ? "" : ", ", kind.name, n);
+    total += n;
+  }
+  return {text, total};
+}
+
+std::string problems_text(json_element s, bool brief) {
+  constexpr size_t brief_max = 5;
+  auto listed = list_at(s, "/problems");
+  if (brief && listed.size() > brief_max) listed.resize(brief_max);
+  std::string out;
+  for (const json_element p : listed) {
+    if (!brief || out.empty()) out += '\n';
+    out += fmt::format("{:10} {}\n", printable_at(p, "/severity"), printable_at(p, "/title"));
+    if (brief) continue;
+    out +=
+        fmt::format("  since    {} ({} ago)", printable_at(p, "/since"), printable_at(p, "/age"));
+    if (number_at(p, "/count") > 0)
+      out += fmt::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"));
+    if (!text_at(p, "/account").empty()) out += "\n  account  " + printable_at(p, "/account");
+    if (number_at(p, "/cid") > 0) out += "\n  cid      " + whole_at(p, "/cid");
+    out += fmt::format("\n  why      {}\n  do       {}\n", printable_at(p, "/reason"),
+                       printable_at(p, "/advice"));
+  }
+  const double more = counted_problems(s).second - static_cast<double>(listed.size());
+  return more > 0 ? out + fmt::format("and {:.0f} more\n", more) : out;
+}
+
+std::string peers_text(json_element s) {
+  text_rows rows{{"PEER", "STATUS", "CONNS", "SUBS", "MSGS IN", "MSGS OUT", "MEMORY", "PROBLEMS"}};
+  for (const json_element p : list_at(s, "/peers")) {
+    rows.push_back({printable_at(p, "/server_name"), printable_at(p, "/status"),
+                    whole_at(p, "/connections"), whole_at(p, "/subscriptions"),
+                    whole_at(p, "/in_msgs"), whole_at(p, "/out_msgs"), bytes_at(p, "/mem"),
+                    counted_problems(p).first});
+    if (!p["connections"].is_number()) rows.back().resize(2);
+  }
+  return text_table(rows);
+}
+
+std::string links_text(json_element s) {
+  text_rows rows{{"LINK", "PEER", "ACCOUNT", "STATE", "RTT", "PENDING", "LOST", "LAST ERROR"}};
+  for (const json_element l : list_at(s, "/links"))
+    rows.push_back({printable_at(l, "/kind"), printable_at(l, "/peer"), printable_at(l, "/account"),
+                    printable_at(l, "/state"), printable_at(l, "/rtt"),
+                    bytes_at(l, "/pending_bytes"), whole_at(l, "/losses"),
+                    printable_at(l, "/last_error")});
+  return text_table(rows);
+}
+
+double rate_at(json_element before, json_element now, std::string_view path, double seconds) {
+  return std::max(number_at(now, path) - number_at(before, path), 0.0) / seconds;
+}
+
+std::string connections_text(json_element before, json_element now, double seconds) {
+  std::map<double, json_element> earlier;
+  for (const json_element c : list_at(before, "/connections"))
+    earlier.emplace(number_at(c, "/cid"), c);
+  text_rows rows{{"CID", "ADDRESS", "SUBS", "PENDING", "IN/S", "OUT/S", "ACCOUNT", "USER", "NAME"}};
+  for (const json_element c : list_at(now, "/connections")) {
+    const auto was = earlier.find(number_at(c, "/cid"));
+    const auto rate = [&](const char* path) {
+      return was == earlier.end() ? "-" : whole_text(rate_at(was->second, c, path, seconds));
+    };
+    const std::string account = printable_at(c, "/account");
+    rows.push_back({whole_at(c, "/cid"), printable_at(c, "/ip"), whole_at(c, "/subscriptions"),
+                    bytes_at(c, "/pending_bytes"), rate("/in_msgs"), rate("/out_msgs"),
+                    account.empty() ? "$G" : account, printable_at(c, "/authorized_user"),
+                    printable_at(c, "/name")});
+  }
+  return text_table(rows);
+}
+
+troupe::error no_status_page() {
+  return {errc::malformed, "the answer is not a monitoring page of Troupe"};
+}
+
+} // namespace
+
+result<status_report> report_status(std::string_view statusz) {
+  json_reader reader;
+  const auto s = reader.read(statusz);
+  if (!s || !(*s)["problems"].is_array()) return no_status_page();
+  return status_report{headline_text(*s) + problems_text(*s, false) + figures_text(*s)
+                           + peers_text(*s) + links_text(*s),
+                       simdjson::minify(*s), text_at(*s, "/status") == "critical"};
+}
+
+result<status_report> report_top(const top_sample& before, const top_sample& now) {
+  std::array<json_reader, 4> readers;
+  const auto old = readers[0].read(before.statusz), s = readers[1].read(now.statusz);
+  const auto old_clients = readers[2].read(before.connz), clients = readers[3].read(now.connz);
+  if (!old || !s || !old_clients || !clients || !(*s)["problems"].is_array())
+    return no_status_page();
+  const double seconds = std::max(now.seconds - before.seconds, 0.001);
+  const auto rate = [&](const std::string& name) { return rate_at(*old, *s, "/" + name, seconds); };
+  status_report out;
+  out.critical = text_at(*s, "/status") == "critical";
+  out.text = headline_text(*s) + problems_text(*s, true) + figures_text(*s)
+             + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
+                           rate("in_msgs"), format_bytes(rate("in_bytes")), rate("out_msgs"),
+                           format_bytes(rate("out_bytes")))
+             + peers_text(*s) + connections_text(*old_clients, *clients, seconds);
+  json_writer w(out.json);
+  w.begin_object();
+  w.key("rates");
+  w.begin_object();
+  for (const char* name : {"in_msgs", "out_msgs", "in_bytes", "out_bytes"})
+    w.member(name, rate(name));
+  w.end_object();
+  w.key("statusz");
+  w.raw(simdjson::minify(*s));
+  w.key("connz");
+  w.raw(simdjson::minify(*clients));
+  w.end_object();
+  return out;
+}
+
+std::string clip_to_screen(std::string_view text, size_t columns, size_t rows) {
+  std::string out;
+  for (size_t column = 0; !text.empty() && rows > 0;) {
+    const decoded_rune r = decode_rune(text);
+    column = r.rune == '\n' ? 0 : column + 1;
+    if (column == 0) --rows;
+    if (column <= columns) out += text.substr(0, r.bytes);
+    text.remove_prefix(r.bytes);
+  }
+  return out;
+}
+
+} // namespace troupe::http

@@ -1,0 +1,34 @@
+// Monitoring pages as text for a terminal: `troupe status` and `troupe top`.
+//
+// Pure. No text of a page can steer the terminal or begin a line.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "protocol/result.hpp"
+
+namespace troupe::http {
+
+struct status_report {
+  std::string text;
+  std::string json; // one line
+  bool critical = false;
+};
+
+/// `malformed`: the page is no /statusz.
+result<status_report> report_status(std::string_view statusz);
+
+struct top_sample {
+  std::string statusz, connz;
+  double seconds = 0; // on any steady clock
+};
+
+/// One screen, with the rates between two samples.
+result<status_report> report_top(const top_sample& before, const top_sample& now);
+
+/// The part of `text` that fits a screen.
+std::string clip_to_screen(std::string_view text, size_t columns, size_t rows);
+
+} // namespace troupe::http

@@ -1,0 +1,204 @@
+#include "http/status/statusz.hpp"
+
+#include <array>
+#include <utility>
+
+#include "config/version.hpp"
+#include "http/render.hpp"
+#include "http/status/json_path.hpp"
+
+namespace troupe::http {
+namespace {
+
+using problem_counts = std::array<uint64_t, problem_kind_count>;
+
+void write_problem_counts(json_writer& w, const problem_counts& counts) {
+  std::string_view worst;
+  w.key("problem_counts");
+  w.begin_object();
+  for (size_t i = 0; i < counts.size(); ++i) {
+    w.member_if(problem_kinds[i].name, counts[i]);
+    if (counts[i] > 0 && worst.empty()) worst = problem_kinds[i].severity;
+  }
+  w.end_object();
+  w.member("status", worst.empty() ? "ok" : worst);
+}
+
+void write_problem(json_writer& w, const problem& p, wall_time now) {
+  const problem_kind_info& kind = info_of(p.kind);
+  w.begin_object();
+  w.member("kind", kind.name);
+  w.member("severity", kind.severity);
+  w.member("title", p.title);
+  w.member("reason", p.reason);
+  w.member("advice", kind.advice);
+  w.member("since", format_time(std::chrono::floor<std::chrono::seconds>(p.since)));
+  w.member("last", format_time(std::chrono::floor<std::chrono::seconds>(p.last)));
+  w.member("age", format_uptime(std::max(now - p.since, nanoseconds{})));
+  w.member_if("count", p.count);
+  w.member_if("counts", kind.counts);
+  w.member_if("account", p.account);
+  w.member_if("user", p.user);
+  w.member_if("cid", p.cid);
+  w.member_if("stream", p.stream);
+  w.member_if("consumer", p.consumer);
+  w.member_if("link", p.link);
+  w.end_object();
+}
+
+void write_problems(json_writer& w, const node_status& status, wall_time now) {
+  problem_counts counts{};
+  w.member("surveyed", format_time(status.evidence.at));
+  w.key("problems");
+  w.begin_array();
+  for (const problem& p : status.problems)
+    if (++counts[static_cast<size_t>(p.kind)] <= problems_listed_of_kind) write_problem(w, p, now);
+  w.end_array();
+  write_problem_counts(w, counts);
+  w.key("resolved");
+  w.begin_array();
+  for (const problem& p : status.resolved)
+    write_problem(w, p, now);
+  w.end_array();
+}
+
+void write_status_identity(json_writer& w, const statusz_view& view) {
+  const observe::node_snapshot& node = view.node;
+  w.member("server_id", node.server_id);
+  w.member("server_name", node.server_name);
+  w.member_if("cluster", view.status.evidence.cluster_name);
+  w.member("version", config::own_version);
+  w.member("compatible_version", config::compatible_version);
+  w.member("now", format_time(view.now));
+  w.member("start", format_time(node.start));
+  w.member("uptime", format_uptime(view.now - node.start));
+  w.member("host", node.host);
+  w.member("port", node.port);
+  w.member("auth_required", node.auth_required);
+  w.member("tls", node.tls_cert_not_after.has_value());
+  w.member("lame_duck", node.lame_duck);
+  w.member("system_account", node.system_account);
+}
+
+template <class Traffic>
+void write_status_traffic(json_writer& w, const Traffic& traffic) {
+  w.member("in_msgs", traffic.in_msgs);
+  w.member("out_msgs", traffic.out_msgs);
+  w.member("in_bytes", traffic.in_bytes);
+  w.member("out_bytes", traffic.out_bytes);
+}
+
+void write_status_figures(json_writer& w, const statusz_view& view) {
+  const survey& evidence = view.status.evidence;
+  w.member("connections", view.totals.connections);
+  w.member("subscriptions", view.totals.subscriptions);
+  write_status_traffic(w, view.totals);
+  w.member("slow_consumers", view.totals.slow_consumers.total());
+  w.member("stale_connections", view.totals.stale_connections.total());
+  w.member("mem", view.usage.memory_bytes);
+  w.member("cpu", view.usage.cpu_percent);
+  w.member("cores", view.node.cores);
+  w.member("descriptors", evidence.process.descriptors);
+  w.member("max_descriptors", evidence.process.descriptors_max);
+  if (!view.jetstream) return;
+  w.key("jetstream");
+  w.begin_object();
+  w.member("streams", evidence.streams);
+  w.member("consumers", evidence.consumers);
+  w.member("memory", view.jetstream->memory);
+  w.member("max_memory", view.jetstream->options.max_memory);
+  w.member("storage", view.jetstream->storage);
+  w.member("max_storage", view.jetstream->options.max_storage);
+  w.member("disk_free", evidence.process.disk_free_bytes);
+  w.end_object();
+}
+
+void write_status_links(json_writer& w, const statusz_view& view) {
+  w.key("links");
+  w.begin_array();
+  for (const link_state& link : view.status.evidence.links) {
+    w.begin_object();
+    w.member("kind", link.kind);
+    w.member("peer", link.peer);
+    w.member_if("account", link.account);
+    w.member_if("server_id", link.server_id);
+    w.member("address", link.address);
+    w.member("state", link.connections > 0 ? "up" : "down");
+    w.member("connections", link.connections);
+    if (link.connections > 0) {
+      w.member("uptime", format_uptime(view.now - link.start));
+      w.member("rtt", format_rtt(link.rtt));
+    }
+    w.member("losses", link.losses);
+    w.member_if("last_error", link.last_error);
+    w.member("pending_bytes", link.pending_bytes);
+    write_status_traffic(w, link);
+    w.end_object();
+  }
+  w.end_array();
+}
+
+void write_status_peers(json_writer& w, const statusz_view& view) {
+  w.key("peers");
+  w.begin_array();
+  for (const link_state& link : view.status.evidence.links) {
+    if (link.kind != "route") continue;
+    w.begin_object();
+    w.member("server_name", link.peer);
+    const auto answer = view.peer_answers.find(link.server_id);
+    if (answer != view.peer_answers.end()) write_peer_figures(w, answer->second);
+    else w.member("status", link.connections == 0 ? "down" : "no answer");
+    w.end_object();
+  }
+  w.end_array();
+}
+
+} // namespace
+
+void write_peer_figures(json_writer& w, std::string_view answer) {
+  // Our name, and the place in nats-server's STATSZ.
+  static constexpr std::pair<const char*, const char*> figures[] = {
+      {"connections", "connections"},
+      {"subscriptions", "subscriptions"},
+      {"in_msgs", "received/msgs"},
+      {"out_msgs", "sent/msgs"},
+      {"in_bytes", "received/bytes"},
+      {"out_bytes", "sent/bytes"},
+      {"slow_consumers", "slow_consumers"},
+      {"mem", "mem"},
+      {"cpu", "cpu"}};
+  json_reader reader;
+  const auto root = reader.read(answer);
+  const bool is_statusz = root && !text_at(*root, "/data/status").empty();
+  if (!is_statusz && (!root || text_at(*root, "/statsz/start").empty()))
+    return w.member("status", "no answer");
+  const std::string prefix = is_statusz ? "/data/" : "/statsz/";
+  for (const auto& [name, in_statsz] : figures)
+    w.member(name, number_at(*root, prefix + (is_statusz ? name : in_statsz)));
+  if (!is_statusz) return w.member("status", "up");
+  problem_counts counts{};
+  for (size_t i = 0; i < counts.size(); ++i)
+    counts[i] = static_cast<uint64_t>(
+        number_at(*root, "/data/problem_counts/" + std::string(problem_kinds[i].name)));
+  write_problem_counts(w, counts);
+}
+
+result<statusz_options> parse_statusz(const query& params) {
+  statusz_options out;
+  const auto read = read_flags<statusz_options>(
+      params, out, {{"links", &statusz_options::links}, {"peers", &statusz_options::peers}});
+  if (!read) return read.error();
+  return out;
+}
+
+std::string render_statusz(const statusz_options& options, const statusz_view& view) {
+  return document([&](json_writer& w) {
+    write_status_identity(w, view);
+    write_problems(w, view.status, view.now);
+    write_status_figures(w, view);
+    if (options.links) write_status_links(w, view);
+    if (options.peers) write_status_peers(w, view);
+  });
+}
+
+} // namespace troupe::http

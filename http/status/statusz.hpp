@@ -1,0 +1,40 @@
+// /statusz: the main figures of a node and its problems. Pure.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "http/endpoints/varz.hpp"
+#include "http/query.hpp"
+#include "http/status/status_board.hpp"
+#include "protocol/json/writer.hpp"
+
+namespace troupe::http {
+
+/// Further problems of a kind are only counted.
+inline constexpr size_t problems_listed_of_kind = 10;
+
+struct statusz_options {
+  bool links = false;
+  bool peers = false; // figures of the other servers of the cluster
+};
+result<statusz_options> parse_statusz(const query& params);
+
+struct statusz_view {
+  const observe::node_snapshot& node;
+  const node_status& status;
+  observe::reactor_snapshot totals;
+  process_usage usage;
+  observe::jetstream_snapshot_ptr jetstream;
+  std::map<std::string, std::string> peer_answers; // by server id
+  observe::wall_time now;
+};
+std::string render_statusz(const statusz_options& options, const statusz_view& view);
+
+/// Members for another server's answer to STATUSZ or STATSZ. Only numbers pass: this port has no
+/// login, and must not show the clients of a server whose own port is closed.
+void write_peer_figures(json_writer& w, std::string_view answer);
+
+} // namespace troupe::http

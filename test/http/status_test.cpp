@@ -1,0 +1,122 @@
+#include "http/status/problem_rules.hpp"
+#include "http/status/status_text.hpp"
+#include "test/catch.hpp"
+#include "test/http/fake_source.hpp"
+
+using namespace troupe;
+using namespace troupe::http;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A node under virtual time.
+struct surveyed_node : survey {
+  problem_history history;
+  std::vector<problem> problems;
+
+  surveyed_node() { at = fixed_now(); }
+
+  /// The kinds of its problems.
+  std::string after(std::chrono::seconds pause) {
+    at += pause;
+    problems = history.update(find_problems(*this), failure.empty(), at);
+    std::string kinds;
+    for (const problem& p : problems)
+      kinds.append(kinds.empty() ? "" : " ").append(info_of(p.kind).name);
+    return kinds;
+  }
+
+  consumer_info& add_consumer() {
+    const auto all = std::make_shared<observe::jetstream_snapshot>();
+    jetstream = all;
+    return all->accounts.emplace_back().streams.emplace_back().consumers.emplace_back();
+  }
+};
+
+} // namespace
+
+TEST_CASE("status: a consumer stalls without acks, and lags in spite of them", "[http]") {
+  surveyed_node node;
+  consumer_info& c = node.add_consumer();
+  CHECK(node.after(0s).empty());
+  c.num_pending = 10'000;
+  CHECK(node.after(1h).empty());
+  CHECK(node.after(29s).empty());
+  REQUIRE(node.after(1s) == "consumer_stalled");
+  CHECK(node.problems[0].since == fixed_now() + 1h);
+  c.delivered.stream_seq = 5;
+  c.num_ack_pending = 5;
+  CHECK(node.after(1s) == "consumer_stalled");
+  c.num_ack_pending = 4;
+  c.config.ack_wait = 10min;
+  CHECK(node.after(1s).empty());
+  CHECK(node.history.resolved().at(0).since == fixed_now() + 1h);
+  CHECK(node.after(9min) == "consumer_lagging");
+  CHECK(node.after(1min) == "consumer_stalled consumer_lagging");
+  c.paused = true;
+  CHECK(node.after(1s).empty());
+}
+
+TEST_CASE("status: losses of a link count by episode, also across its absence", "[http]") {
+  surveyed_node node;
+  link_state link;
+  link.connections = 1;
+  link.losses = 2;
+  node.links = {link};
+  CHECK(node.after(0s) == "link_lost");
+  node.links[0].losses = link.losses = 3;
+  REQUIRE(node.after(4min) == "link_lost");
+  CHECK(node.problems[0].count == 3);
+  CHECK(node.problems[0].since == fixed_now());
+  CHECK(node.after(301s).empty());
+  node.links.clear();
+  CHECK(node.after(10s) == "link_closed");
+  CHECK(node.after(5min).empty());
+  ++link.losses;
+  node.links = {link};
+  REQUIRE(node.after(10s) == "link_lost");
+  CHECK(node.problems[0].count == 1);
+}
+
+TEST_CASE("status: a survey that fails ends no problem and closes no link", "[http]") {
+  surveyed_node node;
+  node.links.emplace_back().connections = 1;
+  node.lagging.emplace_back();
+  CHECK(node.after(0s).empty());
+  CHECK(node.after(2s) == "client_lagging");
+  node.links.clear();
+  node.lagging.clear();
+  node.failure = "no answer";
+  CHECK(node.after(10s) == "unresponsive client_lagging");
+}
+
+TEST_CASE("status: events end after five minutes and are forgotten after a day", "[http]") {
+  surveyed_node node;
+  node.actors.restarts = 1;
+  node.process.incidents.add({}, node.at);
+  CHECK(node.after(0s) == "login_failed actor_restarted");
+  CHECK(node.after(301s).empty());
+  CHECK(node.history.resolved().size() == 2);
+  for (int i = 0; i < 100; ++i) {
+    node.process.incidents.add({}, node.at);
+    node.after(0s);
+    node.after(301s);
+  }
+  CHECK(node.history.resolved().size() == 11);
+  CHECK(node.history.resolved().front().count == 1);
+  CHECK(node.after(24h).empty());
+  CHECK(node.history.resolved().empty());
+}
+
+TEST_CASE("status: a certificate is announced two weeks before it expires", "[http]") {
+  surveyed_node node;
+  node.process.certificates = {
+      {"client", "a.pem", std::chrono::floor<std::chrono::seconds>(node.at + 15 * 24h)}};
+  CHECK(node.after(23h).empty());
+  CHECK(node.after(1h) == "certificate_expiring");
+  CHECK(node.after(14 * 24h + 1s) == "certificate_expired");
+}
+
+TEST_CASE("status: a screen is clipped between characters", "[http]") {
+  CHECK(clip_to_screen("a\xc3\xa4z\n\nb\nc\n", 2, 3) == "a\xc3\xa4\n\nb\n");
+}
