@@ -1,0 +1,166 @@
+# The server decides what is a problem, so these alerts agree with its dashboard. An event is a problem for 5 minutes:
+# with `for: 6m` only events that repeat raise an alert.
+groups:
+  - name: troupe
+    rules:
+      - alert: TroupeDown
+        expr: up{job="troupe"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The server does not answer"
+          runbook_url: docs/troubleshooting.md#down
+      - alert: TroupeUnresponsive
+        expr: troupe_problems{kind="unresponsive"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A part of the server does not answer"
+          runbook_url: docs/troubleshooting.md#unresponsive
+      - alert: TroupeCertificateExpired
+        expr: troupe_problems{kind="certificate_expired"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A certificate has expired"
+          runbook_url: docs/troubleshooting.md#certificate_expired
+      - alert: TroupeStorageFull
+        expr: troupe_problems{kind="storage_full"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: JetStream has reached a storage limit"
+          runbook_url: docs/troubleshooting.md#storage_full
+      - alert: TroupeStreamFailed
+        expr: troupe_problems{kind="stream_failed"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream is offline or cannot write"
+          runbook_url: docs/troubleshooting.md#stream_failed
+      - alert: TroupeLinkDown
+        expr: troupe_problems{kind="link_down"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A route, leaf node or gateway is down"
+          runbook_url: docs/troubleshooting.md#link_down
+      - alert: TroupeConnectionLimit
+        expr: troupe_problems{kind="connection_limit"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A connection limit refuses clients"
+          runbook_url: docs/troubleshooting.md#connection_limit
+      - alert: TroupeReloadFailed
+        expr: troupe_problems{kind="reload_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The last reload was refused"
+          runbook_url: docs/troubleshooting.md#reload_failed
+      - alert: TroupeLinkLost
+        expr: troupe_problems{kind="link_lost"} > 0
+        for: 6m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A link was interrupted or flaps"
+          runbook_url: docs/troubleshooting.md#link_lost
+      - alert: TroupeLinkClosed
+        expr: troupe_problems{kind="link_closed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Another server has left"
+          runbook_url: docs/troubleshooting.md#link_closed
+      - alert: TroupeClientLagging
+        expr: troupe_problems{kind="client_lagging"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A client does not keep up with its messages"
+          runbook_url: docs/troubleshooting.md#client_lagging
+      - alert: TroupeSlowConsumer
+        expr: troupe_problems{kind="slow_consumer"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A client was closed for not reading"
+          runbook_url: docs/troubleshooting.md#slow_consumer
+      - alert: TroupeLoginFailed
+        expr: troupe_problems{kind="login_failed"} > 0
+        for: 6m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Logins fail"
+          runbook_url: docs/troubleshooting.md#login_failed
+      - alert: TroupeTlsFailed
+        expr: troupe_problems{kind="tls_failed"} > 0
+        for: 6m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: TLS handshakes fail"
+          runbook_url: docs/troubleshooting.md#tls_failed
+      - alert: TroupeCertificateExpiring
+        expr: troupe_problems{kind="certificate_expiring"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A certificate expires within 14 days"
+          runbook_url: docs/troubleshooting.md#certificate_expiring
+      - alert: TroupeStorageLow
+        expr: troupe_problems{kind="storage_low"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: JetStream is running out of space"
+          runbook_url: docs/troubleshooting.md#storage_low
+      - alert: TroupeStreamFull
+        expr: troupe_problems{kind="stream_full"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream is full and refuses messages"
+          runbook_url: docs/troubleshooting.md#stream_full
+      - alert: TroupeSourceFailed
+        expr: troupe_problems{kind="source_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirror or source cannot read its origin"
+          runbook_url: docs/troubleshooting.md#source_failed
+      - alert: TroupeConsumerStalled
+        expr: troupe_problems{kind="consumer_stalled"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A JetStream consumer makes no progress"
+          runbook_url: docs/troubleshooting.md#consumer_stalled
+      - alert: TroupeConsumerLagging
+        expr: troupe_problems{kind="consumer_lagging"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A JetStream consumer lags"
+          runbook_url: docs/troubleshooting.md#consumer_lagging
+      - alert: TroupeDescriptorsLow
+        expr: troupe_problems{kind="descriptors_low"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: File descriptors are running out"
+          runbook_url: docs/troubleshooting.md#descriptors_low
+      - alert: TroupeActorRestarted
+        expr: troupe_problems{kind="actor_restarted"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: An actor failed and was restarted"
+          runbook_url: docs/troubleshooting.md#actor_restarted
+      - alert: TroupeLogLinesLost
+        expr: troupe_problems{kind="log_lines_lost"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The log loses lines"
+          runbook_url: docs/troubleshooting.md#log_lines_lost

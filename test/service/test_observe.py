@@ -1,0 +1,90 @@
+"""deploy/observe, against promtool and a Prometheus that scrapes a server: those in PATH, else Debian's."""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+import urllib.parse
+import urllib.request
+from typing import Any
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "test" / "wire"))
+
+from harness import free_port, toolbox, wait_until  # noqa: E402
+from harness.certificates import Authority  # noqa: E402
+from harness.jetstream import Asker  # noqa: E402
+from harness.server import die_with_parent  # noqa: E402
+from harness.status_case import LOGIN, USERS, StatusCase  # noqa: E402
+
+OBSERVE = ROOT / "deploy" / "observe"
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def tool(name: str) -> str:
+    for package in dict.fromkeys(["prometheus", name]):  # Debian 13 has a package promtool
+        try:
+            if found := shutil.which(name) or shutil.which(f"{toolbox.debian_package(package)}/usr/bin/{name}"):
+                return found
+        except (OSError, ValueError, subprocess.SubprocessError):
+            continue
+    raise unittest.SkipTest(f"no {name} (apt-get install prometheus)")
+
+
+@unittest.skipIf(os.environ.get("WIRE_SANITIZED"), "the files are the same in every build")
+class Observe(StatusCase):
+    def setUp(self) -> None:
+        """A server with something for every panel."""
+        tls = f"tls {{ {Authority().issue('n').config} }}\nallow_non_tls: true\n"
+        self.server = self.start("-js", "-sd", "{dir}", monitor=True,
+                                 config=USERS + tls + 'server_name: a\ncluster { name: west, listen: "127.0.0.1:-1" }')
+        self.node([self.server])
+        a = Asker(self, self.server, **LOGIN)
+        a.create('S"{}', subjects=["s"])
+        a.api('CONSUMER.CREATE.S"{}.c', {"stream_name": 'S"{}', "config": {"durable_name": "c"}})
+        self.fail_login(self.server)
+
+    def test_each_problem_has_an_alert_and_a_section(self) -> None:
+        kinds = re.findall(r'troupe_problems\{kind="(\w+)",severity="(\w+)"', self.server.http("/metrics")[2].decode())
+        alerts = re.findall(r'kind="(\w+)"\} > 0.*?severity: (\w+).*?troubleshooting.md#(\w+)', (OBSERVE / "alerts.yml").read_text(), re.S)
+        self.assertEqual(alerts, [(kind, severity, kind) for kind, severity in kinds])
+        self.assertEqual(re.findall(r"^### (\w+)$", (ROOT / "docs/troubleshooting.md").read_text(), re.M), ["Down", *dict(kinds)])
+
+    def test_promtool(self) -> None:
+        request = urllib.request.Request(f"http://127.0.0.1:{self.server.monitor_port}/metrics", headers={"Accept": "text/plain"})
+        with DIRECT.open(request) as answer:
+            metrics = answer.read().decode()
+        for args in "check config prometheus.yml", "test rules alerts_test.yml", "check metrics":
+            done = subprocess.run([tool("promtool"), *args.split()], cwd=OBSERVE, input=metrics, capture_output=True, text=True)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_alerts_and_panels_in_prometheus(self) -> None:
+        address = f"127.0.0.1:{free_port()}"
+        config = (OBSERVE / "prometheus.yml").read_text().replace("8222", str(self.server.monitor_port)).replace("15s", "1s")
+        self.server.write("prometheus.yml", config)
+        shutil.copy(OBSERVE / "alerts.yml", self.server.dir)
+        prometheus = self.enterContext(subprocess.Popen(
+            [tool("prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=error",
+             f"--web.listen-address={address}"], cwd=self.server.dir, preexec_fn=die_with_parent))
+        self.addCleanup(prometheus.kill)
+
+        def query(expression: str) -> Any:
+            try:
+                with DIRECT.open(f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=10) as answer:
+                    return json.load(answer)["data"]["result"]
+            except OSError:
+                return None
+
+        wait_until(lambda: query('ALERTS{alertname="TroupeLoginFailed"}'), "the alert", 60)
+        for panel in json.loads((OBSERVE / "grafana.json").read_text())["panels"]:
+            for target in panel["targets"]:
+                expression = target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
+                wait_until(lambda e=expression: query(e), f"data for {expression}")
+
+
+if __name__ == "__main__":
+    unittest.main()
