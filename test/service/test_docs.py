@@ -68,7 +68,7 @@ class Document:
             self.blocks = FENCE.findall(f.read())
         self.folder = tempfile.mkdtemp(prefix="docs-")
         case.addCleanup(shutil.rmtree, self.folder)
-        self.serve(None)
+        self.serve()
         tools = os.path.join(self.folder, "bin")
         os.mkdir(tools)
         for name, target in (("troupe", server_binary()), ("nats", CLI)):
@@ -78,8 +78,8 @@ class Document:
         self.env.pop("XDG_CONFIG_HOME", None)
         self.waiting = []  # (process, command, what it shows)
 
-    def serve(self, config):
-        self.server = Server(config=config, monitor=True)
+    def serve(self, *args):
+        self.server = Server(*args, monitor=True, cwd=self.folder)
         self.case.addCleanup(self.server.kill)
 
     def local(self, command):
@@ -123,11 +123,10 @@ class Document:
                 count += 1
                 if command.startswith("export "):
                     for variables in (self.env, os.environ):
-                        variables.update(word.split("=", 1) for word in shlex.split(command)[1:])
+                        variables.update(os.path.expandvars(word).split("=", 1) for word in shlex.split(command)[1:])
                 elif NODE.match(command):
                     self.end_waiting()
-                    with open(os.path.join(self.folder, NODE.match(command)[1]), encoding="utf-8") as f:
-                        self.serve(f.read())
+                    self.serve("-c", NODE.match(command)[1])
                 elif STAYS.match(command):
                     self.wait_for_subscription(command, shown)
                 else:
@@ -155,7 +154,8 @@ class Documents(unittest.TestCase):
                         continue
                 ran[name] = Document(self, path).run()
         print(ran, file=sys.stderr)
-        self.assertGreater(ran.get("docs/getting-started.md", 0), 5)
+        for job in ("getting-started", "install", "configure", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting"):
+            self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):
         with open(os.path.join(ROOT, "docs", "monitoring.md"), encoding="utf-8") as f:
