@@ -112,7 +112,4 @@ auto read_silently(const load_context& ctx, const value* field, Read read)
 std::optional<tls_options> read_peer_tls(load_context& ctx, const block_view& block,
                                          const std::string& whose);
 
-/// A leaf node's remote as messages name it, without secrets; URLs without a port get this one, 0: none.
-std::string shown_leaf_remote(const block_view& remote, int default_port);
-
 } // namespace troupe::config

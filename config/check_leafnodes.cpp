@@ -1,4 +1,4 @@
-// The leafnodes block, which is not built: what has to fit together in it. The texts are Go's.
+// The leafnodes block: what has to fit together in it. The texts are Go's.
 #include "config/block_view.hpp"
 #include "protocol/service_url.hpp"
 
@@ -45,23 +45,7 @@ std::string proxy_fault(const block_view& remote) {
   return {};
 }
 
-/// What makes one remote another than the next; `url_text(url)` is how a URL stands in it.
-template <class F>
-std::string remote_text(const block_view& remote, const char* hidden_seed, F&& url_text) {
-  std::string out = "urls=[";
-  for (const std::string& url : remote.texts("url")) out += (out.back() == '[' ? "" : " ") + go_quote(url_text(url));
-  const std::string account = remote.text("account");
-  out += "], account=" + go_quote(account.empty() ? global_account : account);
-  if (auto file = remote.text("credentials"); !file.empty()) return out + ", credentials=" + go_quote(file);
-  if (auto seed = remote.text("nkey"); !seed.empty()) return out + ", nkey=" + go_quote(hidden_seed ? hidden_seed : seed);
-  return out;
-}
-
 } // namespace
-
-std::string shown_leaf_remote(const block_view& remote, int default_port) {
-  return remote_text(remote, "[REDACTED]", [&](const std::string& url) { return shown_url(url, default_port); });
-}
 
 void check_leaf_authorization(load_context& ctx, const std::string&, const value& v) {
   if (!ctx.block(v)) return;
@@ -93,8 +77,13 @@ void check_leaf_remotes(load_context& ctx, const std::string&, const value& v) {
       ctx.error(*remote.at("proxy"), std::move(fault));
       continue;
     }
-    if (!names.insert(remote_text(remote, nullptr, [](auto& url) { return url; })).second)
-      ctx.error(one, "duplicate remote " + shown_leaf_remote(remote, 0));
+    leaf_remote_options named;
+    named.urls = remote.texts("url");
+    named.account = remote.text("account");
+    named.credentials = remote.text("credentials");
+    named.nkey = remote.text("nkey");
+    if (!names.insert(identity_of(named)).second)
+      ctx.error(one, "duplicate remote " + shown_leaf_remote(named, 0));
   }
 }
 

@@ -41,24 +41,6 @@ bool jetstream_enabled(const value& v) {
   return b ? *b : v.get<map>() != nullptr;
 }
 
-/// As much of the block as validate_parts.cpp judges.
-void read_declared_leafnodes(const value& v, leaf_options& out) {
-  const block_view block(&v, "leafnodes"), auth = block.block("authorization", "leaf_auth");
-  out.port = block.listen_address().port;
-  out.account = auth.text("account");
-  out.compression = block.compression();
-  for (const block_view& user : auth.blocks("users", "leaf_user"))
-    out.users.emplace_back().account = user.text("account");
-  for (const block_view& one : block.blocks("remotes", "remote_leaf")) {
-    leaf_remote_options& remote = out.remotes.emplace_back();
-    remote.urls = one.texts("url");
-    remote.account = one.text("account");
-    remote.compression = one.compression();
-    remote.deny_imports = one.texts("deny_imports");
-    remote.deny_exports = one.texts("deny_exports");
-  }
-}
-
 declared_parts read_declared(const value& root) {
   const block_view top(&root, "");
   declared_parts out;

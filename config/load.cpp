@@ -259,8 +259,7 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
   } else if (name == "gateway") {
     load_gateway(ctx, std::string(name), v);
   } else if (name == "leafnodes") {
-    read_declared_leafnodes(v, o.leafnodes);
-    return false;
+    load_leafnodes(ctx, std::string(name), v);
   } else if (name == "lame_duck_duration" || name == "lame_duck_grace_period") {
     load_lame_duck(ctx, name, v);
   } else if (name == "server_name") {

@@ -123,7 +123,6 @@ void load_cluster(load_context& ctx, const std::string& key, const value& v);
 void load_gateway(load_context& ctx, const std::string& key, const value& v);
 /// The leafnodes block -> options.leafnodes.
 void load_leafnodes(load_context& ctx, const std::string& key, const value& v);
-void read_declared_leafnodes(const value& v, leaf_options& out);
 /// Bytes: a number, or text with a unit, as "10G".
 result<int64_t> read_store_size(const value& v);
 /// The jetstream block -> options.jetstream, store_dir and js.

@@ -151,7 +151,7 @@ constexpr option_row top[] = {
     {"", "resolver_pinned_accounts", any, "", live, built, "Accounts that may log in."},
     {"", "cluster", map, "", live, built, "Routes to the servers of this cluster.", "cluster"},
     {"", "gateway", map, "", restart, unbuilt, "Links to other clusters.", "gateway"},
-    {"", "leafnodes leaf", map, "", restart, unbuilt, "Leaf node connections.", "leafnodes"},
+    {"", "leafnodes leaf", map, "", live, built, "Leaf node connections.", "leafnodes"},
     {"", "websocket ws", map, "", live, built, "WebSocket listener.", "websocket"},
     {"", "mqtt", map, "", restart, unbuilt, "MQTT listener.", "mqtt"},
     {"", "jetstream", any, "off", live, built, "Streams and consumers.", "jetstream"},

@@ -112,7 +112,7 @@ result<void> check_denied(const leaf_remote_options& remote, const char* option,
     if (auto filled = fill_account_functions(subject.substr(0, subject.find(' ')), names); !filled)
       faults += (faults.empty() ? "" : "\n") + ("permission subject " + go_quote(subject) + ": " + filled.error().context);
   if (faults.empty()) return {};
-  return bad("invalid " + std::string(option) + " for remote " + go_list(remote.urls, [](auto& url) { return shown_url(url, default_leaf_port); }) + ": " + faults);
+  return bad("invalid " + std::string(option) + " for remote " + shown_leaf_remote(remote, default_leaf_port) + ": " + faults);
 }
 
 result<void> check_leafnodes(const server_options& o) {

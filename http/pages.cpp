@@ -121,7 +121,9 @@ result<std::string> pages::gatewayz(const gatewayz_options& options) {
 result<std::string> pages::leafz(const leafz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();
-  return render_leafz(options, *node, now_());
+  auto leafs = source_.leafs(options.subs ? routed_interest::list : routed_interest::count);
+  if (!leafs) return leafs.error();
+  return render_leafz(options, *node, *leafs, now_());
 }
 
 result<std::string> pages::jsz(const jsz_options& options) {

@@ -13,6 +13,7 @@
 #include "http/endpoints/connz.hpp"
 #include "http/endpoints/gatewayz.hpp"
 #include "http/endpoints/jsz.hpp"
+#include "http/endpoints/leafz.hpp"
 #include "http/endpoints/routez.hpp"
 #include "http/endpoints/subsz.hpp"
 #include "http/endpoints/unbuilt.hpp"

@@ -139,6 +139,11 @@ public:
   /// Where `renewed` gave nothing: how the session ends. One whose user is gone or moved just loses
   /// its connection, meant to come again.
   virtual session_ending ending_of(const user_rules&) const { return {}; }
+  /// False in operator mode for an account that is not loaded, was removed or has expired.
+  virtual bool has_account(const std::string&) const { return true; }
+  /// Brings an account of operator mode to this node without a login. `done` hears once, from any thread, why that
+  /// failed (empty: it is there), or never when the node stops. Does not wait.
+  virtual void load_account(const std::string&, const std::function<void(const std::string&)>& done) const { done({}); }
 };
 
 /// Single user, token, `users` and nkeys of the configuration, with `no_auth_user`.

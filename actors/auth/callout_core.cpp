@@ -143,8 +143,9 @@ authorization_request_claims describe(const callout_terms& terms, const callout_
     c.client.tags = before.user->tags;
     c.client.name_tag = before.user->name_tag;
   }
-  c.client.kind = "Client";
-  c.client.type = client_type(q.connection_type);
+  const bool is_leaf = q.connection_type.starts_with("LEAFNODE");
+  c.client.kind = is_leaf ? "Leafnode" : "Client";
+  if (!is_leaf) c.client.type = client_type(q.connection_type);
   if (!q.who.sig.empty()) c.client.nonce = q.nonce;
   c.connect = {terms.jwt.empty() ? q.who.jwt : terms.jwt,
                q.who.nkey, q.who.sig, q.who.auth_token, q.who.user, q.who.pass, q.who.name,

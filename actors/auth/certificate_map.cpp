@@ -47,7 +47,10 @@ bool may_be_named(const config::server_options& options, const config::user_opti
     return types.empty() || std::find(types.begin(), types.end(), type) != types.end();
   };
   const auto maps = [](const std::optional<config::tls_options>& tls) { return tls && tls->verify_and_map; };
+  const config::leaf_options& leafs = options.leafnodes;
+  const bool leafs_are_users = leafs.users.empty() && leafs.user.empty() && leafs.nkey.empty();
   return (maps(options.tls) && may_come_by("STANDARD"))
+         || (leafs_are_users && maps(leafs.tls) && may_come_by("LEAFNODE"))
          || (options.websocket.port != 0 && maps(options.websocket.tls) && may_come_by("WEBSOCKET"));
 }
 

@@ -154,6 +154,11 @@ public:
   bool wants_nonce() const override { return true; }
   bool admits_silent() const override { return !trust()->default_sentinel.empty(); }
   bool asks_services() const override { return env_ != nullptr; }
+  bool has_account(const std::string& key) const override { return key == "$G" || accounts_->find(key) != nullptr; }
+  void load_account(const std::string& key, const std::function<void(const std::string&)>& done) const override {
+    if (has_account(key)) return done({});
+    accounts_->fetch_later(key, [done](const result<operator_account_ptr>& got) { done(got ? "" : got.error().context); });
+  }
 
   auth_decision check(const login_request& q) const override {
     auto user = read_user(q);

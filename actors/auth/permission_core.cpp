@@ -13,7 +13,12 @@ using reading = filter_set::reading;
 
 constexpr std::string_view blanks = " \t\r\n\f\v";
 
-/// "subject queue" taken apart; an empty subject if there are more words, or none.
+uint32_t hash_of(std::string_view subject) {
+  return static_cast<uint32_t>(std::hash<std::string_view>{}(subject));
+}
+
+} // namespace
+
 std::pair<std::string, std::string> split_rule(std::string_view rule) {
   std::vector<std::string> words;
   while (true) {
@@ -28,12 +33,6 @@ std::pair<std::string, std::string> split_rule(std::string_view rule) {
   if (words.size() == 1) return {std::move(words[0]), {}};
   return {std::move(words[0]), std::move(words[1])};
 }
-
-uint32_t hash_of(std::string_view subject) {
-  return static_cast<uint32_t>(std::hash<std::string_view>{}(subject));
-}
-
-} // namespace
 
 // -- permission_set --------------------------------------------------------------------------------
 

@@ -24,6 +24,9 @@
 
 namespace troupe {
 
+/// "subject queue" taken apart; an empty subject if there are more words, or none.
+std::pair<std::string, std::string> split_rule(std::string_view rule);
+
 class permission_set {
 public:
   /// Rules that are no valid subject are left out; a list of nothing else then allows nothing.

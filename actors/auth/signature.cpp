@@ -32,6 +32,15 @@ std::optional<std::string> decode_signature(std::string_view text) {
 
 } // namespace
 
+std::string fresh_nonce() {
+  constexpr size_t nonce_bytes = 11;
+  unsigned char raw[nonce_bytes];
+  randombytes_buf(raw, sizeof raw);
+  char text[sodium_base64_ENCODED_LEN(nonce_bytes, sodium_base64_VARIANT_URLSAFE_NO_PADDING)];
+  return sodium_bin2base64(text, sizeof text, raw, sizeof raw,
+                           sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+}
+
 bool signed_nonce(std::string_view public_key, std::string_view signature, std::string_view nonce) {
   const auto key = decode_public_nkey(public_key);
   const auto sig = decode_signature(signature);

@@ -30,8 +30,10 @@ public:
   ~leaf_service();
 
   /// Spawns the actor of the leaf connections on `home`, the reactor of `directory`.
-  void open(reactor& home, const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
-            std::shared_ptr<links::link_directory> directory);
+  void open(reactor& home, const std::shared_ptr<node_context>& node,
+            const std::vector<hub_handle>& hubs, std::shared_ptr<links::link_directory> directory);
+  /// Before a reload: whether its remotes and certificates can be used. Any thread.
+  result<void> check(const node_policy& policy) const;
   /// After each reload, whatever changed: users and accounts matter too. Any thread.
   void reload(const node_policy& policy);
   /// The cluster's name, and the `url()` of its other servers. Any thread, after `open`.
@@ -47,9 +49,11 @@ public:
   // Any thread that may wait, until `close`.
   result<observe::leaf_snapshot> report(caf::actor_system& system,
                                         observe::routed_interest what) const;
-  /// The rows of /actorz.
-  result<actor_report_ptr> describe(caf::actor_system& system) const;
+  /// Closes a connection; false: none has this id.
+  bool kick(caf::actor_system& system, uint64_t id) const;
 
+  /// For supervision; answers `describe_query`.
+  caf::actor actor() const;
   /// Where leaf nodes connect; 0: nowhere.
   uint16_t port() const;
   /// "host:port" for `leafnode_urls` in the INFO of routes; empty: nothing is advertised.

@@ -26,6 +26,7 @@ struct leaf_snapshot {
   int port = 0;                            // where leaf nodes connect; 0: nowhere
   std::vector<leaf_link_snapshot> links;   // by id
   std::vector<leaf_link_snapshot> missing; // enabled remotes without a connection
+  std::optional<wall_time> cert_not_after; // of the listener
 };
 
 } // namespace troupe::observe

@@ -101,4 +101,11 @@ result<listening_socket> listen_tcp(const std::string& host, int port, listening
   return out;
 }
 
+peer_address peer_address_of(int fd) {
+  sockaddr_storage other{};
+  socklen_t bytes = sizeof other;
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&other), &bytes) != 0) return {};
+  return address_of(other);
+}
+
 } // namespace troupe

@@ -35,5 +35,7 @@ struct peer_address {
   uint16_t port = 0;
 };
 peer_address address_of(const sockaddr_storage& from);
+/// The other end of a connected socket; empty if that has gone.
+peer_address peer_address_of(int fd);
 
 } // namespace troupe

@@ -485,9 +485,11 @@ private:
     if (encrypted.empty()) return {};
     io_result r{};
     size_t sent = 0;
-    if (waiting_.empty()) r = send_below(encrypted.data(), encrypted.size(), sent);
-    if (r.status != io_status::failed)
-      waiting_.append(encrypted.data() + sent, encrypted.size() - sent);
+    // The stage below may be TLS too, towards a proxy, and needs the thread's buffer for itself.
+    std::vector<char> own = std::exchange(encrypted, {});
+    if (waiting_.empty()) r = send_below(own.data(), own.size(), sent);
+    if (r.status != io_status::failed) waiting_.append(own.data() + sent, own.size() - sent);
+    encrypted = std::move(own);
     encrypted.clear();
     if (encrypted.capacity() > 4 * batch_bytes) encrypted.shrink_to_fit();
     return r;

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <cstring>
 
+#include "actors/auth/signature.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "actors/session/client_connection.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/stages.hpp"
+#include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
 
 namespace troupe {
@@ -29,7 +31,7 @@ void client_connection::start(bool refused) {
   slot_ = home().watch(transport_->fd(), watched_, this, this);
   const opening_rules rules = opening_rules_of(hub_.policy(), kind_);
   if (!rules.immediate()) opening_ = std::make_unique<opening_core>(rules, home().now());
-  if (hub_.policy().auth_of(kind_).wants_nonce()) who().nonce = make_nonce();
+  if (hub_.policy().auth_of(kind_).wants_nonce()) who().nonce = fresh_nonce();
   choose_trace();
   if (refused) return refuse();
   if (counted_) log_debug("Client connection created");
@@ -282,6 +284,13 @@ void client_connection::open_session() {
               + std::string(tls->cipher_suite));
   }
   opening_.reset();
+  if (websocket_stage* ws = transport_->websocket(); ws && ws->facts().leaf_node) {
+    // The socket leaves this reactor's set before the leaf actor gets it. This session was never counted.
+    auto socket = std::exchange(transport_, make_tcp_transport(-1));
+    reason_ = closed_reason::client_closed;
+    teardown();
+    return hub_.pass_to_leafs(std::move(socket), ip_, port_);
+  }
   opened_ = true;
   flow_timer_.cancel();
   state_ = state::open;

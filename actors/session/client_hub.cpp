@@ -93,6 +93,7 @@ void client_hub::on_exit() {
   for (auto& [id, c] : clients_) c->close(closed_reason::server_shutdown);
   for (client_connection* c : upgrading_) c->close(closed_reason::server_shutdown);
   hubs_.clear();
+  leafs_ = {};
   pace_remote_ = nullptr;
   node_->accounts->close_exchange(home().index());
   logins_.stop();
@@ -202,18 +203,24 @@ void client_hub::step_elsewhere(handshake_step step, client_handle client) {
   }
 }
 
-void client_hub::login_question::tell(auth_decision verdict) const {
-  caf::anon_send(client, std::make_shared<const auth_decision>(std::move(verdict)));
-}
-
 void client_hub::login_question::refuse(const std::string& why) const {
   auto verdict = auth_decision::refuse(why);
   verdict.heard_by = what->account;
-  tell(std::move(verdict));
+  waiter.tell(std::move(verdict));
 }
 
 void client_hub::ask_service(std::shared_ptr<const service_question> question, client_handle client) {
-  login_question asked{std::move(question), std::move(client)};
+  const auto tell = [client](auth_decision verdict) {
+    caf::anon_send(client, std::make_shared<const auth_decision>(std::move(verdict)));
+  };
+  const auto is_gone = [client = std::move(client)] {
+    return static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(client))->closing();
+  };
+  ask_service(std::move(question), login_waiter{tell, is_gone});
+}
+
+void client_hub::ask_service(std::shared_ptr<const service_question> question, login_waiter waiter) {
+  login_question asked{std::move(question), std::move(waiter)};
   const nanos until = home().now() + asked.what->within;
   if (ask(asked, until)) return;
   unasked_.add(asked.what->account, asked, until);
@@ -239,7 +246,7 @@ bool client_hub::ask(const login_question& asked, nanos until) {
                           + go_quote(asked.what->account));
     auth_decision decision = asked.what->judge(m->body());
     if (decision.what == auth_decision::outcome::refused) log::warn("{}", decision.why);
-    asked.tell(std::move(decision));
+    asked.waiter.tell(std::move(decision));
   };
   return asker_.direct->request(
     account, {.subject = question.subject, .reply = {}, .headers = question.headers, .body = question.body},
@@ -250,8 +257,7 @@ void client_hub::ask_again() {
   const nanos next = unasked_.look(
     home().now(),
     [this](const login_question& asked, nanos until) {
-      const auto* client = static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(asked.client));
-      return client->closing() || ask(asked, until);
+      return asked.waiter.is_gone() || ask(asked, until);
     },
     [](const login_question& asked) {
       asked.refuse("Nobody listens for authorization requests on account " + go_quote(asked.what->account));
@@ -268,6 +274,7 @@ void client_hub::obey(const node_policy_ptr& policy) {
   for (const routing::account_ptr& account : node_->accounts->all())
     account->refresh(home().index());
   for (client_connection* c : upgrading_) c->obey(*policy_);
+  if (leafs_.renew) leafs_.renew();
   obeying_.want();
   once_all_obey([before] {});  // until then some use it
   if (!obey_timer_.armed()) have_some_obey();

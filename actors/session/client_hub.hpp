@@ -28,6 +28,20 @@ namespace troupe {
 
 class client_connection;
 
+/// How a hub reaches the node's leaf connections.
+struct leaf_hooks {
+  /// A connection to the WebSocket port was upgraded for /leafnode.
+  std::function<void(std::unique_ptr<transport>, const std::string& ip, uint16_t port)> adopt;
+  /// Accounts or users may have changed. Set for one hub alone.
+  std::function<void()> renew;
+};
+
+/// The connection that a service is asked about.
+struct login_waiter {
+  std::function<void(auth_decision)> tell;
+  std::function<bool()> is_gone;
+};
+
 class client_hub final : public pinned<hub_handle::base>, private turn_hook {
 public:
   client_hub(caf::actor_config& cfg, std::shared_ptr<node_context> node);
@@ -47,6 +61,8 @@ public:
   routing::account_ptr find_account(const std::string& name) const;
   /// The hubs of all reactors, by index; set before the first client arrives.
   void introduce(std::vector<hub_handle> hubs) { hubs_ = std::move(hubs); }
+  /// Set before the first client arrives.
+  void serve_leafs(leaf_hooks hooks) { leafs_ = std::move(hooks); }
 
   // -- called by connections of this reactor -----------------------------------------------------
 
@@ -68,6 +84,10 @@ public:
   /// Asks the service that decides about a login; `client` hears the verdict. While no service listens the login waits,
   /// as long as it would for an answer.
   void ask_service(std::shared_ptr<const service_question> question, client_handle client);
+  void ask_service(std::shared_ptr<const service_question> question, login_waiter waiter);
+  void pass_to_leafs(std::unique_ptr<transport> socket, const std::string& ip, uint16_t port) const {
+    if (leafs_.adopt) leafs_.adopt(std::move(socket), ip, port);
+  }
   /// A client logged in with this; `told_by` has it as long as the client is there.
   void remember_login(client_id id, told_login login) { logins_told_.insert_or_assign(value(id), std::move(login)); }
   const told_login* told_by(client_id id) const {
@@ -94,9 +114,8 @@ protected:
 private:
   struct login_question {
     std::shared_ptr<const service_question> what;
-    client_handle client;
+    login_waiter waiter;
 
-    void tell(auth_decision verdict) const;
     void refuse(const std::string& why) const;
   };
 
@@ -154,6 +173,7 @@ private:
   question_backlog<login_question> unasked_;
   timer unasked_timer_;
   std::vector<hub_handle> hubs_;
+  leaf_hooks leafs_;
   std::function<void(client_id, bool)> pace_remote_;
   std::unordered_map<uint64_t, std::function<void(bool)>> internal_producers_;
   std::map<uint64_t, client_connection*> clients_;  // by number: a report goes on where it stopped

@@ -29,7 +29,7 @@ public:
   explicit websocket_inflow(uint64_t bound) : bound_(bound) {}
   ~websocket_inflow();
 
-  void begin(bool compression) { reader_ = websocket::frame_reader(true, compression); }
+  void begin(bool compression, bool masked = true) { reader_ = websocket::frame_reader(masked, compression); }
   /// Takes from the front of `in` and fills `out`.
   event take(std::string_view& in, room_cursor& out);
   /// Output waits for room, although all input was used.

@@ -1,5 +1,6 @@
 #include "actors/session/websocket_stage.hpp"
 
+#include <sodium.h>
 #include <sys/epoll.h>
 
 #include <algorithm>
@@ -71,6 +72,13 @@ public:
                          ? static_cast<size_t>(max_payload * frame_payloads)
                          : frame_bytes) {}
 
+  void begin_as_client(const upgrade_facts& agreed) {
+    facts_ = agreed;
+    masks_ = !agreed.no_masking;
+    lower_up_ = upgraded_ = true;
+    inflow_.begin(agreed.compression, false);
+  }
+
   io_result handshake() override;
   handshake_step take_step() override { return lower_->take_step(); }
   peer_verdict_ptr take_peer_verdict() override { return lower_->take_peer_verdict(); }
@@ -104,6 +112,8 @@ private:
   size_t account(const write_plan& plan, size_t written);
   bool deflate(piece_cursor& from);
   void frame_compressed(std::string_view packed);
+  void frame_masked(piece_cursor& from);
+  void mask_last(std::string& frames, size_t at) const;
   void answer_ping(std::string_view payload);
   void settle(std::string& emptied);
   size_t most_in_frame() const {
@@ -131,6 +141,7 @@ private:
   bool lower_up_ = false, upgraded_ = false, hangs_up_ = false;
   bool ended_ = false;  // no frame will be taken any more
   bool said_goodbye_ = false;
+  bool masks_ = false;  // as a client
 };
 
 void stage::settle(std::string& emptied) {
@@ -166,7 +177,7 @@ bool stage::judge() {
   before_ = std::move(verdict.answer);
   if (verdict.is == upgrade_outcome::kind::upgraded) {
     facts_ = std::move(verdict.facts);
-    inflow_.begin(facts_.compression);
+    inflow_.begin(facts_.compression, !facts_.no_masking);
     std::string().swap(request_);
     upgraded_ = true;
     return true;
@@ -227,7 +238,8 @@ io_result stage::read(const iovec* iov, int count) {
 }
 
 void stage::answer_ping(std::string_view payload) {
-  if (controls_.size() < waiting_pongs_bytes) controls_ += control_frame(opcode::pong, payload);
+  const size_t at = controls_.size();
+  if (at < waiting_pongs_bytes) mask_last(controls_ += control_frame(opcode::pong, payload), at);
 }
 
 // -- out -------------------------------------------------------------------------------------------
@@ -261,14 +273,14 @@ io_result stage::write(const iovec* iov, int count) {
     if (io_result r = flush_before(); r.status != io_status::ok) return r;
     return lower_->write(nullptr, 0);
   }
-  if (!facts_.compression) return write_frames(from, from.left());
-  // What was compressed is ours: no more is taken before it has left.
+  if (!facts_.compression && !masks_) return write_frames(from, from.left());
+  // What was compressed or masked is ours: no more is taken before it has left.
   size_t done = 0;
   while (true) {
     io_result r = flush_before();
     const size_t left = from.left();
     if (r.status == io_status::ok && left > 0) {
-      if (frame_left_ > 0 || left < compress_from_bytes) {
+      if (!masks_ && (frame_left_ > 0 || left < compress_from_bytes)) {
         r = write_frames(from, frame_left_ > 0 ? std::min<size_t>(frame_left_, left) : left);
         if (r.status == io_status::ok) {
           from.skip(r.bytes);
@@ -277,7 +289,8 @@ io_result stage::write(const iovec* iov, int count) {
           continue;
         }
       } else {
-        if (!deflate(from)) return {io_status::failed, 0, EPROTO};
+        if (!facts_.compression || left < compress_from_bytes) frame_masked(from);
+        else if (!deflate(from)) return {io_status::failed, 0, EPROTO};
         done += left - from.left();
         continue;
       }
@@ -358,6 +371,25 @@ size_t stage::account(const write_plan& plan, size_t written) {
   return taken;
 }
 
+// -- masked ----------------------------------------------------------------------------------------
+
+void stage::mask_last(std::string& frames, size_t at) const {
+  if (!masks_) return;
+  std::array<unsigned char, 4> key;
+  randombytes_buf(key.data(), key.size());
+  mask_frame(frames, at, key);
+}
+
+/// Takes as much as one frame holds and puts it into `before_`, which is empty.
+void stage::frame_masked(piece_cursor& from) {
+  const size_t bytes = std::min(from.left(), most_in_frame());
+  before_.reserve(max_header_bytes + bytes);
+  before_.resize(max_server_header_bytes);
+  before_.resize(write_header(before_.data(), opcode::binary, true, false, bytes));
+  for (const size_t end = before_.size() + bytes; before_.size() < end;) before_ += from.take(end - before_.size());
+  mask_last(before_, 0);
+}
+
 // -- compressed ------------------------------------------------------------------------------------
 
 /// Takes as much as one message may be made of and puts it, framed, into `before_`.
@@ -390,7 +422,8 @@ void stage::frame_compressed(std::string_view packed) {
     std::array<char, max_server_header_bytes> head;
     const size_t n = write_header(head.data(), first ? opcode::binary : opcode::continuation,
                                   packed.empty(), first, part.size());
-    before_.append(head.data(), n).append(part);
+    const size_t at = before_.size();
+    mask_last(before_.append(head.data(), n).append(part), at);
     first = false;
   }
 }
@@ -402,7 +435,8 @@ void stage::say_goodbye(uint16_t code, std::string_view text) {
   if (!upgraded_ || said_goodbye_ || frame_left_ > 0) return;
   said_goodbye_ = true;
   before_ += std::exchange(controls_, {});
-  before_ += goodbye_.empty() ? close_frame(code, text) : goodbye_;
+  const size_t at = before_.size();
+  mask_last(before_ += goodbye_.empty() ? close_frame(code, text) : goodbye_, at);
   flush_before();
 }
 
@@ -412,6 +446,13 @@ std::unique_ptr<websocket_stage> make_websocket_stage(std::unique_ptr<transport>
                                                       std::shared_ptr<const websocket_policy> policy,
                                                       int64_t max_payload, std::string peer) {
   return std::make_unique<stage>(std::move(lower), std::move(policy), max_payload, std::move(peer));
+}
+
+std::unique_ptr<websocket_stage> make_websocket_client_stage(std::unique_ptr<transport> lower,
+                                                             const upgrade_facts& agreed, int64_t max_payload) {
+  auto made = std::make_unique<stage>(std::move(lower), nullptr, max_payload, std::string());
+  made->begin_as_client(agreed);
+  return made;
 }
 
 } // namespace troupe

@@ -33,4 +33,9 @@ std::unique_ptr<websocket_stage> make_websocket_stage(std::unique_ptr<transport>
                                                       std::shared_ptr<const websocket_policy> policy,
                                                       int64_t max_payload, std::string peer);
 
+/// The side that has dialed, after an upgrade that ended with `agreed`.
+std::unique_ptr<websocket_stage> make_websocket_client_stage(std::unique_ptr<transport> lower,
+                                                             const websocket::upgrade_facts& agreed,
+                                                             int64_t max_payload);
+
 } // namespace troupe

@@ -14,14 +14,6 @@ void write_empty(json_writer& w, const char* name, bool array) {
 
 } // namespace
 
-result<leafz_options> parse_leafz(const query& params) {
-  leafz_options out;
-  if (auto good = read_flags<leafz_options>(params, out, {{"subs", &leafz_options::subs}}); !good)
-    return good.error();
-  out.account = params.get("acc");
-  return out;
-}
-
 raftz_options parse_raftz(const query& params) { return {params.get("acc"), params.get("group")}; }
 
 result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
@@ -31,15 +23,6 @@ result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
     return good.error();
   out.filter = params.get("queues");
   return out;
-}
-
-std::string render_leafz(const leafz_options&, const observe::node_snapshot& node, wall_time now) {
-  return document([&](json_writer& w) {
-    w.member("server_id", node.server_id);
-    w.member("now", format_time(now));
-    w.member("leafnodes", 0);
-    write_empty(w, "leafs", true);
-  });
 }
 
 result<std::string> render_raftz(const raftz_options&) {

@@ -10,11 +10,6 @@
 
 namespace troupe::http {
 
-struct leafz_options {
-  bool subs = false;
-  std::string account; // empty: all
-};
-
 struct raftz_options {
   std::string account; // empty: the system account
   std::string group;   // empty: all
@@ -26,12 +21,9 @@ struct ipqueuesz_options {
 };
 
 /// An error is the text of a 400.
-result<leafz_options> parse_leafz(const query& params);
 raftz_options parse_raftz(const query& params);
 result<ipqueuesz_options> parse_ipqueuesz(const query& params);
 
-std::string render_leafz(const leafz_options& options, const observe::node_snapshot& node,
-                         observe::wall_time now);
 /// Always the text of a 404: there is no group.
 result<std::string> render_raftz(const raftz_options& options);
 std::string render_ipqueuesz(const ipqueuesz_options& options, const observe::node_snapshot& node);

@@ -25,6 +25,7 @@ struct account_names {
   std::string_view account;
   std::string_view exporter = {};  // empty: there is none here
   bool remote_later = false;       // that of the other end is not known yet: its function stays
+  std::string_view remote = {};    // that of the other end
 };
 
 /// `subject` may be any text. Errors: `malformed` for a function with arguments, or one that has no

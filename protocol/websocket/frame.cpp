@@ -73,6 +73,14 @@ std::string close_frame(uint16_t code, std::string_view text) {
   return control_frame(opcode::close, body);
 }
 
+void mask_frame(std::string& frames, size_t at, const std::array<unsigned char, 4>& key) {
+  const auto length = static_cast<unsigned char>(frames[at + 1]);
+  const size_t key_at = at + (length < 126 ? 2 : length == 126 ? 4 : max_server_header_bytes);
+  frames[at + 1] = static_cast<char>(length | mask_bit);
+  unmask(frames.data() + key_at, frames.data() + key_at, frames.size() - key_at, key, 0);
+  frames.insert(key_at, reinterpret_cast<const char*>(key.data()), key.size());
+}
+
 void unmask(char* out, const char* in, size_t n, const std::array<unsigned char, 4>& key, size_t at) {
   typedef uint64_t lanes __attribute__((vector_size(16)));
   std::array<unsigned char, sizeof(lanes)> pattern;

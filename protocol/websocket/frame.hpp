@@ -44,6 +44,9 @@ std::string control_frame(opcode op, std::string_view payload);
 /// in the payload. `out` may overlap `in` when it begins no later.
 void unmask(char* out, const char* in, size_t n, const std::array<unsigned char, 4>& key, size_t at);
 
+/// Turns the unmasked frame from `at` to the end of `frames` into a masked one, as clients send them.
+void mask_frame(std::string& frames, size_t at, const std::array<unsigned char, 4>& key);
+
 class frame_reader {
 public:
   enum class event : uint8_t {

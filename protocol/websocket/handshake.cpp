@@ -211,6 +211,7 @@ upgrade_outcome judge_upgrade(std::string_view in, size_t& scanned, const upgrad
     return refuse(head, forbidden, "origin not allowed: " + flaw, now);
 
   out.facts = read_facts(r, rules);
+  out.facts.leaf_node = leaf;
   out.facts.no_masking = leaf && r.header("Nats-No-Masking") == "true";
   out.consumed = head.consumed;
   if (in.size() > head.consumed || r.has_body) {
@@ -221,7 +222,7 @@ upgrade_outcome judge_upgrade(std::string_view in, size_t& scanned, const upgrad
   }
   out.answer = answer_upgrade(r, rules, out.facts);
   out.is = upgrade_outcome::kind::upgraded;
-  if (leaf) {
+  if (leaf && !rules.leaf_nodes) {
     // As the Go server without a leaf node listener: it agrees, and hangs up.
     out.is = upgrade_outcome::kind::refused;
     out.close = true;

@@ -20,6 +20,7 @@ namespace troupe::websocket {
 struct upgrade_rules {
   bool compression = false;
   bool tls = false;  // the request came over TLS: for the same origin
+  bool leaf_nodes = false;  // the node accepts them
   bool same_origin = false;
   std::vector<origin> allowed_origins;  // empty: any
   std::string headers;  // "Name: value\r\n" each, added to the answer
@@ -30,6 +31,7 @@ struct upgrade_rules {
 /// What a request told about the client behind it.
 struct upgrade_facts {
   bool compression = false;      // permessage-deflate was agreed
+  bool leaf_node = false;        // it asked for /leafnode
   bool no_masking = false;       // leaf nodes may send without masks
   bool browser = false;          // takes small frames better than large ones
   bool whole_messages = false;   // Safari: a compressed message must be one frame
