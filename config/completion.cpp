@@ -143,7 +143,8 @@ std::string zsh_completion() {
     out += command.name + ") " + zsh_flags(command.flags) + " \\\n  '1: :'"
            + (command.verbs.empty() ? "" : " '2:command:(" + command.verbs + ")'")
            + " '*:argument:_files'; return ;;\n";
-  return out + "esac\n\n" + zsh_flags(list_flags(help_text())) + " \\\n  '1::command:(" + subcommand_names() + ")'\n";
+  return out + "esac\n\n" + zsh_flags(list_flags(help_text())) + " \\\n  '1::command:("
+         + subcommand_names() + ")'\n";
 }
 
 } // namespace troupe::config

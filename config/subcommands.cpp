@@ -11,32 +11,51 @@ namespace troupe::config {
 namespace {
 
 std::vector<subcommand> make_subcommands() {
-  const auto flag = [](const char* name, const char* value, const char* doc) { return flag_help{"", {name}, value, doc}; };
+  const auto flag = [](const char* name, const char* value, const char* doc) {
+    return flag_help{"", {name}, value, doc};
+  };
   const auto json = flag("--json", "", "Print each result or error as one line of JSON");
   const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
   const auto ca = flag("--tlscacert", "<file>", "Trust these authorities for https");
-  const std::string address = "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n";
+  const std::string address =
+      "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n";
   return {
-      {"reload", "[<pid>|<pid file>]", "Reload the configuration of a running server and print the result",
-       "Without an argument it asks the only server on this machine. Run it as root or as the server's user.\n"
+      {"reload",
+       "[<pid>|<pid file>]",
+       "Reload the configuration of a running server and print the result",
+       "Without an argument it asks the only server on this machine. Run it as root or as the "
+       "server's user.\n"
        "Exit code: 0 reloaded, 1 refused or no answer, 2 wrong use.\n",
-       {json, timeout}, ""},
-      {"status", "[<address>]", "Show the problems, figures, peers and links of a server",
-       address + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n",
-       {json, timeout, ca}, ""},
-      {"top", "[<address>]", "Show problems, rates and connections until interrupted",
+       {json, timeout},
+       ""},
+      {"status",
+       "[<address>]",
+       "Show the problems, figures, peers and links of a server",
+       address
+           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n",
+       {json, timeout, ca},
+       ""},
+      {"top",
+       "[<address>]",
+       "Show problems, rates and connections until interrupted",
        address + "<order> is one of: " + std::string(top_orders) + ".\n",
        {json, timeout, ca, flag("--interval", "<seconds>", "Time between two screens (default: 2)"),
         flag("--count", "<number>", "End after this many screens"),
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
-        flag("--limit", "<number>", "Connections to show (default: 20)")}, ""},
-      {"store", "<command>", "Check, dump or import the streams of a stopped server", "",
-       {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")}, "check dump import"},
+        flag("--limit", "<number>", "Connections to show (default: 20)")},
+       ""},
+      {"store",
+       "<command>",
+       "Check, dump or import the streams of a stopped server",
+       "",
+       {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")},
+       "check dump import"},
   };
 }
 
 /// Returns what the flag expects if `text` is not that.
-std::string set_command_flag(operator_command& out, std::string_view flag, const std::string& text) {
+std::string set_command_flag(operator_command& out, std::string_view flag,
+                             const std::string& text) {
   if (flag == "--tlscacert") {
     out.ca_file = text;
     return text.empty() ? "a file" : "";
@@ -44,7 +63,8 @@ std::string set_command_flag(operator_command& out, std::string_view flag, const
   if (flag == "--sort") {
     out.sort = text;
     const std::string all = " " + std::string(top_orders);
-    const bool known = text.find(' ') == text.npos && (all + " ").find(" " + text + " ") != all.npos;
+    const bool known =
+        text.find(' ') == text.npos && (all + " ").find(" " + text + " ") != all.npos;
     return known ? "" : "one of" + all;
   }
   double n = 0;
@@ -55,7 +75,8 @@ std::string set_command_flag(operator_command& out, std::string_view flag, const
     (flag == "--count" ? out.count : out.limit) = static_cast<int64_t>(n);
   } else {
     if (!in_range) return "seconds from 0.01 to 1000000";
-    (flag == "--timeout" ? out.timeout : out.interval) = std::chrono::milliseconds(std::llround(n * 1000));
+    (flag == "--timeout" ? out.timeout : out.interval) =
+        std::chrono::milliseconds(std::llround(n * 1000));
   }
   return {};
 }
@@ -75,7 +96,8 @@ const subcommand* find_subcommand(std::string_view name) {
 
 std::string subcommand::help() const {
   constexpr size_t doc_column = 28;
-  std::string out = "Usage: troupe " + name + " " + arguments + " [options]\n\n" + summary + ".\n\n";
+  std::string out =
+      "Usage: troupe " + name + " " + arguments + " [options]\n\n" + summary + ".\n\n";
   for (const flag_help& flag : flags) {
     std::string left = "    " + flag.spellings.front() + " " + flag.value;
     left.resize(doc_column, ' ');

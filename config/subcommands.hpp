@@ -26,7 +26,8 @@ const std::vector<subcommand>& subcommands();
 /// nullptr: there is none of that name.
 const subcommand* find_subcommand(std::string_view name);
 
-inline constexpr std::string_view top_orders = "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
+inline constexpr std::string_view top_orders =
+    "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
 /// A call of reload, status or top.
 struct operator_command {

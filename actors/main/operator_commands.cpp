@@ -24,7 +24,8 @@ using config::operator_command;
 constexpr int exit_failed = 1, exit_wrong_use = 2, exit_critical = 3;
 
 bool print_now(std::string_view text) {
-  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
+  return std::fwrite(text.data(), 1, text.size(), stdout) == text.size()
+         && std::fflush(stdout) == 0;
 }
 
 int command_failed(const operator_command& command, const error& why) {
@@ -39,17 +40,21 @@ int command_failed(const operator_command& command, const error& why) {
 }
 
 int run_reload(const operator_command& command) {
-  const auto request = config::parse_signal(command.target.empty() ? "reload" : "reload=" + command.target, config::system_environment());
+  const auto request = config::parse_signal(
+      command.target.empty() ? "reload" : "reload=" + command.target, config::system_environment());
   if (!request) return command_failed(command, request.error());
   if (!command.target.empty() && (request->is_prefix || request->pid.empty()))
-    return command_failed(command, {errc::malformed, command.target + " does not name one process"});
+    return command_failed(command,
+                          {errc::malformed, command.target + " does not name one process"});
   const auto servers = find_servers(*request);
   if (!servers) return command_failed(command, servers.error());
   const pid_t pid = servers->front();
   const auto digest = request_reload(pid, command.timeout);
   if (!digest) return command_failed(command, digest.error());
-  print_now(command.json ? fmt::format("{{\"reloaded\":true,\"pid\":{},\"config_digest\":\"{}\"}}\n", pid, *digest)
-                         : fmt::format("Reloaded the configuration of process {} ({})\n", pid, *digest));
+  print_now(
+      command.json
+          ? fmt::format("{{\"reloaded\":true,\"pid\":{},\"config_digest\":\"{}\"}}\n", pid, *digest)
+          : fmt::format("Reloaded the configuration of process {} ({})\n", pid, *digest));
   return 0;
 }
 
@@ -68,9 +73,11 @@ result<std::string> fetch_page(const operator_command& command, const std::strin
   }
   auto answer = http_fetch(std::move(question), {});
   if (answer && answer->status == 200) return std::move(answer->body);
-  return error{errc::unavailable,
-               fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
-                           answer ? fmt::format("HTTP status {}", answer->status) : answer.error().context, redacted_url(base))};
+  return error{
+      errc::unavailable,
+      fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
+                  answer ? fmt::format("HTTP status {}", answer->status) : answer.error().context,
+                  redacted_url(base))};
 }
 
 int run_status(const operator_command& command) {
@@ -86,7 +93,8 @@ result<http::top_sample> take_top_sample(const operator_command& command) {
   const std::chrono::duration<double> now = std::chrono::steady_clock::now().time_since_epoch();
   auto status = fetch_page(command, "/statusz?peers=1");
   if (!status) return status.error();
-  auto clients = fetch_page(command, fmt::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
+  auto clients = fetch_page(
+      command, fmt::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
   if (!clients) return clients.error();
   return http::top_sample{std::move(*status), std::move(*clients), now.count()};
 }
@@ -105,11 +113,13 @@ int run_top(const operator_command& command) {
   if (!before) return command_failed(command, before.error());
   int code = 0;
   for (int64_t shown = 0; command.count == 0 || shown < command.count; ++shown) {
-    std::this_thread::sleep_for(shown == 0 ? std::min(first_pause, command.interval) : command.interval);
+    std::this_thread::sleep_for(shown == 0 ? std::min(first_pause, command.interval)
+                                           : command.interval);
     auto now = take_top_sample(command);
     const auto report = now ? http::report_top(*before, *now) : now.error();
     code = report ? 0 : command_failed(command, report.error());
-    if (report && !print_now(command.json ? report->json + "\n" : as_screen(report->text))) return exit_failed;
+    if (report && !print_now(command.json ? report->json + "\n" : as_screen(report->text)))
+      return exit_failed;
     if (now) before = std::move(now);
   }
   return code;
@@ -118,10 +128,12 @@ int run_top(const operator_command& command) {
 } // namespace
 
 std::optional<int> run_operator_command(std::span<const std::string> args) {
-  if (args.empty() || (args[0] != "reload" && args[0] != "status" && args[0] != "top")) return std::nullopt;
+  if (args.empty() || (args[0] != "reload" && args[0] != "status" && args[0] != "top"))
+    return std::nullopt;
   const auto command = config::parse_operator_command(args);
   if (!command) {
-    fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0], command.error().context);
+    fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0],
+               command.error().context);
     return exit_wrong_use;
   }
   if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;

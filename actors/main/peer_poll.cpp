@@ -10,7 +10,8 @@
 namespace troupe {
 
 struct peer_poll::state : std::enable_shared_from_this<state> {
-  static constexpr std::chrono::milliseconds reuse{500}, caller_patience{250}, request_patience{3000};
+  static constexpr std::chrono::milliseconds reuse{500}, caller_patience{250},
+      request_patience{3000};
   static constexpr size_t answer_bytes_max = 1024 * 1024;
 
   struct peer {
@@ -20,10 +21,15 @@ struct peer_poll::state : std::enable_shared_from_this<state> {
   };
 
   /// On the reactor of the system account's client, as `on_answer`.
-  void request(routing::internal_client& client, const routing::account_ptr& account, const std::string& id) {
-    const auto done = [self = shared_from_this(), id](const routing::internal_message* m) { self->on_answer(id, m); };
+  void request(routing::internal_client& client, const routing::account_ptr& account,
+               const std::string& id) {
+    const auto done = [self = shared_from_this(), id](const routing::internal_message* m) {
+      self->on_answer(id, m);
+    };
     for (const char* page : {".STATUSZ", ".STATSZ"})
-      if (client.request(account, {"$SYS.REQ.SERVER." + id + page, {}, {}, {}}, request_patience, done)) return;
+      if (client.request(account, {"$SYS.REQ.SERVER." + id + page, {}, {}, {}}, request_patience,
+                         done))
+        return;
     done(nullptr);
   }
 
@@ -44,7 +50,8 @@ struct peer_poll::state : std::enable_shared_from_this<state> {
 
 peer_poll::peer_poll() : state_(std::make_shared<state>()) {}
 
-std::map<std::string, std::string> peer_poll::ask(const node_context& node, const std::vector<std::string>& server_ids) {
+std::map<std::string, std::string> peer_poll::ask(const node_context& node,
+                                                  const std::vector<std::string>& server_ids) {
   const auto service = std::dynamic_pointer_cast<system_service>(node.events);
   const routing::account_ptr account = node.accounts->find(node.policy()->system_account);
   if (!service || !account) return {};
@@ -59,10 +66,13 @@ std::map<std::string, std::string> peer_poll::ask(const node_context& node, cons
     if (peer.pending || now - peer.asked < state::reuse) continue;
     peer.pending = true;
     peer.asked = now;
-    routing::run_on(service->client(), [poll = state_, account, id](routing::internal_client& c) { poll->request(c, account, id); });
+    routing::run_on(service->client(), [poll = state_, account, id](routing::internal_client& c) {
+      poll->request(c, account, id);
+    });
   }
   state_->answered.wait_for(lock, state::caller_patience, [&] {
-    return std::ranges::none_of(peers, [](const auto& p) { return p.second.pending && !p.second.late; });
+    return std::ranges::none_of(peers,
+                                [](const auto& p) { return p.second.pending && !p.second.late; });
   });
   std::map<std::string, std::string> out;
   for (auto& [id, peer] : peers) {

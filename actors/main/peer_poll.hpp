@@ -19,7 +19,8 @@ public:
 
   /// The latest answers to STATUSZ, or to STATSZ from nats-server, by server id. Empty without a
   /// system account.
-  std::map<std::string, std::string> ask(const node_context& node, const std::vector<std::string>& server_ids);
+  std::map<std::string, std::string> ask(const node_context& node,
+                                         const std::vector<std::string>& server_ids);
 
 private:
   struct state;

@@ -18,11 +18,13 @@ namespace {
 uint64_t count_descriptors(uint64_t limit) {
   constexpr const char* path = "/proc/self/fd";
   // From Linux 6.2 on the size is the count, which saves a walk over all connections.
-  if (struct stat folder{}; ::stat(path, &folder) == 0 && folder.st_size > 0) return static_cast<uint64_t>(folder.st_size);
+  if (struct stat folder{}; ::stat(path, &folder) == 0 && folder.st_size > 0)
+    return static_cast<uint64_t>(folder.st_size);
   DIR* const listing = ::opendir(path);
   if (listing == nullptr) return errno == EMFILE ? limit : 0;
   uint64_t count = 0;
-  while (::readdir(listing) != nullptr) ++count;
+  while (::readdir(listing) != nullptr)
+    ++count;
   ::closedir(listing);
   return count - std::min<uint64_t>(count, 3); // ".", ".." and the listing itself
 }
@@ -44,16 +46,19 @@ std::vector<http::certificate_facts> read_certificates(const config::server_opti
     for (const config::cert_pair& pair : tls->certs) {
       const auto same = [&](const auto& c) { return c.use == use && c.file == pair.cert_file; };
       if (std::ranges::any_of(out, same)) continue;
-      if (const auto chain = load_authorities(pair.cert_file)) out.push_back({use, pair.cert_file, earliest_expiry(*chain)});
+      if (const auto chain = load_authorities(pair.cert_file))
+        out.push_back({use, pair.cert_file, earliest_expiry(*chain)});
     }
   };
   add("client", options.tls);
   add("websocket", options.websocket.tls);
   add("route", options.cluster.tls);
   add("leafnode", options.leafnodes.tls);
-  for (const auto& remote : options.leafnodes.remotes) add("leafnode", remote.tls);
+  for (const auto& remote : options.leafnodes.remotes)
+    add("leafnode", remote.tls);
   add("gateway", options.gateway.tls);
-  for (const auto& remote : options.gateway.gateways) add("gateway", remote.tls);
+  for (const auto& remote : options.gateway.gateways)
+    add("gateway", remote.tls);
   return out;
 }
 

@@ -24,10 +24,12 @@ constexpr size_t reload_answer_max = 32 * 1024;
 int at_reload_address(int (*call)(int, const sockaddr*, socklen_t), int fd, pid_t server) {
   struct stat space {};
   ::stat("/proc/self/ns/pid", &space);
-  const std::string name = "troupe/reload/" + std::to_string(space.st_ino) + "/" + std::to_string(server);
+  const std::string name =
+      "troupe/reload/" + std::to_string(space.st_ino) + "/" + std::to_string(server);
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  const size_t length = offsetof(sockaddr_un, sun_path) + 1 + name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
+  const size_t length = offsetof(sockaddr_un, sun_path) + 1
+                        + name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
   return call(fd, reinterpret_cast<const sockaddr*>(&address), static_cast<socklen_t>(length));
 }
 
@@ -45,7 +47,8 @@ void answer_reload(int fd, const reload_listener::handler& reload) {
     const auto done = reload();
     answer = done ? "+" + *done : "-refused, nothing has changed: " + done.error().context;
   }
-  ::send(fd, answer.data(), std::min(answer.size(), reload_answer_max), MSG_NOSIGNAL | MSG_DONTWAIT);
+  ::send(fd, answer.data(), std::min(answer.size(), reload_answer_max),
+         MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 } // namespace
@@ -55,7 +58,8 @@ result<void> reload_listener::start(handler reload) {
   try {
     if (fd_ < 0 || at_reload_address(::bind, fd_, ::getpid()) != 0 || ::listen(fd_, SOMAXCONN) != 0)
       throw std::system_error(errno, std::generic_category());
-    thread_ = std::jthread([this, reload = std::move(reload)](const std::stop_token& token) { serve(token, reload); });
+    thread_ = std::jthread(
+        [this, reload = std::move(reload)](const std::stop_token& token) { serve(token, reload); });
   } catch (const std::system_error& e) {
     stop();
     return error{errc::unavailable, e.what()};
@@ -91,7 +95,9 @@ void reload_listener::serve(const std::stop_token& stop, const handler& reload) 
 }
 
 result<std::string> request_reload(pid_t server, std::chrono::milliseconds timeout) {
-  const auto failed = [&](const std::string& why) { return error{errc::unavailable, "process " + std::to_string(server) + why}; };
+  const auto failed = [&](const std::string& why) {
+    return error{errc::unavailable, "process " + std::to_string(server) + why};
+  };
   const int fd = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return failed(" cannot be asked: " + system_error_text(errno));
   const rollback close_socket([fd] { ::close(fd); });
