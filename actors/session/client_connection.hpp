@@ -180,7 +180,6 @@ private:
     if (!profile_) profile_ = std::make_unique<profile>();
     return *profile_;
   }
-  static std::string make_nonce();
   auth_outcome admit(const auth_decision& decision);
   void warn_of_named_user(const connect_options& options, const user_rules& user);
   bool settles_later(const auth_decision& decision);

@@ -3,8 +3,6 @@
 
 #include <caf/actor_cast.hpp>
 
-#include <sodium.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -25,8 +23,6 @@ namespace troupe {
 
 namespace {
 
-constexpr size_t nonce_bytes = 11;
-
 bool names_nobody(const connect_options& who) {
   return who.user.empty() && who.pass.empty() && who.auth_token.empty() && who.nkey.empty()
          && who.jwt.empty() && who.sig.empty() && who.proxy_sig.empty();
@@ -39,14 +35,6 @@ auth_decision refuse_strange_proxy() {
 }
 
 } // namespace
-
-std::string client_connection::make_nonce() {
-  unsigned char raw[nonce_bytes];
-  randombytes_buf(raw, sizeof raw);
-  char text[sodium_base64_ENCODED_LEN(nonce_bytes, sodium_base64_VARIANT_URLSAFE_NO_PADDING)];
-  return sodium_bin2base64(text, sizeof text, raw, sizeof raw,
-                           sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-}
 
 // -- login -----------------------------------------------------------------------------------------
 
