@@ -1,5 +1,6 @@
 """deploy/observe, against promtool and a Prometheus that scrapes a server: those in PATH, else Debian's."""
 
+import datetime
 import json
 import os
 import pathlib
@@ -7,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 import urllib.parse
 import urllib.request
@@ -84,6 +86,14 @@ class Observe(StatusCase):
             for target in panel["targets"]:
                 expression = target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
                 wait_until(lambda e=expression: query(e), f"data for {expression}")
+
+
+class Unobserved(StatusCase):
+    def test_a_problem_has_its_start_although_nobody_looked(self) -> None:
+        server = self.start("-l", "/dev/full", monitor=True)
+        time.sleep(14)  # what is measured: any request would make a survey of its own
+        asked = time.time()
+        self.assertLess(datetime.datetime.fromisoformat(self.problem(server, "log_lines_lost")["since"]).timestamp(), asked - 1)
 
 
 if __name__ == "__main__":
