@@ -4,16 +4,6 @@
 
 namespace troupe::http {
 
-namespace {
-
-void write_empty(json_writer& w, const char* name, bool array) {
-  w.key(name);
-  array ? w.begin_array() : w.begin_object();
-  array ? w.end_array() : w.end_object();
-}
-
-} // namespace
-
 raftz_options parse_raftz(const query& params) { return {params.get("acc"), params.get("group")}; }
 
 result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
