@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <memory>
 
@@ -16,17 +17,15 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr int dial_patience_ms = 1000; // as nats-server has
-
 /// A socket, or -1 with errno.
-int connect_to(const addrinfo& to) {
+int connect_to(const addrinfo& to, int patience_ms) {
   const int fd = ::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -1;
   int failure = ::connect(fd, to.ai_addr, to.ai_addrlen) == 0 ? 0 : errno;
   if (failure == EINPROGRESS) {
     pollfd ready{fd, POLLOUT, 0};
     socklen_t bytes = sizeof failure;
-    if (::poll(&ready, 1, dial_patience_ms) != 1) failure = ETIMEDOUT;
+    if (::poll(&ready, 1, patience_ms) != 1) failure = ETIMEDOUT;
     else if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &bytes) != 0) failure = errno;
   }
   if (failure == 0) {
@@ -44,7 +43,10 @@ std::string why_not(int code) {
   return code == ETIMEDOUT ? "i/o timeout" : "connect: " + system_error_text(code);
 }
 
-result<int> connect_route(const std::string& address) {
+} // namespace
+
+result<int> connect_route(const std::string& address, std::chrono::nanoseconds patience) {
+  const auto ms = static_cast<int>(std::clamp<int64_t>(patience.count() / 1'000'000, 1, INT32_MAX));
   const size_t colon = address.rfind(':');
   const std::string host = host_of(address);
   addrinfo hints{};
@@ -54,11 +56,9 @@ result<int> connect_route(const std::string& address) {
   if (rc != 0) return error{errc::unavailable, "lookup " + host + ": " + lookup_error_text(rc)};
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> guard(found, ::freeaddrinfo);
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next)
-    if (const int fd = connect_to(*one); fd >= 0) return fd;
+    if (const int fd = connect_to(*one, ms); fd >= 0) return fd;
   return error{errc::unavailable, "dial tcp " + address + ": " + why_not(errno)};
 }
-
-} // namespace
 
 void route_dialer::dial(const std::string& address, const callback& done) {
   const bool runs = threads_.run([address, done] { done(connect_route(address)); });

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <string>
 
@@ -10,6 +11,10 @@
 #include "protocol/result.hpp"
 
 namespace troupe::cluster {
+
+/// Blocks until host:port is connected, for `patience` at each of its addresses.
+result<int> connect_route(const std::string& address,
+                          std::chrono::nanoseconds patience = std::chrono::seconds(1));
 
 class route_dialer {
 public:

@@ -52,7 +52,8 @@ observe::account_snapshot account::snapshot() const {
   s.updated = updated();
   s.rules = rules();
   s.connections = connections();
-  s.total_connections = s.connections;  // open ones and leaf nodes, as the NATS server counts
+  s.leafnodes = leafs();
+  s.total_connections = s.connections + s.leafnodes;  // open ones and leaf nodes, as the NATS server counts
   const observe::account_traffic_totals sum = traffic();
   s.subscriptions = static_cast<uint32_t>(std::max<int64_t>(sum.subscriptions, 0));
   s.sent_msgs = static_cast<int64_t>(sum.out_msgs);

@@ -123,6 +123,11 @@ public:
   /// Sessions at other servers of the cluster, as those tell.
   int64_t connections_elsewhere() const { return elsewhere_.load(std::memory_order_relaxed); }
   void set_connections_elsewhere(int64_t n) { elsewhere_.store(n, std::memory_order_relaxed); }
+  /// The same for leaf connections.
+  void add_leafs(int64_t n) { leafs_.fetch_add(n, std::memory_order_relaxed); }
+  int64_t leafs() const { return leafs_.load(std::memory_order_relaxed); }
+  int64_t leafs_elsewhere() const { return leafs_elsewhere_.load(std::memory_order_relaxed); }
+  void set_leafs_elsewhere(int64_t n) { leafs_elsewhere_.store(n, std::memory_order_relaxed); }
   /// How many sessions it may have here: its limit is one for the whole cluster. Nothing: no limit.
   std::optional<int64_t> most_connections() const;
   int64_t total_connections() const { return total_connections_.load(std::memory_order_relaxed); }
@@ -153,6 +158,7 @@ private:
   std::atomic<int64_t> connections_{0};
   std::atomic<int64_t> total_connections_{0};
   std::atomic<int64_t> elsewhere_{0};
+  std::atomic<int64_t> leafs_{0}, leafs_elsewhere_{0};
 };
 
 /// All accounts of a node by name. Any thread.
