@@ -16,6 +16,7 @@
 
 #include "actors/auth/certificate_map.hpp"
 #include "actors/cluster/route_identity.hpp"
+#include "actors/cluster/route_role.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
@@ -35,15 +36,12 @@ constexpr nanos accounts_interval = 1s;
 constexpr size_t most_routes = 1024;
 constexpr size_t most_unread_when_repeating = size_t{8} * 1024 * 1024;
 constexpr int routes_per_event = 16;
-constexpr size_t most_announced_accounts = 100'000;
 
 } // namespace
 
 cluster_actor::cluster_actor(caf::actor_config& cfg, cluster_parts parts)
     : pinned(cfg), parts_(std::move(parts)), topology_(*this, parts_.rules.topology),
-      places_(home(), parts_.accounts), timer_(timer_fired, this), started_(steady_now()) {
-  places_.apply(parts_.rules.permissions);
-}
+      timer_(timer_fired, this), started_(steady_now()) {}
 
 cluster_actor::~cluster_actor() {
   if (parts_.listener >= 0) ::close(parts_.listener);
@@ -51,9 +49,6 @@ cluster_actor::~cluster_actor() {
 
 cluster_actor::behavior_type cluster_actor::make_behavior() {
   if (parts_.listener >= 0) slot_ = home().watch(parts_.listener, EPOLLIN, this, this);
-  hub().pace_remote_producers([this](client_id who, bool waits) {
-    if (route_link* const link = link_of(link_of_producer(who))) link->pace(who, waits);
-  });
   topology_.start(home().now());
   arm();
   return {
@@ -76,7 +71,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
             report_cluster(topology_, history_, links_, home().now()));
       },
       [this](const interest_slice& q) {
-        return std::make_shared<interest_report>(report_interest(q, places_, home().index()));
+        return std::make_shared<interest_report>(report_interest(q, *parts_.directory, links_));
       },
       [this](const describe_query&) { return describe(); },
   };
@@ -84,10 +79,9 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
 
 void cluster_actor::on_exit() {
   timer_.cancel();
-  if (parts_.hub) hub().pace_remote_producers(nullptr);
   links_.clear();
   over_.clear();
-  parts_.hub = nullptr;
+  parts_.directory = nullptr;
 }
 
 /// Routes keep the certificates that they began with, unless those are no longer welcome.
@@ -102,7 +96,8 @@ void cluster_actor::apply(const cluster_rules& rules) {
       link->end(closed_reason::tls_handshake_failure, {});
   }
   topology_.configure(rules.topology, home().now());
-  places_.apply(rules.permissions);
+  for (const auto& [id, link] : links_)
+    link->apply(rules.permissions);
   arm();
 }
 
@@ -122,8 +117,9 @@ void cluster_actor::add_link(link_id id, int fd, const std::string& host,
                                                        tls_steps::elsewhere);
   }
   auto& link = links_[id];
-  link =
-      std::make_unique<route_link>(*this, home(), id, std::move(socket), host, parts_.rules.route);
+  link = std::make_unique<route_link>(*this, *parts_.directory, id, std::move(socket), host,
+                                      parts_.rules.route);
+  link->apply(parts_.rules.permissions);
   link->open(this);
 }
 
@@ -215,8 +211,8 @@ void cluster_actor::run_elsewhere(route_link& link, std::function<void()> step) 
 
 void cluster_actor::on_open(route_link& link) {
   const auto to = dialing_.extract(link.id());
-  if (to.empty()) link.greet(topology_.self());
-  else link.greet(login(to.mapped()), topology_.self());
+  if (to.empty()) link.core().greet(topology_.self(), home().now());
+  else link.core().greet(login(to.mapped()), topology_.self(), home().now());
 }
 
 // -- what the topology wants ----------------------------------------------------------------------
@@ -224,21 +220,9 @@ void cluster_actor::on_open(route_link& link) {
 void cluster_actor::admit(link_id id, const route_slot& slot) {
   route_link* const link = link_of(id);
   if (link == nullptr) return;
-  link->admit(slot, topology_.introduction(id, slot));
   history_.admitted(id, topology_.name_of(id));
-  // The peer hears of all interest here before anything that it says is read: answers find their
-  // inboxes.
-  peer_places::route route;
-  route.link = link;
-  route.server_id = topology_.server_at(id);
-  route.slot = slot;
-  route.pool = topology_.own_pool(id);
-  if (topology_.has_pool(id)) route.dedicated = parts_.rules.topology.accounts;
-  route.on_synced = [link] { link->resume(); };
-  if (!places_.add(std::move(route))) {
-    log::error("Route {}: there are too many servers in this cluster", link->host());
-    link->end(closed_reason::route_removed, {});
-  }
+  link->admit(slot, topology_.introduction(id, slot),
+              role_of(id, slot, link->core(), topology_, parts_.rules.topology.accounts));
 }
 
 void cluster_actor::close(link_id id, closed_reason why, std::string_view err) {
@@ -339,7 +323,7 @@ void cluster_actor::on_introduction(route_link& link, const peer_info& who) {
 void cluster_actor::on_news(route_link& link, const peer_info& info) {
   if (topology_.on_news(link.id(), info, home().now())) {
     // Each time costs this server all that it has to say: only a peer that reads it may ask again.
-    if (link.pending() <= most_unread_when_repeating) places_.repeat(link);
+    if (link.pending() <= most_unread_when_repeating) parts_.directory->repeat(link);
     else link.end(closed_reason::slow_consumer_pending_bytes, {});
   }
   arm();
@@ -350,44 +334,6 @@ void cluster_actor::on_pong(route_link& link) {
   arm();
 }
 
-void cluster_actor::on_interest(route_link& link, const peer_op& change) {
-  if (peer_shard* const shard = places_.find(link, change.account))
-    return shard->change_interest(link, change);
-  // In operator mode the account may be somebody's whose users have not been here yet: its claims
-  // come with the first of them, who then reaches subscribers at other servers at once.
-  if (parts_.accounts_come_later && is_public_nkey(change.account, nkey_role::account)
-      && announced_accounts_ < most_announced_accounts) {
-    ++announced_accounts_;
-    parts_.accounts->get(std::string(change.account));
-    if (peer_shard* const shard = places_.find(link, change.account))
-      return shard->change_interest(link, change);
-  }
-  log::debug("Unknown account {} for remote subject {}", go_quote(change.account),
-             go_quote(change.subject));
-}
-
-client_hub& cluster_actor::hub() const {
-  return *static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(parts_.hub));
-}
-
-void cluster_actor::hold(const routing::producer_ref& who) { hub().hold_producer_of(who); }
-void cluster_actor::release(const routing::producer_ref& who) { hub().release_producer_of(who); }
-
-void cluster_actor::on_message(route_link& link, const peer_op& message) {
-  if (const auto signal = read_pace_signal(message)) return link.on_pace_signal(*signal);
-  if (peer_shard* const shard = places_.find(link, message.account))
-    return shard->deliver(link, message);
-  log::debug("Unknown account {} for routed message on subject: {}", go_quote(message.account),
-             go_quote(message.subject));
-}
-
-void cluster_actor::on_traffic(const link_traffic& more) {
-  parts_.counters->in_msgs.add(more.in_msgs);
-  parts_.counters->in_bytes.add(more.in_bytes);
-  parts_.counters->out_msgs.add(more.out_msgs);
-  parts_.counters->out_bytes.add(more.out_bytes);
-}
-
 void cluster_actor::on_error(route_link& link, std::string_view text) {
   history_.complained(link.id(), text);
 }
@@ -395,8 +341,8 @@ void cluster_actor::on_error(route_link& link, std::string_view text) {
 void cluster_actor::on_end(route_link& link, closed_reason why) {
   log::info("{} - rid:{} - Router connection closed: {}", link.host(),
             static_cast<uint64_t>(link.id()), to_text(why));
-  if (why == closed_reason::stale_connection) parts_.counters->stale_connections.routes.add(1);
-  places_.remove(link);
+  if (why == closed_reason::stale_connection)
+    parts_.directory->context().counters->stale_connections.routes.add(1);
   const link_id id = link.id();
   history_.ended(id, why);
   dialing_.erase(id);
@@ -424,7 +370,7 @@ void cluster_actor::on_timer(nanos now) {
   }
   if (now >= refresh_at_) {
     refresh_at_ = now + accounts_interval;
-    places_.refresh();
+    parts_.directory->refresh();
     if (slot_ != UINT32_MAX) home().rewatch(slot_, EPOLLIN);
   }
   topology_.on_deadline(now);

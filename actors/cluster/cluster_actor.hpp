@@ -16,7 +16,6 @@
 
 #include "actors/cluster/cluster_report.hpp"
 #include "actors/cluster/link_history.hpp"
-#include "actors/cluster/peer_places.hpp"
 #include "actors/cluster/route_dialer.hpp"
 #include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
@@ -44,13 +43,10 @@ using cluster_rules_ptr = std::shared_ptr<const cluster_rules>;
 struct cluster_parts {
   cluster_rules rules;
   int listener = -1; // a listening socket, taken over
-  std::shared_ptr<routing::account_directory> accounts;
-  route_dialer* dialer = nullptr;                      // outlives the actor
-  wait_pool* handshakes = nullptr;                     // the same; does the arithmetic of TLS
-  wait_pool* logins = nullptr;                         // the same; calculates hashes of passwords
-  hub_handle hub;                                      // of the same reactor
-  std::shared_ptr<observe::reactor_counters> counters; // of the reactor
-  bool accounts_come_later = false;                    // operator mode
+  links::link_directory_ptr directory;
+  route_dialer* dialer = nullptr;  // outlives the actor
+  wait_pool* handshakes = nullptr; // the same; does the arithmetic of TLS
+  wait_pool* logins = nullptr;     // the same; calculates hashes of passwords
   /// Hears what clients are to be told whenever servers come or go.
   std::function<void(const cluster_view_ptr&)> on_change;
 };
@@ -118,14 +114,8 @@ public:
   void on_introduction(route_link& link, const peer_info& who) override;
   void on_news(route_link& link, const peer_info& info) override;
   void on_pong(route_link& link) override;
-  void on_interest(route_link& link, const peer_op& change) override;
-  void on_message(route_link& link, const peer_op& message) override;
-  void on_traffic(const link_traffic& more) override;
-  void on_slow_consumer() override { parts_.counters->slow_consumers.routes.add(1); }
   void on_error(route_link& link, std::string_view text) override;
   void on_end(route_link& link, closed_reason why) override;
-  void hold(const routing::producer_ref& who) override;
-  void release(const routing::producer_ref& who) override;
 
 protected:
   behavior_type make_behavior() override;
@@ -133,7 +123,6 @@ protected:
 
 private:
   route_link* link_of(link_id id);
-  client_hub& hub() const;
   /// `names`: whose certificate the other side has to show, if it was dialed.
   void add_link(link_id id, int fd, const std::string& host, std::vector<std::string> names = {});
   void apply(const cluster_rules& rules);
@@ -152,7 +141,6 @@ private:
 
   cluster_parts parts_;
   topology_core topology_;
-  peer_places places_;
   link_history history_;
   link_map links_;
   std::map<link_id, route_address> dialing_;      // until the connection is open
@@ -160,8 +148,7 @@ private:
   timer timer_;
   nanos refresh_at_{};
   uint32_t slot_ = UINT32_MAX;
-  size_t announced_accounts_ = 0; // made for peers, before anybody of them was here
-  bool changed_ = true;           // since clients were told of the servers
+  bool changed_ = true;                              // since clients were told of the servers
   bool met_clients_ = false, met_websocket_ = false; // addresses of others, at some time
   bool stopping_ = false;
   nanos started_;

@@ -40,7 +40,7 @@ void add_traffic(observe::route_snapshot& to, const route_link& link, nanos now)
 }
 
 /// Named as nats-server names them: peers that tell of leaf nodes have an R in front.
-observe::sub_snapshot sub_of(const peer_link& link, const std::string& account,
+observe::sub_snapshot sub_of(const route_link& link, const std::string& account,
                              std::string_view subject, std::string_view queue) {
   observe::sub_snapshot sub;
   sub.subject = subject;
@@ -82,8 +82,8 @@ observe::cluster_snapshot report_cluster(const topology_core& topology, const li
   return out;
 }
 
-interest_report report_interest(const interest_slice& wanted, const peer_places& places,
-                                reactor_index home) {
+interest_report report_interest(const interest_slice& wanted,
+                                const links::link_directory& directory, const link_map& routes) {
   interest_report out;
   size_t left = wanted.list ? report_slice : looked_at;
   for (size_t i = wanted.from.number; i < wanted.accounts->size(); ++i) {
@@ -91,27 +91,22 @@ interest_report report_interest(const interest_slice& wanted, const peer_places&
       out.next = report_place{i, 0};
       break;
     }
-    const routing::account& account = *(*wanted.accounts)[i];
-    const routing::shard_actor* const shard = account.shard_if_any(home);
-    if (shard == nullptr) continue;
+    const std::string& account = (*wanted.accounts)[i]->name();
     const uint64_t told = i == wanted.from.number ? wanted.from.within : 0;
-    const uint64_t more = shard->core().visit_remote(
-        told, left + 1, [&](uint64_t reactors, std::string_view queue, const auto& subject) {
-          for (; reactors != 0; reactors &= reactors - 1) {
-            const auto at = static_cast<size_t>(std::countr_zero(reactors));
-            const peer_link* const link = places.link_at(at, account.name());
-            if (link == nullptr) continue; // a reactor here
-            interest_report::of_route& route = out.routes[static_cast<uint64_t>(link->id())];
-            ++route.count;
-            if (wanted.list) route.subs.push_back(sub_of(*link, account.name(), subject(), queue));
-          }
-        });
-    if (more != 0) {
-      out.next = report_place{i, more};
-      break;
+    for (const auto& entry : routes) {
+      const route_link& link = *entry.second;
+      interest_report::of_route& route = out.routes[static_cast<uint64_t>(link.id())];
+      const size_t count = directory.count_interest(link, account);
+      if (told == 0) route.count += count;
+      if (!wanted.list) continue;
+      directory.list_interest(link, account, told, report_slice,
+                              [&](const links::listed_interest& one) {
+                                route.subs.push_back(sub_of(link, account, one.subject, one.queue));
+                              });
+      if (count > told + report_slice) out.next = report_place{i, told + report_slice};
+      left -= std::min(left, count);
     }
-    const routing::index_usage size = shard->core().usage();
-    left -= std::min(left, size.nodes + size.groups);
+    if (out.next) break;
   }
   return out;
 }

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "actors/cluster/link_history.hpp"
-#include "actors/cluster/peer_places.hpp"
 #include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
@@ -44,8 +43,8 @@ using link_map = std::map<link_id, std::unique_ptr<route_link>>;
 
 observe::cluster_snapshot report_cluster(const topology_core& topology, const link_history& history,
                                          const link_map& links, nanos now);
-interest_report report_interest(const interest_slice& wanted, const peer_places& places,
-                                reactor_index home);
+interest_report report_interest(const interest_slice& wanted,
+                                const links::link_directory& directory, const link_map& routes);
 /// The same as a part of the tree of actors: the routes, and where one is missing.
 observe::actor_snapshot as_actors(const observe::cluster_snapshot& cluster, observe::wall_time now);
 

@@ -19,6 +19,7 @@
 
 #include "actors/cluster/heartbeat_core.hpp"
 #include "actors/cluster/topology.hpp"
+#include "actors/links/socket_settings.hpp"
 #include "protocol/client/error_text.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/peer/compression.hpp"
@@ -28,15 +29,12 @@
 
 namespace troupe::cluster {
 
-struct route_settings {
+struct route_settings : links::socket_settings {
   uint32_t max_control_line = default_max_control_line_bytes;
-  nanos tls_timeout = std::chrono::seconds(2);
   nanos handshake_timeout = std::chrono::seconds(2); // of CONNECT and INFO
   nanos ping_interval = std::chrono::seconds(30);
   int64_t ping_max = 2;
   int64_t max_payload = int64_t{64} * 1024 * 1024; // of a message from a peer, with its headers
-  nanos write_deadline = std::chrono::seconds(10); // for the first byte of a write
-  bool close_when_stuck = false;                   // then; otherwise it is the heartbeat's business
   compression_settings compression{.mode = compression_mode::off};
 };
 

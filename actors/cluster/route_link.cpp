@@ -1,238 +1,11 @@
 #include "actors/cluster/route_link.hpp"
 
-#include <sys/epoll.h>
-
-#include <algorithm>
-#include <exception>
-#include <random>
 #include <utility>
 
-#include "actors/cluster/tls_advice.hpp"
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/socket_progress.hpp"
-#include "protocol/system_error.hpp"
+#include "protocol/client/go_quote.hpp"
 
 namespace troupe::cluster {
-namespace {
-
-using namespace std::chrono_literals;
-
-/// Beyond it messages are dropped, interest is not.
-constexpr size_t most_pending = size_t{256} * 1024 * 1024;
-/// Its first mebibyte holds producers for a moment, three quarters of it until there is room.
-constexpr int64_t max_pacing_backlog = int64_t{64} * 1024 * 1024;
-constexpr size_t route_read_room = 64 * 1024;
-/// The beginning of an operation up to this size is put before what comes next. One of a larger
-/// operation stays where it is, and grows there.
-constexpr size_t most_moved = 64 * 1024;
-constexpr size_t pieces_per_write = 64;
-/// What one turn compresses, so that others have theirs: about a millisecond, or three.
-constexpr size_t most_written_per_turn = size_t{1024} * 1024;
-constexpr size_t most_written_thoroughly = size_t{256} * 1024;
-constexpr int reads_per_event = 4;
-constexpr nanos hold_renewal_interval = 300ms;
-
-std::string advised(const std::string& failure) {
-  const std::string_view advice = tls_advice(failure);
-  return failure + (advice.empty() ? "" : "; ") + std::string(advice);
-}
-
-s2_writer::effort effort_of(compression_mode mode) {
-  switch (mode) {
-  case compression_mode::s2_fast:
-    return s2_writer::effort::fast;
-  case compression_mode::s2_better:
-  case compression_mode::s2_best:
-    return s2_writer::effort::better;
-  default:
-    return s2_writer::effort::none;
-  }
-}
-
-} // namespace
-
-route_link::route_link(link_owner& owner, reactor& home, link_id id,
-                       std::unique_ptr<transport> socket, std::string host,
-                       const route_settings& settings)
-    : peer_link(id, settings), owner_(owner), home_(home), settings_(settings),
-      host_(std::move(host)), socket_(std::move(socket)), pacing_(*this, max_pacing_backlog),
-      timer_(timer_fired, this) {}
-
-route_link::~route_link() {
-  timer_.cancel();
-  home_.stop_waiting(*this);
-  if (slot_ != UINT32_MAX) home_.unwatch(slot_);
-}
-
-void route_link::open(caf::resumable* keeper) {
-  events_ = EPOLLIN;
-  slot_ = home_.watch(socket_->fd(), events_, this, keeper);
-  opened_ = active_ = written_ = home_.now();
-  open_by_ = opened_ + settings_.tls_timeout;
-  shake_hands();
-}
-
-void route_link::shake_hands() {
-  const io_result done = socket_->handshake();
-  if (done.status == io_status::would_block) {
-    handshake_step step = socket_->take_step();
-    held_ = static_cast<bool>(step);
-    if (step) owner_.run_elsewhere(*this, std::move(step.run));
-    flush();
-    set_events();
-    return arm();
-  }
-  if (done.status != io_status::ok) {
-    const std::string why = socket_->failure();
-    if (!why.empty()) return fail_handshake(why);
-    return fail_handshake(done.status == io_status::closed ? "EOF" : system_error_text(done.error));
-  }
-  opening_ = false;
-  owner_.on_open(*this);
-  set_events();
-  // Input that waits in the stage is left to the timer. This may run within `drain_inbound`, while
-  // the reactor's read block holds another connection's bytes that are not parsed yet.
-  arm();
-}
-
-void route_link::step_done() {
-  held_ = false;
-  if (!over_ && opening_) shake_hands();
-}
-
-void route_link::fail_handshake(const std::string& why) {
-  log_error("TLS route handshake error: " + advised(why));
-  finish(closed_reason::tls_handshake_failure);
-}
-
-void route_link::greet(const peer_info& self) {
-  core_.greet(self, home_.now());
-  arm();
-}
-
-void route_link::greet(const peer_connect& login, const peer_info& self) {
-  core_.greet(login, self, home_.now());
-  arm();
-}
-
-// -- reading --------------------------------------------------------------------------------------
-
-/// What goes wrong within a route ends that route and nothing else.
-template <class Step>
-void route_link::contained(Step&& step) {
-  try {
-    step();
-  } catch (const std::exception& e) {
-    log_error(std::string("internal failure: ") + e.what());
-    finish(closed_reason::protocol_violation);
-  }
-}
-
-void route_link::on_io(uint32_t events) {
-  contained([&] { serve(events); });
-}
-
-void route_link::serve(uint32_t events) {
-  if (over_) return;
-  if ((events & EPOLLOUT) != 0) flush();
-  if (opening_ && !over_) {
-    if (!held_) return shake_hands();
-    // The event may be older than the step; only an end is told while nothing is read.
-    if ((events & (EPOLLHUP | EPOLLERR)) != 0) fail_handshake("EOF");
-    return;
-  }
-  if (!over_ && (events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) {
-    // The event may be older than the hold; while nothing is read only an end is told.
-    if (held_) {
-      if ((events & (EPOLLHUP | EPOLLERR)) != 0) finish(closed_reason::client_closed);
-      return;
-    }
-    read();
-    read_on();
-  }
-}
-
-/// What waits in a stage, of which epoll says nothing. The rest of much is left to the timer.
-void route_link::read_on() {
-  for (int i = 0; i < reads_per_event && has_unread(); ++i)
-    read();
-  arm();
-}
-
-void route_link::read() {
-  const size_t lead = wanted_ <= most_moved ? in_.size() : 0;
-  buffer* const block = home_.read_block(lead + route_read_room);
-  char* const at = home_.read_at();
-  in_.copy(at, lead);
-  const iovec room{at + lead, home_.read_room() - lead};
-  const io_result got = socket_->read(&room, 1);
-  switch (got.status) {
-  case io_status::would_block:
-    return;
-  case io_status::closed:
-    return finish(closed_reason::client_closed);
-  case io_status::failed:
-    // One that has dialed hears only now that its certificate was refused.
-    if (const std::string why = socket_->failure(); !why.empty()) log_error(advised(why));
-    return finish(closed_reason::read_error);
-  case io_status::ok:
-    break;
-  }
-  // What clients here were promised before is known when the peer's messages are matched.
-  home_.drain_inbound();
-  std::string_view all(at, lead + got.bytes);
-  if (lead != 0) in_.clear();
-  else if (!in_.empty()) all.remove_prefix(complete_large(all));
-  if (!all.empty()) take(block, all);
-  home_.read_done(lead + got.bytes);
-}
-
-/// Returns how much of it belongs to the operation in `in_`, which goes on once it is whole.
-size_t route_link::complete_large(std::string_view got) {
-  const size_t more = std::min(got.size(), wanted_ - in_.size());
-  in_.append(got.substr(0, more));
-  if (in_.size() == wanted_) take_rest();
-  return more;
-}
-
-void route_link::take_rest() {
-  const std::string rest = std::exchange(in_, {});
-  take(nullptr, rest);
-}
-
-/// `block` has these bytes; nullptr: they stay only until this returns.
-void route_link::take(buffer* block, std::string_view got) {
-  if (over_ || closing_) return;
-  reading_from_ = block;
-  const size_t used = hand_over(got);
-  reading_from_ = nullptr;
-  in_.assign(got.substr(used));
-  tell_traffic();
-  wanted_ = core_.needed();
-  if (core_.is_waiting()) {
-    held_ = true;
-    set_events();
-  }
-  if (const auto who = std::exchange(introduced_, std::nullopt))
-    owner_.on_introduction(*this, *who);
-  arm();
-}
-
-/// Returns how much of it is done with.
-size_t route_link::hand_over(std::string_view got) {
-  const bool compressed = s2_ != nullptr;
-  const size_t used = core_.on_bytes(got, home_.now());
-  if (compressed || s2_ == nullptr) return used;
-  s2_->add_input(got.substr(used));
-  return got.size();
-}
-
-void route_link::resume() {
-  if (over_ || closing_ || core_.is_waiting() || !std::exchange(held_, false)) return;
-  set_events();
-  if (!in_.empty() && wanted_ <= in_.size()) take_rest();
-  arm();
-}
 
 void route_link::authorized(bool accepted) {
   contained([&] {
@@ -241,191 +14,45 @@ void route_link::authorized(bool accepted) {
   });
 }
 
-void route_link::pause_for(reactor_index target) {
-  if (held_ || over_) return;
-  held_ = true;
-  set_events();
-  home_.wait_for_link(target, *this);
+void route_link::after_input() {
+  if (const auto who = std::exchange(introduced_, std::nullopt)) owner_.on_introduction(*this, *who);
+  if (std::exchange(resumes_, false)) resume();
 }
 
-void route_link::link_opened(reactor_index) { resume(); }
-
-// -- writing --------------------------------------------------------------------------------------
-
-void route_link::send(std::string_view bytes) {
-  if (over_ || closing_) return;
-  outbox_.append(home_.buffers(), bytes);
-  home_.flush_later(*this);
+void route_link::admit(const route_slot& slot, const peer_info& self, links::link_role role) {
+  core_.admit(slot, self);
+  directory_.add(*this, std::move(role));
+  resumes_ = true;
+  arm();
 }
 
-bool route_link::send_message(const peer_message& line, std::string_view payload,
-                              const routing::producer_ref& from) {
-  if (over_ || closing_) return false;
-  if (outbox_.pending() + payload.size() > most_pending) {
-    if (dropped_++ == 0)
-      log::error("Route {}: the server there lags behind, messages to it are dropped", host_);
-    return false;
-  }
-  char* const at = outbox_.reserve(home_.buffers(), peer_message_bound(line));
-  outbox_.commit(write_peer_message_line(at, line));
-  outbox_.append(home_.buffers(), payload);
-  outbox_.append(home_.buffers(), crlf);
-  ++traffic_.out_msgs;
-  traffic_.out_bytes += payload.size();
-  home_.flush_later(*this);
-  const auto pending = static_cast<int64_t>(outbox_.pending());
-  if (!pacing_.is_idle(pending)) {
-    pacing_.on_sent(from, line.subject, pending, home_.now());
-    arm();
-  }
-  return true;
+void route_link::on_deadline(nanos now) {
+  if (std::exchange(resumes_, false)) resume();
+  core_.on_deadline(now);
 }
 
-void route_link::pace(client_id producer, bool waits) {
-  if (!core_.is_troupe()) return; // others know no such word
-  send(pace_line({static_cast<uint32_t>(value(producer)), waits}));
-  if (!waits) {
-    if (holds_ > 0) --holds_;
-  } else if (holds_++ == 0) {
-    renew_holds_at_ = home_.now() + hold_renewal_interval;
-    arm();
-  }
+void route_link::apply(const route_permissions_ptr& rules) {
+  if (rules && rules_ ? *rules == *rules_ : rules == rules_) return;
+  directory_.restrict(
+      *this,
+      [&] {
+        rules_ = rules;
+        is_restricted_ = rules != nullptr;
+      },
+      [&](std::string_view filter, std::string_view) { return !rules || rules->exports(filter); });
 }
 
-void route_link::on_pace_signal(const pace_signal& signal) {
-  pacing_.on_signal(signal, home_.now());
-}
-
-void route_link::tell_traffic() {
-  if (traffic_ == told_) return;
-  active_ = home_.now();
-  owner_.on_traffic({.in_msgs = traffic_.in_msgs - told_.in_msgs,
-                     .in_bytes = traffic_.in_bytes - told_.in_bytes,
-                     .out_msgs = traffic_.out_msgs - told_.out_msgs,
-                     .out_bytes = traffic_.out_bytes - told_.out_bytes});
-  told_ = traffic_;
-}
-
-void route_link::at_turn_end() {
-  if (over_) return;
-  contained([this] {
-    tell_traffic();
-    flush();
-    if (closing_ && !over_) finish(*closing_);
-  });
-}
-
-void route_link::compress(compression_mode how) {
-  if (s2_ != nullptr) return s2_->set_effort(effort_of(how));
-  std::string before; // what is queued is to be read plainly
-  while (!outbox_.empty()) {
-    iovec piece;
-    outbox_.gather(&piece, 1);
-    before.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
-    outbox_.consume(piece.iov_len);
-  }
-  auto stage = make_s2_transport(std::move(socket_), std::move(before), effort_of(how));
-  s2_ = stage.get();
-  socket_ = std::move(stage);
-  home_.flush_later(*this);
-}
-
-void route_link::flush() {
-  iovec pieces[pieces_per_write];
-  if (outbox_.empty() && socket_->wants() != 0
-      && socket_->write(nullptr, 0).status == io_status::ok)
-    written_ = home_.now();
-  const size_t most = effort_of(core_.compression()) == s2_writer::effort::better
-                          ? most_written_thoroughly
-                          : most_written_per_turn;
-  for (size_t written = 0; !outbox_.empty() && written < most;) {
-    const size_t n = outbox_.gather(pieces, pieces_per_write);
-    const io_result sent = socket_->write(pieces, static_cast<int>(n));
-    if (sent.status == io_status::would_block) break;
-    if (sent.status != io_status::ok) return finish(closed_reason::write_error);
-    outbox_.consume(sent.bytes);
-    written += sent.bytes;
-    written_ = home_.now();
-    pacing_.on_written(written_);
-  }
-  const bool blocked = !outbox_.empty() || socket_->wants() != 0;
-  if (std::exchange(blocked_, blocked) != blocked_) set_events();
-  make_progress();
-}
-
-void route_link::make_progress() {
-  const auto pending = static_cast<int64_t>(outbox_.pending());
-  if (pacing_.deadline() != nanos::max())
-    pacing_.on_progress(pending, acknowledged_bytes(socket_->fd()), home_.now());
-  if (blocked_ || pacing_.deadline() != nanos::max()) arm();
-}
-
-void route_link::set_events() {
-  const uint32_t wanted = (held_ ? 0U : uint32_t{EPOLLIN}) | (blocked_ ? uint32_t{EPOLLOUT} : 0U);
-  if (!over_ && std::exchange(events_, wanted) != wanted) home_.rewatch(slot_, wanted);
-}
-
-// -- time and end ---------------------------------------------------------------------------------
-
-void route_link::arm() {
-  if (over_) return;
-  const nanos stuck =
-      blocked_ ? std::max(written_, told_slow_) + settings_.write_deadline : nanos::max();
-  nanos next = std::min({core_.deadline(), stuck, pacing_.deadline()});
-  if (holds_ > 0) next = std::min(next, renew_holds_at_);
-  if (opening_) next = open_by_;
-  else if (has_unread()) next = home_.now();
-  if (next == nanos::max()) timer_.cancel();
-  else home_.timers().arm(timer_, next);
-}
-
-void route_link::timer_fired(void* self, nanos now) {
-  auto& link = *static_cast<route_link*>(self);
-  link.contained([&] { on_timer(link, now); });
-}
-
-void route_link::on_timer(route_link& link, nanos now) {
-  if (link.opening_) return link.fail_handshake("timeout");
-  if (link.blocked_
-      && now >= std::max(link.written_, link.told_slow_) + link.settings_.write_deadline) {
-    link.told_slow_ = now;
-    link.owner_.on_slow_consumer();
-    if (link.settings_.close_when_stuck)
-      return link.finish(closed_reason::slow_consumer_write_deadline);
-  }
-  if (link.holds_ > 0 && now >= link.renew_holds_at_) {
-    link.renew_holds_at_ = now + hold_renewal_interval;
-    link.send(pace_line(pace_renewal));
-  }
-  link.core_.on_deadline(now);
-  link.make_progress();
-  link.read_on();
-}
-
-void route_link::close(closed_reason reason) {
-  if (over_ || closing_) return;
-  closing_ = reason; // what is queued leaves first
-  home_.flush_later(*this);
-}
-
-void route_link::finish(closed_reason why) {
-  if (std::exchange(over_, true)) return;
-  timer_.cancel();
-  pacing_.release_all();
-  home_.stop_waiting(*this);
-  home_.unwatch(std::exchange(slot_, UINT32_MAX));
-  socket_->close();
-  owner_.on_end(*this, closing_.value_or(why));
+void route_link::change_interest(const peer_op& change) {
+  note_activity();
+  if (rules_ && change.kind == peer_op_kind::subscribe && !rules_->exports(change.subject))
+    return log::debug("Can not export {}, ignoring remote subscription request",
+                      go_quote(change.subject));
+  directory_.on_interest(*this, change);
 }
 
 void route_link::log_error(std::string_view text) {
-  log::error("{} - rid:{} - {}", host_, static_cast<uint64_t>(id_), text);
+  log::error("{} - rid:{} - {}", host(), static_cast<uint64_t>(id_), text);
   owner_.on_error(*this, text);
-}
-
-uint64_t route_link::random(uint64_t bound) {
-  static thread_local std::minstd_rand numbers{std::random_device{}()};
-  return std::uniform_int_distribution<uint64_t>(0, std::max<uint64_t>(bound, 1) - 1)(numbers);
 }
 
 } // namespace troupe::cluster

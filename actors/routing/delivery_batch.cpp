@@ -43,6 +43,7 @@ void delivery_batch::append_record(const message& m, bool plain, uint8_t hops,
   r->plain = plain;
   r->wants_untaken = wants_untaken;
   r->by_service = m.by_service;
+  r->is_diverted = m.is_diverted;
   r->hops = hops;
   r->producer_reactor = m.producer.reactor;
   r->producer = m.producer.id;

@@ -45,6 +45,8 @@ public:
   void append(const message& m, const remote_delivery& how, bool wants_untaken = false) {
     append_record(m, how.plain, how.hops, how.queues, wants_untaken);
   }
+  void append_record(const message& m, bool plain, uint8_t hops,
+                     std::span<const std::string_view> queues, bool wants_untaken);
 
   reactor_index from() const { return from_; }
   bool empty() const { return messages_ == 0; }
@@ -72,7 +74,8 @@ private:
     uint32_t queue_bytes;  // names, each behind its 32-bit length
     bool plain;
     bool wants_untaken;
-    bool by_service;
+    bool by_service : 1;
+    bool is_diverted : 1;
     uint8_t hops;
     reactor_index producer_reactor;
     uint16_t stream_subject_bytes;
@@ -108,8 +111,6 @@ private:
       }
   }
 
-  void append_record(const message& m, bool plain, uint8_t hops,
-                     std::span<const std::string_view> queues, bool wants_untaken);
   char* room(size_t n) {
     if (static_cast<size_t>(limit_ - write_) < n) next_block(n);
     return std::exchange(write_, write_ + n);
@@ -152,6 +153,7 @@ inline message delivery_batch::decode(const char*& at, remote_delivery& how) {
   m.producer = {r->producer_reactor, r->producer};
   m.wants_untaken = r->wants_untaken;
   m.by_service = r->by_service;
+  m.is_diverted = r->is_diverted;
   return m;
 }
 

@@ -44,6 +44,8 @@ struct message {
   bool wants_untaken = false;
   /// It came into this account by a service import; stream imports do not hand it on.
   bool by_service = false;
+  /// An answer that has to go back over a gateway: only the links get it.
+  bool is_diverted = false;
   /// The same, where more than one party has to say so. Kept as `trace` is.
   untaken_watch* watch = nullptr;
   /// The publishing session when it lives on this reactor; for echo suppression.

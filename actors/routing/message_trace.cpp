@@ -16,7 +16,6 @@ namespace {
 constexpr std::string_view traceparent = "traceparent";
 // As in the Go server.
 constexpr int client_kind = 0;
-constexpr int route_kind = 1;
 
 int64_t wall_ns() { return observe::wall_now().time_since_epoch().count(); }
 
@@ -149,7 +148,7 @@ std::string message_trace::next_hop() {
 
 void message_trace::forwarded(const trace_peer& to, std::string_view hop, std::string_view error) {
   keep(note("eg")
-         .with("kind", route_kind)
+         .with("kind", to.kind)
          .with("cid", to.id)
          .with_if("name", to.name)
          .with("hop", hop)
@@ -183,7 +182,7 @@ std::string message_trace::event(std::string_view server) const {
   w.begin_object();
   w.member("type", "in");
   w.member("ts", rfc3339_nano(came_at_ns_));
-  w.member("kind", from_.is_route ? route_kind : client_kind);
+  w.member("kind", from_.kind);
   w.member("cid", from_.id);
   w.member_if("name", from_.name);
   w.member("acc", from_.account);

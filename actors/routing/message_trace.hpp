@@ -69,12 +69,13 @@ struct trace_target {
 struct trace_peer {
   uint64_t id = 0;  // of the route
   std::string_view name;
+  int kind = 1;  // as events number it
 };
 
 class message_trace : public std::enable_shared_from_this<message_trace> {
 public:
   struct origin {
-    bool is_route = false;  // else a client
+    int kind = 0;  // of the connection, as events number it: a client
     uint64_t id = 0;
     std::string name;
     std::string account;

@@ -20,10 +20,6 @@ namespace {
 /// A message whose picked queue member has just gone is passed on at most so often.
 constexpr uint8_t max_hops = 8;
 constexpr size_t interest_repeats = 5;
-// What a server that has left had said goes in slices.
-constexpr size_t forget_slice = 256;
-constexpr nanos forget_time = std::chrono::microseconds(300);
-constexpr nanos forget_pause = std::chrono::milliseconds(1);
 
 uint64_t next_random(uint64_t& state) {
   state += 0x9e3779b97f4a7c15;
@@ -52,7 +48,6 @@ shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_i
       outgoing_(home().pool().size()),
       contributors_(home().pool().size()),
       queue_targets_(home().pool().size()),
-      forget_timer_(forget_timer_fired, this),
       random_((uint64_t{std::random_device{}()} << 32) | std::random_device{}()),
       interest_budget_(interest_repeats, std::chrono::minutes(1)) {}
 
@@ -84,7 +79,6 @@ shard_actor::behavior_type shard_actor::make_behavior() {
 }
 
 void shard_actor::on_exit() {
-  forget_timer_.cancel();
   // Peers refer to each other: without this the handles would keep themselves alive.
   peers_.reset();
   links_.reset();
@@ -130,6 +124,12 @@ bool shard_actor::publish(const message& m, producer* from, const request_chain*
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);
+  if (r.remote_plain >> (links_place_ - 1) >> 2) [[unlikely]] {
+    message diverted = m;
+    diverted.is_diverted = true;
+    forward(diverted, uint64_t{1} << links_place_, from, false);
+    return true;
+  }
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues) delivered |= deliver_queue(q, m, 0);
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {
@@ -201,13 +201,19 @@ bool shard_actor::deliver_one(subscription& sub, const message& m) {
 
 /// Whether a member here took it; else it is noted for another reactor, if there are members.
 bool shard_actor::deliver_queue(const queue_match& q, const message& m, uint8_t hops) {
-  uint64_t at = pick_below(random_, q.total_weight);
+  uint64_t near = q.total_weight;
+  for (const remote_weight& w : q.remote)
+    if (w.reactor > links_place_) near -= w.weight;
+  uint64_t at = pick_below(random_, near);
   if (at < q.local_weight && deliver_to_member(q, m, at)) return true;
-  if (q.total_weight == q.local_weight) return false;
+  if (near == q.local_weight) {
+    if (near != q.total_weight) note_remote_queue(links_place_, q.name, hops);
+    return false;
+  }
   // Elsewhere, by weight; also when no member here could take it.
-  at = at < q.local_weight ? pick_below(random_, q.total_weight - q.local_weight)
-                           : at - q.local_weight;
+  at = at < q.local_weight ? pick_below(random_, near - q.local_weight) : at - q.local_weight;
   for (const remote_weight& w : q.remote) {
+    if (w.reactor > links_place_) continue;
     if (at < w.weight) {
       note_remote_queue(w.reactor, q.name, hops);
       return false;
@@ -246,9 +252,6 @@ void shard_actor::remove_expired() {
 /// messages that half of it leaves out.
 void shard_actor::take_interest(const interest_batch& batch) {
   try {
-    if (batch.whole && batch.changes.empty() && batch.from >= home().pool().size())
-      return forget_server(batch.from);
-    if (std::ranges::find(leaving_, batch.from) != leaving_.end()) finish_forgetting();
     if (batch.whole) core_.forget(batch.from);
     for (const interest_change& change : batch.changes) core_.apply(batch.from, change);
   } catch (const std::exception& e) {
@@ -256,33 +259,8 @@ void shard_actor::take_interest(const interest_batch& batch) {
     log::error("{}: the interest of reactor {} is asked for anew: {}", label(), batch.from, e.what());
     if (!peers_ || !interest_budget_.spend(home().now())) throw;
     core_.forget(batch.from);
-    caf::anon_send(peers_->shards[batch.from], interest_wanted{home().index()});
+    caf::anon_send(peers_->shards[std::min(batch.from, links_place_)], interest_wanted{home().index()});
   }
-}
-
-/// Another server has left. It may have had a million filters, which no client here should wait for.
-void shard_actor::forget_server(reactor_index place) {
-  if (std::ranges::find(leaving_, place) != leaving_.end()) return;
-  core_.begin_forget(place);
-  leaving_.push_back(place);
-  if (leaving_.size() == 1) forget_timer_fired(this, home().now());
-}
-
-void shard_actor::forget_timer_fired(void* self, nanos) {
-  auto& shard = *static_cast<shard_actor*>(self);
-  const nanos until = steady_now() + forget_time;
-  while (!shard.leaving_.empty() && steady_now() < until)
-    if (shard.core_.forget_some(shard.leaving_.front(), forget_slice))
-      shard.leaving_.erase(shard.leaving_.begin());
-  if (!shard.leaving_.empty())
-    shard.home().timers().arm(shard.forget_timer_, shard.home().now() + forget_pause);
-}
-
-void shard_actor::finish_forgetting() {
-  for (const reactor_index place : std::exchange(leaving_, {}))
-    while (!core_.forget_some(place, SIZE_MAX)) {
-    }
-  forget_timer_.cancel();
 }
 
 void shard_actor::send_all_interest(reactor_index to) {

@@ -108,6 +108,8 @@ public:
   /// another reactor is full; nullptr: a publisher inside the node, whom nothing holds back.
   /// `chain`: the service imports through which it came.
   bool publish(const message& m, producer* from, const request_chain* chain = nullptr);
+  /// Gives it to the services that the account imports.
+  bool serve(const message& m, producer* from, const request_chain* chain);
   /// Where the account's mappings send a subject; nothing: it stays. Empty: to nowhere.
   std::optional<std::string> map(std::string_view subject);
   /// The subscription got its last message outside of a match of this shard: its owner hears of it
@@ -141,15 +143,11 @@ private:
   void forget_expired(const subscription* sub);
   bool publish_to_services(const message& m, uint64_t plain_targets, bool delivered, producer* from,
                            const request_chain* chain);
-  bool serve(const message& m, producer* from, const request_chain* chain);
 
   void note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops);
   void forward(const message& m, uint64_t plain_targets, producer* from, bool taken);
   delivery_batch& batch_for(reactor_index target);
   void take_interest(const interest_batch& batch);
-  void forget_server(reactor_index place);
-  void finish_forgetting();
-  static void forget_timer_fired(void* self, nanos now);
   void send_all_interest(reactor_index to);
   void take_batch(delivery_batch& batch);
   void take_message(const message& m, const remote_delivery& how);
@@ -173,9 +171,9 @@ private:
   std::vector<remote_delivery> queue_targets_; // scratch of one publish, by reactor
   uint64_t queue_target_set_ = 0;
   std::vector<subscription*> expired_;
-  std::vector<reactor_index> leaving_;  // servers whose interest goes in slices, the first one now
-  timer forget_timer_;
   uint64_t random_;
+  // The links have two places behind the reactors. The second has queue members of last resort, and answers to divert.
+  const reactor_index links_place_ = static_cast<reactor_index>(home().pool().size());
   restart_budget interest_budget_;  // how often it may ask for a peer's interest anew
 };
 

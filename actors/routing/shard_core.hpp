@@ -166,6 +166,7 @@ public:
 
   // --- figures -----------------------------------------------------------------------------
 
+  uint64_t matches() const { return matches_; }
   size_t size() const { return index_.size(); }
   /// What it counts anyway, without the figures of cached results.
   stats counts() const;

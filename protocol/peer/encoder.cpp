@@ -18,7 +18,7 @@ void append_interest(std::string& out, const peer_interest& interest, bool begin
   const bool named = !interest.origin.empty();
   const bool leaf =
       interest.leaf && support >= (named ? leaf_support::announced : leaf_support::clusterless);
-  out += leaf ? "LS" : "RS";
+  out += leaf || interest.leaf_line ? "LS" : "RS";
   out += begins ? '+' : '-';
   if (leaf && (begins || support >= leaf_support::withdrawn)) {
     append_word(out, named ? interest.origin : no_leaf_origin);

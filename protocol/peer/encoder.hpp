@@ -29,6 +29,7 @@ struct peer_interest {
   std::string_view subject;
   std::string_view queue;
   int32_t weight = 0; // members of the queue group
+  bool leaf_line = false; // for a leaf connection
 };
 
 /// Appends RS+ or LS+.
@@ -47,6 +48,7 @@ struct peer_message {
   std::string_view queues; // groups of which one member each is to get it, a blank between them
   size_t header_bytes = 0;
   size_t total_bytes = 0; // with the headers
+  bool leaf_line = false; // for a leaf connection
 };
 
 /// Room that `write_peer_message_line` may need.
@@ -65,6 +67,7 @@ inline size_t write_peer_message_line(char* out, const peer_message& m) {
   };
   const bool headers = !m.origin.empty() || m.header_bytes != 0;
   char* p = detail::copy_short(out, m.origin.empty() ? headers ? "HMSG " : "RMSG " : "LMSG ");
+  if (m.leaf_line && !headers) *out = 'L';
   p = word(p, m.origin);
   p = word(p, m.account);
   p = word(p, m.subject);

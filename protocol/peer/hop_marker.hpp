@@ -13,6 +13,7 @@
 namespace troupe {
 
 inline constexpr std::string_view hop_marker_prefix = "$SYS..HOPS.";
+inline constexpr uint8_t max_queue_hops = 8;
 
 inline std::string hop_marker(uint8_t hops) {
   return std::string(hop_marker_prefix) + static_cast<char>('0' + std::min<int>(hops, 9));

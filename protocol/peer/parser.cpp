@@ -185,10 +185,11 @@ void read_peer_line(std::string_view in, const peer_rule& rule, const peer_parse
     break;
   }
   out.argument = line.argument;
-  out.leaf = rule.leaf;
+  if (limits.leaf_lines && !rule.leaf && !rule.headers) return refuse_op(violation::unknown_op, out);
+  out.leaf = rule.leaf && !limits.leaf_lines;
   switch (rule.kind) {
   case peer_op_kind::message:
-    return read_message(in, line.bytes, rule.headers, limits, out);
+    return read_message(in, line.bytes, rule.headers && out.leaf == rule.leaf, limits, out);
   case peer_op_kind::subscribe:
   case peer_op_kind::unsubscribe:
     return read_interest(rule.kind == peer_op_kind::subscribe, line.bytes, limits, out);

@@ -103,6 +103,8 @@ struct peer_parser_limits {
   bool accounts = true;
   /// LS- names the cluster of the leaf node, as LS+ does (`lnocu` in INFO).
   bool origin_in_unsubscribe = true;
+  /// Of a leaf connection: no origin, and LMSG has no size of headers.
+  bool leaf_lines = false;
 };
 
 /// Reads one operation from the front of `in` into `out` (every field is set that its kind uses).

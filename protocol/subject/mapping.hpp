@@ -33,6 +33,7 @@ public:
 
   bool empty() const { return mappings_.empty(); }
   size_t size() const { return mappings_.size(); }
+  const std::string& source(size_t i) const { return mappings_[i].source; }
 
   /// Nothing: the subject is not mapped. An empty text: it is mapped to nowhere. `chance` is any
   /// number that differs from call to call.

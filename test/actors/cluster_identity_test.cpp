@@ -1,6 +1,6 @@
 // Who may be a route, by login or by certificate, and what a server's certificate may be called.
 #include "actors/cluster/route_identity.hpp"
-#include "actors/cluster/tls_advice.hpp"
+#include "actors/links/tls_advice.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;

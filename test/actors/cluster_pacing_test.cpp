@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/link_pacing.hpp"
+#include "actors/links/link_pacing.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;

@@ -14,9 +14,9 @@ __all__ = ["Closed", "RawClient", "connect_line", "hmsg", "hpub", "msg", "pub"]
 class RawClient(raw_client.RawClient):
     """What the tests ask of a connection. The deadline is the tests' patience unless told."""
 
-    def __init__(self, port, host="127.0.0.1", deadline=None, auto_pong=True, rcvbuf=None):
+    def __init__(self, port, host="127.0.0.1", deadline=None, auto_pong=True, rcvbuf=None, sock=None):
         deadline = default_deadline() if deadline is None else deadline
-        sock = _connected(port, host, deadline, rcvbuf) if rcvbuf is not None else None
+        sock = _connected(port, host, deadline, rcvbuf) if rcvbuf is not None else sock
         super().__init__(port, host, deadline, auto_pong, sock)
 
     def send_quietly(self, data):

@@ -5,9 +5,9 @@
 
 #include <string_view>
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 /// For a failure in the words of `transport::failure`; empty: nothing is known to help.
 std::string_view tls_advice(std::string_view failure);
 
-} // namespace troupe::cluster
+} // namespace troupe::links

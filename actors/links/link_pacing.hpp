@@ -15,7 +15,7 @@
 #include "actors/session/flow_gate.hpp"
 #include "protocol/peer/pace_signal.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 class pacing_port {
 public:
@@ -63,4 +63,4 @@ private:
   std::map<uint32_t, slow_flow> slow_;
 };
 
-} // namespace troupe::cluster
+} // namespace troupe::links

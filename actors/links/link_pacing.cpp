@@ -1,8 +1,8 @@
-#include "actors/cluster/link_pacing.hpp"
+#include "actors/links/link_pacing.hpp"
 
 #include <algorithm>
 
-namespace troupe::cluster {
+namespace troupe::links {
 namespace {
 
 constexpr nanos longest_hold = std::chrono::seconds(1);
@@ -80,4 +80,4 @@ void link_pacing::release_all() {
   slow_.clear();
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -1,8 +1,8 @@
-#include "actors/cluster/tls_advice.hpp"
+#include "actors/links/tls_advice.hpp"
 
 #include <utility>
 
-namespace troupe::cluster {
+namespace troupe::links {
 namespace {
 
 /// The first whose words stand in the failure.
@@ -33,4 +33,4 @@ std::string_view tls_advice(std::string_view failure) {
   return {};
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -1,0 +1,122 @@
+#include "actors/links/delivery_core.hpp"
+
+#include <algorithm>
+
+#include "protocol/peer/hop_marker.hpp"
+
+namespace troupe::links {
+namespace {
+
+/// A queue group's message goes to the best rank that has members.
+enum class queue_rank : uint8_t { cluster, leaf_node, gateway, passed_on, none };
+
+queue_rank rank_of(source_kind of) {
+  if (of == source_kind::reactor || of == source_kind::peer) return queue_rank::cluster;
+  return of == source_kind::gateway ? queue_rank::gateway : queue_rank::leaf_node;
+}
+
+bool is_within(const reach& how, const interest_source& source) {
+  return (how.receivers & kinds(source.kind)) != 0
+         && (how.origin == nullptr || how.origin != source.origin.get());
+}
+
+} // namespace
+
+source_kinds receivers_behind(link_kind from, std::string_view subject) {
+  switch (from) {
+  case link_kind::route: // the peer has its own routes, gateways and uplinks
+    return kinds(source_kind::reactor, source_kind::leaf)
+           | (subject.starts_with("_R_.") ? kinds(source_kind::hub) : 0);
+  case link_kind::leaf:
+    return everybody;
+  case link_kind::hub: // each peer has its own uplink
+    return everybody & ~kinds(source_kind::peer, source_kind::peer_leaf);
+  default:
+    return everybody & ~kinds(source_kind::gateway);
+  }
+}
+
+inline bool delivery_core::is_usable(const interest_source& source, std::string_view subject,
+                              std::string_view queue) const {
+  if (source.owner == nullptr) return source.kind == source_kind::reactor;
+  server_link* const link = source.owner->link;
+  return link != nullptr && (!link->is_restricted() || link->may_send(account_, subject, queue));
+}
+
+inline delivery_target& delivery_core::target_of(const interest_source& source, uint8_t hops) {
+  uint32_t& hint = source.owner != nullptr ? source.owner->target : reactor_targets_[source.reactor];
+  const auto is_same = [&](const delivery_target& t) {
+    return t.server == source.owner && t.reactor == source.reactor;
+  };
+  if (hint >= used_ || !is_same(targets_[hint])) hint = used_;
+  // What is passed on travels apart, as a second target behind the first.
+  for (uint32_t i = hint; i < used_; ++i)
+    if (is_same(targets_[i]) && targets_[i].hops == hops) return targets_[i];
+  if (used_ == targets_.size()) targets_.emplace_back();
+  delivery_target& added = targets_[used_++];
+  added.server = source.owner;
+  added.reactor = source.reactor;
+  added.plain = false;
+  added.hops = hops;
+  added.queues.clear();
+  return added;
+}
+
+std::span<const delivery_target> delivery_core::plan(std::string_view subject, const reach& how) {
+  used_ = 0;
+  const routing::match_result& found = interest_.match(subject);
+  if (how.plain && how.hops == 0)
+    for (const routing::subscription* indexed : found.plain)
+      for (const claim& c : interest_.filter_of(*indexed).claims)
+        if (is_within(how, *c.by) && is_usable(*c.by, subject, {})) target_of(*c.by, 0).plain = true;
+  for (const routing::queue_match& group : found.queues)
+    if (how.all_queues || std::ranges::find(how.queues, group.name) != how.queues.end())
+      pick(group, found, subject, how);
+  return {targets_.data(), used_};
+}
+
+/// nats-server knows no hop marker, and would give the message to its plain subscriptions again.
+/// Between routes it does so itself.
+bool delivery_core::takes_passed_on(const interest_source& source, const routing::match_result& found,
+                                    const reach& how) const {
+  const member* const server = source.owner;
+  if (server == nullptr || server->link->role().is_troupe) return true;
+  if (server->kind == link_kind::route && (how.sender == nullptr || how.sender->kind == link_kind::route))
+    return source.kind == source_kind::peer || source.origin.get() != how.origin;
+  return is_within(how, source)
+         && std::ranges::none_of(found.plain, [&](const routing::subscription* indexed) {
+              return std::ranges::any_of(interest_.filter_of(*indexed).claims,
+                                         [&](const claim& c) { return c.by->owner == server; });
+            });
+}
+
+/// One pass: each claim of the best rank so far replaces the choice by its share of their weight.
+void delivery_core::pick(const routing::queue_match& group, const routing::match_result& found,
+                         std::string_view subject, const reach& how) {
+  const interest_source* chosen = nullptr;
+  queue_rank best = queue_rank::none;
+  uint64_t weight = 0;
+  for (const routing::subscription* indexed : group.members)
+    for (const claim& c : interest_.filter_of(*indexed).claims) {
+      const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
+      if (rank > best || !is_usable(*c.by, subject, group.name)) continue;
+      if (rank == queue_rank::passed_on && how.hops >= max_queue_hops) continue;
+      if ((rank == queue_rank::passed_on || how.hops > 0) && !takes_passed_on(*c.by, found, how))
+        continue;
+      if (chosen == nullptr || rank < best) {
+        best = rank;
+        weight = c.weight;
+        chosen = c.by;
+      } else if (rank == queue_rank::gateway) {
+        if (c.by->owner->link->round_trip() < chosen->owner->link->round_trip()) chosen = c.by;
+      } else {
+        weight += c.weight;
+        if (std::uniform_int_distribution<uint64_t>(1, weight)(random_) <= c.weight) chosen = c.by;
+      }
+    }
+  if (chosen == nullptr) return;
+  const auto hops = static_cast<uint8_t>(how.hops + (best == queue_rank::passed_on ? 1 : 0));
+  target_of(*chosen, hops).queues.push_back(group.name);
+}
+
+} // namespace troupe::links

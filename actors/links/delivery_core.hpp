@@ -1,0 +1,66 @@
+// Where a message goes next: which reactors and which other servers get it, each at most once, and
+// for which queue groups.
+//
+// Pure. docs/architecture-links.md has the rules as a table.
+#pragma once
+
+#include <random>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "actors/links/interest_core.hpp"
+
+namespace troupe::links {
+
+/// The receivers that a message may have because of where it came from.
+struct reach {
+  source_kinds receivers = 0;
+  const member* sender = nullptr;
+  const leaf_origin* origin = nullptr;
+  std::span<const std::string_view> queues{}; // the groups of which one member is to get it
+  bool all_queues = false;
+  bool plain = true;
+  /// How often it was passed on for a queue member that had left. Plain subscriptions have had it.
+  uint8_t hops = 0;
+};
+
+inline constexpr source_kinds other_servers =
+    kinds(source_kind::peer, source_kind::peer_leaf, source_kind::leaf, source_kind::hub,
+          source_kind::gateway);
+inline constexpr source_kinds everybody = other_servers | kinds(source_kind::reactor);
+source_kinds receivers_behind(link_kind from, std::string_view subject);
+
+struct delivery_target {
+  member* server = nullptr; // nullptr: a reactor
+  reactor_index reactor = 0;
+  bool plain = false;
+  uint8_t hops = 0;
+  std::vector<std::string_view> queues;
+};
+
+class delivery_core {
+public:
+  delivery_core(interest_core& interest, std::string account, uint64_t seed)
+      : interest_(interest), account_(std::move(account)), random_(static_cast<uint32_t>(seed)) {}
+
+  /// Valid until the next call, or until interest ends.
+  std::span<const delivery_target> plan(std::string_view subject, const reach& how);
+
+private:
+  bool is_usable(const interest_source& source, std::string_view subject, std::string_view queue) const;
+  bool takes_passed_on(const interest_source& source, const routing::match_result& found,
+                       const reach& how) const;
+  void pick(const routing::queue_match& group, const routing::match_result& found,
+            std::string_view subject, const reach& how);
+  delivery_target& target_of(const interest_source& source, uint8_t hops);
+
+  interest_core& interest_;
+  const std::string account_;
+  std::minstd_rand random_;
+  std::vector<delivery_target> targets_; // keeps the memory of earlier plans
+  uint32_t used_ = 0;
+  std::array<uint32_t, max_reactors> reactor_targets_{}; // hints, as member::target
+};
+
+} // namespace troupe::links

@@ -1,0 +1,100 @@
+// All links of a server that have finished their handshake, and the `link_shard` of each account
+// that they carry. The actors of routes, leaf nodes and gateways route through this class alone.
+//
+// Belongs to the links' reactor. Those actors share it and let go of it when they exit.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/links/server_link.hpp"
+#include "actors/routing/account.hpp"
+#include "protocol/peer/parser.hpp"
+
+namespace troupe::links {
+
+class link_shard;
+struct remote_server;
+
+struct link_context {
+  reactor* home = nullptr;
+  std::shared_ptr<routing::account_directory> accounts;
+  std::shared_ptr<observe::reactor_counters> counters; // of `home`
+  /// Makes a producer on any reactor wait for a link, or go on.
+  std::function<void(const routing::producer_ref&, bool waits)> pace;
+  std::string server_id;
+  std::string gateway_name;         // empty: this server has no gateways
+  bool accounts_come_later = false; // operator mode
+  uint64_t seed = 0;                // of hashes and of the draws for queue groups
+};
+
+/// One filter that another server has announced.
+struct listed_interest {
+  std::string_view subject, queue;
+  bool is_of_leaf = false; // behind a route
+  std::string_view origin; // that leaf node's cluster
+};
+
+class link_directory {
+public:
+  using filter_test = std::function<bool(std::string_view filter, std::string_view queue)>;
+
+  explicit link_directory(link_context context);
+  ~link_directory();
+  const link_context& context() const { return context_; }
+
+  /// The link takes part in routing, and is sent all interest that it is to know. May be called
+  /// while the link reads. `link_socket` removes itself when it ends.
+  void add(server_link& link, link_role role);
+  /// Nothing happens to a link that is not there.
+  void remove(server_link& link);
+  /// Accounts may have come or gone. The links' actors call it when they hear so, and once a second.
+  void refresh();
+
+  /// RS+, RS-, LS+ or LS-. False: it is this server's own loop detection subject, from a leaf
+  /// connection, which has to be closed.
+  bool on_interest(server_link& link, const peer_op& change);
+  /// Between Troupe servers a gateway carries LMSG too, with the leaf cluster of its origin.
+  void on_message(server_link& link, const peer_op& message);
+  /// A consumer makes a producer behind a link wait, or go on.
+  void pace(client_id producer, bool waits);
+
+  /// Runs `change`, which alters what the link `may_announce`, and sends the difference. Of the
+  /// interest that came by the link only that stays which `keeps` accepts.
+  void restrict(server_link& link, const std::function<void()>& change, const filter_test& keeps);
+  /// Sends all interest again, since the other server now takes more of it.
+  void repeat(const server_link& link);
+
+  /// How many filters the link's server has announced in the account; cheap.
+  size_t count_interest(const server_link& link, std::string_view account) const;
+  /// Visits at most `at_most` of them from the position `from` on.
+  void list_interest(const server_link& link, std::string_view account, size_t from, size_t at_most,
+                     const std::function<void(const listed_interest&)>& visit) const;
+
+private:
+  struct account_entry {
+    routing::account_ptr account;
+    routing::shard_handle handle;
+    link_shard* shard = nullptr;
+  };
+
+  link_shard* find_shard(std::string_view account, bool may_announce_it);
+  link_shard& add_account(const routing::account_ptr& account);
+  void dismiss(account_entry& entry);
+  bool locate(server_link& link, std::string_view account, bool is_interest);
+  void for_each_shard(const remote_server& server, const std::function<void(link_shard&)>& visit);
+
+  link_context context_;
+  std::map<std::string, account_entry, std::less<>> accounts_;
+  std::map<uint32_t, std::unique_ptr<directory_entry>> links_; // by their numbers
+  std::vector<std::shared_ptr<remote_server>> spanning_;       // those that carry all accounts
+  uint32_t last_number_ = 0;
+  size_t announced_accounts_ = 0; // made for other servers, before any of their users was here
+};
+using link_directory_ptr = std::shared_ptr<link_directory>;
+
+} // namespace troupe::links

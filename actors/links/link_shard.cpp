@@ -1,0 +1,394 @@
+#include "actors/links/link_shard.hpp"
+
+#include <caf/actor_cast.hpp>
+#include <caf/send.hpp>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "actors/links/audience.hpp"
+#include "actors/links/link_trace.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/peer/hop_marker.hpp"
+
+namespace troupe::links {
+namespace {
+
+// The interest of a lost link goes in slices: it may be a million filters.
+constexpr size_t sweep_slice = 1024;
+constexpr nanos sweep_pause = std::chrono::milliseconds(1);
+
+} // namespace
+
+link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account, const link_context& context)
+    : pinned(cfg), account_(std::move(account)), local_(account_->shard(home().index())),
+      shards_(account_->shard_handles()), exchange_(context.accounts->exchange_of(home().index())),
+      latency_(exchange_ != nullptr ? exchange_->latency_with_peers() : nullptr),
+      interest_(account_->name(), context.seed), delivery_(interest_, account_->name(), context.seed),
+      replies_(interest_), writer_(account_->name()), reactors_(shards_.size()),
+      outgoing_(shards_.size()), timer_(timer_fired, this) {
+  for (size_t r = 0; r < reactors_.size(); ++r)
+    reactors_[r].reactor = static_cast<reactor_index>(r);
+  if (context.gateway_name.empty()) return;
+  cluster_hash_ = gateway_hash(context.gateway_name);
+  server_hash_ = gateway_hash(context.server_id);
+  reply_prefix_ = std::string(routed_reply_start) + cluster_hash_ + '.' + server_hash_ + '.';
+}
+
+link_shard::behavior_type link_shard::make_behavior() {
+  // Links point into this actor, so it cannot end alone; with interest in doubt, the node does.
+  set_exception_handler([this](std::exception_ptr& failure) {
+    caf::error why = error_of(failure);
+    home().pool().tell_failure(home().index(), "links of an account", system().render(why).c_str());
+    return why;
+  });
+  return {
+      [](const routing::shard_peers_ptr&) {},
+      [this](const routing::interest_batch_ptr& batch) {
+        if (account_) take_interest(*batch);
+      },
+      [this](const routing::interest_wanted& what) {
+        if (account_) send_news(interest_.all_news(), {&shards_[what.by], 1}, true);
+      },
+      [this](const routing::delivery_batch_ptr& batch) {
+        if (account_) take_batch(*batch);
+      },
+  };
+}
+
+void link_shard::open() {
+  auto peers = std::make_shared<routing::shard_peers>();
+  peers->shards = shards_;
+  peers->shards.push_back(caf::actor_cast<routing::shard_handle>(ctrl()));
+  for (const routing::shard_handle& shard : shards_) {
+    caf::anon_send(shard, routing::shard_peers_ptr(peers));
+    caf::anon_send(shard, routing::interest_wanted{static_cast<reactor_index>(shards_.size())});
+  }
+}
+
+void link_shard::close() {
+  if (!account_) return;
+  timer_.cancel();
+  local_.forget_links_watcher(this);
+  interest_.watch_leaf_interest(nullptr);
+  imports_ = nullptr;
+  outgoing_.clear();
+  shards_.clear();
+  account_ = nullptr;
+}
+
+// -- members and their interest -------------------------------------------------------------------
+
+member* link_shard::find_member(const remote_server& server) const {
+  const auto it = members_.find(&server);
+  return it == members_.end() ? nullptr : it->second;
+}
+
+member& link_shard::member_of(const remote_server& server, const server_link& link) {
+  if (member* const known = find_member(server)) return *known;
+  if (is_leaf_connection(link.role().kind) && loop_subject_.empty()) {
+    loop_subject_ = std::string(loop_detection_prefix) + nuid().next();
+    local_.watch_links(this, [this] { follow_account(); });
+    follow_account();
+  }
+  member& joined = interest_.join(link.role());
+  members_[&server] = &joined;
+  if (link.role().is_optimistic) {
+    peer_op all;
+    all.kind = peer_op_kind::subscribe;
+    all.subject = ">";
+    interest_.change(joined, link, all, home().now());
+  }
+  publish_later();
+  return joined;
+}
+
+void link_shard::detach(const remote_server& server, const server_link& link, bool was_last) {
+  std::erase(contributors_, &link);
+  member* const who = find_member(server);
+  if (who == nullptr) return;
+  if (who->link == &link) who->link = nullptr;
+  if (who->told_by == &link) interest_.retire(*who);
+  if (was_last) {
+    members_.erase(&server);
+    interest_.leave(*who);
+  }
+  on_timer(home().now());
+}
+
+/// Leaf nodes have no copy of the account's imports and mappings: this server asks for what those
+/// take, and applies them.
+void link_shard::follow_account() {
+  std::set<std::string, std::less<>> offered{loop_subject_};
+  if (!reply_prefix_.empty()) offered.emplace(routed_reply_filter);
+  const routing::account_links& rules = *local_.links();
+  for (const routing::service_import& import : rules.imports.services())
+    offered.insert(import.to);
+  for (size_t i = 0; i < rules.mappings.size(); ++i)
+    offered.insert(rules.mappings.source(i));
+  interest_.erase_if(offers_, [&](const wanted_filter& f) { return !offered.contains(f.text); });
+  for (const std::string& subject : offered)
+    interest_.set(offers_, subject, {}, 1, home().now());
+  send_imported();
+  imports_ = nullptr;
+  interest_.watch_leaf_interest(nullptr);
+  if (rules.imports.streams().empty()) return;
+  imports_ = std::make_unique<leaf_imports>(local_, [this] { publish_later(); });
+  interest_.watch_leaf_interest(
+      [this](const wanted_filter& filter, bool is_wanted) { imports_->set(filter, is_wanted); });
+}
+
+void link_shard::take_interest(const routing::interest_batch& batch) {
+  // A whole batch is the first, or repeats the changes before it.
+  for (const routing::interest_change& change : batch.changes)
+    interest_.set(reactors_[batch.from], change.subject, change.queue, change.weight, home().now());
+}
+
+bool link_shard::change_interest(member& from, const server_link& by, const peer_op& change) {
+  if (is_leaf_connection(from.kind) && change.kind == peer_op_kind::subscribe
+      && change.subject == loop_subject_)
+    return false;
+  interest_.change(from, by, change, home().now());
+  publish_later();
+  return true;
+}
+
+void link_shard::send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole) {
+  auto place = static_cast<reactor_index>(shards_.size());
+  for (std::vector<routing::interest_change>* changes : {&news.near, &news.distant}) {
+    if (whole || !changes->empty()) {
+      const auto batch = std::make_shared<const routing::interest_batch>(
+          routing::interest_batch{place, std::move(*changes), whole});
+      for (const routing::shard_handle& shard : to)
+        caf::anon_send(shard, batch);
+    }
+    ++place;
+  }
+}
+
+// -- messages from this server --------------------------------------------------------------------
+
+void link_shard::take_batch(const routing::delivery_batch& batch) {
+  batch.for_each([this](const routing::message& m, const routing::remote_delivery& how) {
+    passage p{m, {.receivers = other_servers, .queues = how.queues, .hops = how.hops}};
+    // What reaches a link counts as taken, as in nats-server.
+    const bool taken = m.is_diverted ? take_diverted(p) : route(p);
+    if (routing::remote_latency::is_tracked(m.subject) && latency_ != nullptr) [[unlikely]]
+      latency_->on_routed_reply(*account_, m);
+    if (m.watch != nullptr) [[unlikely]] {
+      if (taken) m.watch->took();
+      if (m.watch->leave() && exchange_ != nullptr) exchange_->untaken(m.watch->request());
+    } else if (!taken && m.wants_untaken && exchange_ != nullptr) {
+      exchange_->untaken({m.producer, std::string(m.subject), std::string(m.reply), {}});
+    }
+    if (m.trace != nullptr) local_.end_trace(*m.trace);
+  });
+}
+
+/// The publisher's shard has given it to nobody else.
+bool link_shard::take_diverted(passage& p) {
+  p.m.is_diverted = false;
+  passage prefixed = p;
+  prefixed.m.subject = replies_.find(p.m.subject);
+  if (send_routed_reply(prefixed)) return true;
+  p.how = {.receivers = everybody, .all_queues = true};
+  return route(p);
+}
+
+void link_shard::send_imported() {
+  if (!imports_) return;
+  for (const imported_message& one : imports_->take()) {
+    const std::vector<std::string_view> queues(one.queues.begin(), one.queues.end());
+    passage p{{}, {.receivers = leaf_connections, .queues = queues, .plain = one.plain}};
+    if (one.producer.is_remote())
+      p.how.receivers &= receivers_behind(link_kind_of(one.producer.id), {});
+    p.m.subject = one.subject;
+    p.m.reply = one.reply;
+    p.m.stream_subject = one.stream_subject;
+    p.m.payload = one.payload;
+    p.m.header_bytes = one.header_bytes;
+    p.m.producer = one.producer;
+    p.m.trace = one.trace.get();
+    route(p);
+    if (one.trace) local_.end_trace(*one.trace);
+  }
+}
+
+// -- messages from links --------------------------------------------------------------------------
+
+void link_shard::read_queues(const server_link& by, const peer_op& op, reach& how) {
+  queues_.clear();
+  for (const std::string_view name : op.queues) {
+    if (hops_in_marker(name) != 0 && by.role().is_troupe) how.hops = hops_in_marker(name);
+    else queues_.push_back(name);
+  }
+  how.queues = queues_;
+}
+
+void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
+  passage p{{}, {.receivers = receivers_behind(from.kind, op.subject), .sender = &from}};
+  p.m.subject = op.subject;
+  p.m.reply = op.reply;
+  p.m.payload = op.payload;
+  p.m.header_bytes = op.header_bytes > 0 ? op.header_bytes : -1;
+  p.m.owner = by.reading_from();
+  p.m.producer = {home().index(), by.producer_of(op.subject)};
+  if (!op.queues.text().empty()) read_queues(by, op, p.how);
+  if (!op.reply.empty()) {
+    const auto way_back = read_routed_reply(op.reply);
+    if (way_back) p.m.reply = way_back->inbox;
+    if (p.m.reply.starts_with('$')) p.m.stream_subject = take_stream_subject(p.m.reply);
+    // A leaf node must not divert what is published at its hub.
+    if (way_back && from.kind != link_kind::leaf) p.routed_reply = {op.reply.begin(), p.m.reply.end()};
+    if (routing::remote_latency::is_tracked(p.m.reply) && latency_ != nullptr) [[unlikely]]
+      latency_->on_routed_request(*account_, p.m.reply);
+  }
+  routed_trace asked;
+  if (op.header_bytes > 0 && routing::may_ask_for_trace(p.m.headers())) [[unlikely]] {
+    asked = begin_routed_trace(op, by, account_);
+    if (asked.is_dropped) return;
+    p.m.trace = asked.trace.get();
+  }
+  if (contributors_.empty() || contributors_.back() != &by) {
+    contributors_.push_back(&by);
+    publish_later();
+  }
+  if (from.origin) {
+    p.how.origin = from.origin.get();
+    p.origin = from.origin->name;
+  } else if (!op.origin.empty()) {
+    p.how.origin = interest_.find_origin(op.origin);
+    p.origin = op.origin;
+  }
+  if (const auto way = read_routed_reply(op.subject)) take_routed_reply(p, *way);
+  else if (from.origin && p.how.hops == 0) take_from_leaf(p, by);
+  else route(p);
+  if (asked.trace) local_.end_trace(*asked.trace);
+}
+
+void link_shard::take_from_leaf(passage& p, server_link& by) {
+  const std::optional<std::string> mapped = local_.map(p.m.subject);
+  if (mapped) {
+    if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
+    if (mapped->empty()) return;
+    p.m.subject = *mapped;
+    p.how.all_queues = p.how.queues.empty(); // the sender knew only the groups of the old subject
+  }
+  route(p);
+  if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
+    latency_->on_routed_reply(*account_, p.m);
+  if (local_.links()->imports.may_serve(p.m.subject) && local_.serve(p.m, &by, nullptr))
+    expect_reply(p);
+}
+
+// -- replies over gateways ------------------------------------------------------------------------
+
+void link_shard::take_routed_reply(passage& p, const routed_reply& way) {
+  const link_kind from = p.how.sender->kind;
+  if (is_leaf_connection(from)) send_routed_reply(p);
+  if (is_leaf_connection(from) || way.cluster != cluster_hash_) return;
+  if (from != link_kind::route && way.server != server_hash_
+      && send_by_hash(p, link_kind::route, way.server))
+    return;
+  // Nobody has seen it on its way here, not even where it was published.
+  p.m.subject = way.inbox;
+  p.origin = {};
+  p.how = {.receivers = everybody, .all_queues = true};
+  if (way.inbox.starts_with("_R_.")) p.how.receivers &= ~kinds(source_kind::gateway);
+  route(p);
+}
+
+/// To the gateway that the subject names, or else towards a hub that has gateways.
+bool link_shard::send_routed_reply(const passage& p) {
+  const auto way = read_routed_reply(p.m.subject);
+  if (!way) return false;
+  if (send_by_hash(p, link_kind::outbound_gateway, way->cluster)) return true;
+  passage up = p;
+  up.how = {.receivers = kinds(source_kind::hub), .origin = p.how.origin};
+  return route(up);
+}
+
+bool link_shard::send_by_hash(const passage& p, link_kind kind, std::string_view hash) {
+  for (const auto& server : interest_.members()) {
+    if (server->kind != kind || server->reply_hash != hash || server->link == nullptr) continue;
+    send({.server = server.get(), .plain = true, .queues = {}}, p);
+    return true;
+  }
+  return false;
+}
+
+void link_shard::expect_reply(const passage& p) {
+  if (p.routed_reply.empty()) return;
+  replies_.expect(p.routed_reply, home().now());
+  if (!timer_.armed()) home().timers().arm(timer_, home().now() + routed_reply_time);
+}
+
+// -- on to reactors and links ---------------------------------------------------------------------
+
+/// Whether anybody is to get it.
+bool link_shard::route(const passage& p) {
+  const std::span<const delivery_target> targets = delivery_.plan(p.m.subject, p.how);
+  for (const delivery_target& to : targets) {
+    if (to.server != nullptr) {
+      send(to, p);
+      continue;
+    }
+    routing::delivery_batch_ptr& batch = outgoing_[to.reactor];
+    if (!batch) {
+      batch = std::make_shared<routing::delivery_batch>(home().index(), home().buffers());
+      publish_later();
+    }
+    batch->append_record(p.m, to.plain, to.hops, to.queues, p.m.wants_untaken && targets.size() == 1);
+    expect_reply(p);
+  }
+  return !targets.empty();
+}
+
+void link_shard::send(const delivery_target& to, const passage& p) {
+  std::string_view prefix;
+  if (!p.routed_reply.empty())
+    prefix = p.routed_reply.substr(0, p.routed_reply.size() - p.m.reply.size());
+  else if (to.server->kind == link_kind::outbound_gateway && !p.m.reply.empty()
+           && interest_.is_fresh(p.m.reply, home().now() - routed_reply_time))
+    prefix = reply_prefix_;
+  writer_.write(to, p.m, p.origin, prefix);
+}
+
+void link_shard::publish_later() {
+  if (queued) return;
+  until_published_ = caf::strong_actor_ptr(ctrl());
+  home().publish_later(*this);
+}
+
+void link_shard::at_turn_end() {
+  const caf::strong_actor_ptr until_done = std::exchange(until_published_, nullptr);
+  if (!account_) return;
+  send_imported();
+  send_news(interest_.take_news(), shards_, false);
+  for (size_t r = 0; r < outgoing_.size(); ++r)
+    if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
+  contributors_.clear();
+}
+
+void link_shard::send_batch(reactor_index target) {
+  routing::delivery_batch_ptr batch = std::exchange(outgoing_[target], nullptr);
+  auto& in_flight = home().pool().in_flight(home().index(), target);
+  const int64_t load = in_flight.fetch_add(batch->bytes()) + batch->bytes();
+  caf::anon_send(shards_[target], std::move(batch));
+  if (load > link_high_bytes)
+    for (server_link* const link : contributors_)
+      link->pause_for_link(target);
+}
+
+void link_shard::timer_fired(void* self, nanos now) { static_cast<link_shard*>(self)->on_timer(now); }
+
+void link_shard::on_timer(nanos now) {
+  replies_.on_deadline(now);
+  const nanos next = interest_.sweep(sweep_slice) ? replies_.deadline() : now + sweep_pause;
+  if (next != nanos::max()) home().timers().arm(timer_, next);
+  publish_later();
+}
+
+} // namespace troupe::links

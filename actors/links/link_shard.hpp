@@ -1,0 +1,102 @@
+// All other servers, as the shards of one account see them: one more shard, behind those of the
+// reactors.
+//
+// The shards tell it their interest and send it their batches; what links read goes to them in the
+// same forms. Interest leaves before messages, in both directions. Pinned to the links' reactor,
+// where `link_directory` calls it directly.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "actors/links/leaf_imports.hpp"
+#include "actors/links/line_writer.hpp"
+#include "actors/links/link_directory.hpp"
+#include "actors/links/reply_core.hpp"
+#include "actors/routing/remote_latency.hpp"
+#include "protocol/peer/gateway_reply.hpp"
+
+namespace troupe::links {
+
+class link_shard final : public pinned<routing::shard_handle::base>, public turn_hook {
+public:
+  link_shard(caf::actor_config& cfg, routing::account_ptr account, const link_context& context);
+
+  const char* name() const override { return "links"; }
+  const std::string& account_name() const { return account_->name(); }
+
+  /// Takes its place among the shards, and asks what they want.
+  void open();
+  /// The account is gone, or the node stops. No other call may follow.
+  void close();
+
+  /// The server's member, which joins at the first call.
+  member& member_of(const remote_server& server, const server_link& link);
+  member* find_member(const remote_server& server) const;
+  /// The server has lost this link, and with it the interest that came by it.
+  void detach(const remote_server& server, const server_link& link, bool was_last);
+
+  /// False: a leaf connection has closed a loop.
+  bool change_interest(member& from, const server_link& by, const peer_op& change);
+  void deliver(member& from, server_link& by, const peer_op& op);
+
+  /// Whoever ends claims here calls `publish_later`.
+  interest_core& interest() { return interest_; }
+  void publish_later();
+  void at_turn_end() override;
+
+protected:
+  behavior_type make_behavior() override;
+
+private:
+  /// A message with what does not pass through the shards.
+  struct passage {
+    routing::message m;
+    reach how;
+    std::string_view origin{};       // the name of its leaf cluster
+    std::string_view routed_reply{}; // `m.reply` with the gateway's prefix that it came with
+  };
+
+  void take_interest(const routing::interest_batch& batch);
+  void send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole);
+  void follow_account();
+  void take_batch(const routing::delivery_batch& batch);
+  bool take_diverted(passage& p);
+  void send_imported();
+  void read_queues(const server_link& by, const peer_op& op, reach& how);
+  void take_from_leaf(passage& p, server_link& by);
+  void take_routed_reply(passage& p, const troupe::routed_reply& way);
+  bool send_routed_reply(const passage& p);
+  bool send_by_hash(const passage& p, link_kind kind, std::string_view hash);
+  bool route(const passage& p);
+  void send(const delivery_target& to, const passage& p);
+  void expect_reply(const passage& p);
+  void send_batch(reactor_index target);
+  static void timer_fired(void* self, nanos now);
+  void on_timer(nanos now);
+
+  routing::account_ptr account_; // nullptr once closed
+  routing::shard_actor& local_;  // the account's shard on this reactor
+  std::vector<routing::shard_handle> shards_;
+  routing::exchange* const exchange_;      // may be nullptr
+  routing::remote_latency* const latency_; // the same
+  std::string cluster_hash_, server_hash_, reply_prefix_; // empty without gateways
+  std::string loop_subject_;                              // from the first leaf connection on
+  interest_core interest_;
+  delivery_core delivery_;
+  reply_core replies_;
+  line_writer writer_;
+  std::unique_ptr<leaf_imports> imports_;
+  std::vector<interest_source> reactors_;
+  interest_source offers_{.kind = source_kind::offer};
+  std::unordered_map<const remote_server*, member*> members_;
+  std::vector<routing::delivery_batch_ptr> outgoing_; // by reactor
+  std::vector<server_link*> contributors_;            // which filled them
+  std::vector<std::string_view> queues_;              // of the message at hand
+  caf::strong_actor_ptr until_published_;
+  timer timer_;
+};
+
+} // namespace troupe::links

@@ -1,0 +1,110 @@
+// A connection to another server as routing sees it: route, leaf node or gateway.
+//
+// `link_socket` implements it on a socket, the simulation on an event queue.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "actors/routing/message.hpp"
+#include "protocol/peer/encoder.hpp"
+#include "protocol/peer/pace_signal.hpp"
+
+namespace troupe::links {
+
+using nanos = std::chrono::nanoseconds;
+
+enum class link_kind : uint8_t {
+  route,
+  leaf,             // a leaf connection of which this server is the hub
+  hub,              // a leaf connection of which this server is the spoke
+  outbound_gateway, // brings interest, takes messages
+  inbound_gateway,  // takes interest, brings messages
+};
+
+constexpr bool is_leaf_connection(link_kind kind) {
+  return kind == link_kind::leaf || kind == link_kind::hub;
+}
+
+/// What the handshake has settled.
+struct link_role {
+  link_kind kind = link_kind::route;
+  uint64_t id = 0;       // the connection's number in traces
+  std::string server_id; // of a route; the routes of one server share its interest
+  std::string name;      // of the other server; of a gateway: of its cluster
+  std::string cluster;   // of a leaf connection: the cluster at its other end, if there is one
+  /// The only account on this link, which lines then do not name. Leaf connections have one.
+  std::string account;
+  /// Of a route in a pool: whether this server sends the account by it. Empty: all accounts.
+  std::function<bool(std::string_view account)> carries;
+  leaf_support understands = leaf_support::none; // of a route
+  bool is_troupe = false;     // understands pace signals and hop markers
+  bool traces = false;        // `proto` is at least `trace_protocol`
+  bool headers = true;        // false: they are cut off
+  bool is_isolated = false;   // a leaf connection that hears no interest of other leaf nodes
+  bool is_optimistic = false; // an outbound gateway that wants ">" in each account until RS- of it
+};
+
+/// The producer of a message that came by a link: bits 32 to 62 are the link's number in the
+/// directory, 16 to 31 its kind, 0 to 15 the flow of the subject.
+constexpr uint32_t link_number_of(client_id id) { return value(id) >> 32 & INT32_MAX; }
+constexpr link_kind link_kind_of(client_id id) { return link_kind(value(id) >> 16 & UINT8_MAX); }
+constexpr uint32_t link_flow_of(client_id id) { return value(id) & UINT16_MAX; }
+
+struct directory_entry;
+
+class server_link : public routing::producer {
+public:
+  virtual void send(std::string_view bytes) = 0;
+  /// False: too much waits for the other server, and the message is dropped. `from` may be paced.
+  virtual bool send_message(const peer_message& line, std::string_view payload,
+                            const routing::producer_ref& from) = 0;
+  /// A consumer here wants less of a flow that comes by this link, or takes it again.
+  virtual void pace(uint32_t flow, bool waits) = 0;
+  /// Queue groups prefer the gateway with the shortest.
+  virtual nanos round_trip() const { return {}; }
+
+  // Permissions, asked only while `is_restricted`. The link checks what it reads by itself.
+
+  /// The answer may change only within `link_directory::restrict`.
+  virtual bool may_announce(std::string_view /*filter*/, std::string_view /*queue*/) const {
+    return true;
+  }
+  /// `queue` is empty for plain subscriptions.
+  virtual bool may_send(std::string_view /*account*/, std::string_view /*subject*/,
+                        std::string_view /*queue*/) {
+    return true;
+  }
+  /// Whether a message from the other server may have its trace published to this subject.
+  virtual bool may_trace_to(std::string_view /*subject*/) { return true; }
+  bool is_restricted() const { return is_restricted_; }
+
+  /// For services that a leaf node asks: its account and name.
+  routing::requester_text describe_requester(const routing::requester_view& how) const override;
+
+  /// Valid from `link_directory::add` on.
+  const link_role& role() const { return role_; }
+  /// Holds the payload of the message that is being read; nullptr: it has to be copied.
+  buffer* reading_from() const { return reading_from_; }
+  client_id producer_of(std::string_view subject) const {
+    return client_id{producer_bits_ | flow_of(subject)};
+  }
+
+protected:
+  ~server_link() = default;
+
+  buffer* reading_from_ = nullptr;
+  bool is_restricted_ = false;
+
+private:
+  friend class link_directory;
+
+  link_role role_;
+  uint64_t producer_bits_ = 0;
+  directory_entry* entry_ = nullptr; // while it is in the directory
+};
+
+} // namespace troupe::links

@@ -1,0 +1,44 @@
+"""A thousand leaf connections at one hub: their memory, and their return after the hub's restart."""
+
+import resource
+import sys
+import time
+
+from harness import Server, free_port, wait_until
+from harness.leaf_case import LeafCase, remote, troupe_only
+
+COUNT = 1000
+
+
+@troupe_only
+class Crowd(LeafCase):
+    """One process plays all leaf nodes, each with an account of its own, and with the default compression and pace."""
+
+    def setUp(self) -> None:
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+
+    def all_there(self, hub: Server) -> None:
+        wait_until(lambda: hub.log().count("Leafnode connection created") >= COUNT, "all dials", 60)
+        wait_until(lambda: sum(row["subscriptions"] > 0 for row in hub.json("/leafz")["leafs"]) == COUNT, "all leaf nodes", 60)
+
+    def test_memory_and_return(self) -> None:
+        port, block = free_port(), "isolate: true, authorization { timeout: 30 }"
+        hub = self.hub(block, port=port)
+        with open(f"/proc/{hub.pid}/maps", encoding="utf-8") as maps:
+            if "san.so" in maps.read():
+                self.skipTest("a sanitizer changes both figures")
+        empty = hub.own_memory_kib()
+        remotes = ",".join(remote(port, f"account: E{i}") for i in range(COUNT))
+        self.start(config=f"accounts {{ {', '.join(f'E{i} {{}}' for i in range(COUNT))} }}\nleafnodes {{ remotes: [{remotes}] }}")
+        self.all_there(hub)
+        each = (hub.own_memory_kib() - empty) * 1024 // COUNT
+        hub.kill()
+        hub = self.hub(block, port=port)
+        begun = time.monotonic()
+        self.all_there(hub)
+        took = time.monotonic() - begun
+        print(f"{each} bytes for each leaf connection, all back after {took:.1f} s", file=sys.stderr)
+        self.assertLess(each, 100_000)
+        self.assertLess(took, 10)
+        self.assertLess(hub.log().count("Leafnode connection created"), 2 * COUNT)
