@@ -150,7 +150,7 @@ constexpr option_row top[] = {
     {"", "resolver_preload", map, "", live, built, "Account JWTs known from the start.", "*"},
     {"", "resolver_pinned_accounts", any, "", live, built, "Accounts that may log in."},
     {"", "cluster", map, "", live, built, "Routes to the servers of this cluster.", "cluster"},
-    {"", "gateway", map, "", restart, unbuilt, "Links to other clusters.", "gateway"},
+    {"", "gateway", map, "", live, built, "Links to other clusters.", "gateway"},
     {"", "leafnodes leaf", map, "", live, built, "Leaf node connections.", "leafnodes"},
     {"", "websocket ws", map, "", live, built, "WebSocket listener.", "websocket"},
     {"", "mqtt", map, "", restart, unbuilt, "MQTT listener.", "mqtt"},

@@ -184,6 +184,8 @@ result<std::string> pages::statusz(const statusz_options& options) {
 observe::health_snapshot pages::healthz(const health_request& request) {
   if (auto bad = check_healthz(request)) return *bad;
   observe::health_snapshot health = source_.health(request);
+  if (health.status_code == 200 && request.leaf_remotes_connected)
+    add_leaf_health(health, request, source_.node(), source_.leafs(routed_interest::nothing));
   if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
   const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;

@@ -67,6 +67,8 @@ public:
   virtual void rename_cluster(std::string_view name) = 0;
   /// A server came or went, or its clients shall leave it.
   virtual void peers_changed() = 0;
+  /// A peer is connected to the other cluster that `about` names.
+  virtual void on_gateway_gossip(const peer_info& /*about*/) {}
   virtual void log_error(std::string_view text) = 0;
   /// A number in [0, bound), for jitter.
   virtual uint64_t random(uint64_t bound) = 0;

@@ -173,7 +173,10 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
     port_.probe(id);
   }
   if (first || !link.slot.account.empty()) spread_word(link);
-  if (first) port_.peers_changed();
+  if (!first) return;
+  port_.peers_changed();
+  for (const peer_info& cluster : gateways_)
+    port_.tell(id, cluster);
 }
 
 peer_info topology_core::introduction(link_id id, const route_slot& slot) const {
@@ -238,6 +241,10 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   const auto it = links_.find(id);
   if (it == links_.end() || !it->second.routed || info.server_id == settings_.self.server_id)
     return false;
+  if (!info.gateway.empty()) {
+    if (info.gateway_command == gateway_gossip) port_.on_gateway_gossip(info);
+    return false;
+  }
   if (info.server_id != it->second.info.server_id) {
     const std::optional<route_url> where = read_route_url(info.ip);
     if (where && peers_.find(info.server_id) == nullptr) dials_.learn(where->address, info, now);
@@ -251,6 +258,15 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   }
   remote->info.import_subjects = info.import_subjects;
   return std::exchange(remote->info.export_subjects, info.export_subjects) != info.export_subjects;
+}
+
+void topology_core::set_gateways(std::vector<peer_info> clusters) {
+  for (const peer_info& cluster : clusters) {
+    if (std::ranges::find(gateways_, cluster) != gateways_.end()) continue;
+    for (const auto& [id, other] : peers_.all())
+      if (!other.slots.empty()) port_.tell(other.slots.begin()->second.route, cluster);
+  }
+  gateways_ = std::move(clusters);
 }
 
 void topology_core::leave() {

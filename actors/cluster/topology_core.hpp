@@ -48,6 +48,8 @@ public:
   bool settle_cluster(link_id link, std::string_view name, bool dynamic, std::string_view server_id,
                       bool told, nanos now);
 
+  /// One INFO for each cluster that this server has a gateway to. Every peer is sent them.
+  void set_gateways(std::vector<peer_info> clusters);
   /// This server will end: its peers send their clients elsewhere.
   void leave();
 
@@ -98,6 +100,7 @@ private:
   peer_table peers_;
   dial_plan dials_;
   std::map<link_id, link_state> links_;
+  std::vector<peer_info> gateways_;
   uint64_t last_link_ = 0;
 };
 

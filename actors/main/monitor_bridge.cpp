@@ -191,6 +191,14 @@ result<observe::cluster_snapshot> monitor_bridge::cluster(http::routed_interest 
   return node_.cluster(what);
 }
 
+result<observe::gateway_snapshot> monitor_bridge::gateways(http::routed_interest what) {
+  return node_.gateways(what);
+}
+
+result<observe::leaf_snapshot> monitor_bridge::leafs(http::routed_interest what) {
+  return node_.leafs(what);
+}
+
 result<observe::jetstream_snapshot_ptr> monitor_bridge::jetstream(const observe::jetstream_query& query) {
   return node_.streams(query);
 }
@@ -255,6 +263,11 @@ observe::health_snapshot monitor_bridge::health(const http::health_request& q) {
     if (!cluster) return unhealthy(503, "unavailable", "ACTOR", cluster.error().context, true);
     for (const observe::route_snapshot& route : cluster->missing)
       healthy.errors.push_back({"CONNECTION", "", "", "", missing_route_text(route)});
+    if (const auto gateways = node_.gateways(observe::routed_interest::nothing))
+      for (const observe::remote_gateway_snapshot& remote : gateways->remotes)
+        if (remote.configured && !remote.outbound)
+          healthy.errors.push_back({"CONNECTION", "", "", "", "no gateway to " + remote.name
+                                      + (remote.last_error.empty() ? "" : ": " + remote.last_error)});
     return healthy;
   }
   healthy.status = "error";

@@ -24,6 +24,8 @@ public:
   result<observe::connections_snapshot> connections(const http::connections_request& q) override;
   result<observe::subs_snapshot> subscriptions(const http::subs_request& q) override;
   result<observe::cluster_snapshot> cluster(http::routed_interest what) override;
+  result<observe::gateway_snapshot> gateways(http::routed_interest what) override;
+  result<observe::leaf_snapshot> leafs(http::routed_interest what) override;
   result<observe::jetstream_snapshot_ptr> jetstream(const observe::jetstream_query& query) override;
   result<observe::actor_snapshot> actors(bool with_connections) override;
   http::reload_outcomes reloads() override;

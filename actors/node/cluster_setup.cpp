@@ -12,7 +12,6 @@
 #include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_addresses.hpp"
-#include "actors/routing/exchange.hpp"
 #include "actors/session/ask_slices.hpp"
 #include "config/load.hpp"
 #include "protocol/host_port.hpp"
@@ -24,14 +23,7 @@ namespace troupe {
 namespace {
 
 peer_info introduction_of(const config::server_options& o, const server_info& client) {
-  peer_info self;
-  self.server_id = client.server_id;
-  self.server_name = client.server_name;
-  self.version = client.version;
-  self.proto = trace_protocol;
-  self.go = client.go;
-  self.headers = client.headers;
-  self.max_payload = client.max_payload;
+  peer_info self = peer_info_of(client);
   self.cluster = o.cluster.name;
   if (self.cluster.empty()) {
     self.cluster = nuid().next();
@@ -46,17 +38,6 @@ std::vector<std::string> urls_to(const std::string& host, uint16_t port) {
   for (const std::string& one : reachable_hosts(host, told_to::elsewhere))
     urls.push_back(join_host_port(one, port));
   return urls;
-}
-
-std::vector<cluster::route_address> routes_of(const std::vector<std::string>& urls) {
-  std::vector<cluster::route_address> out;
-  for (const std::string& text : urls) {
-    const auto url = read_route_url(text);
-    // The text itself is not logged: it may hold a password.
-    if (url) out.push_back({url->address, url->user, url->pass});
-    else log::error("Error trying to connect to route: missing port in address");
-  }
-  return out;
 }
 
 /// Without a word about it this server compresses where the other one wants to.
@@ -97,7 +78,8 @@ std::optional<subject_permission> as_told(const std::optional<config::subject_pe
   return subject_permission{rules->allow, rules->deny};
 }
 
-result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port) {
+result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port,
+                                        const other_ports& others) {
   const config::server_options& o = *policy.options;
   const config::cluster_options own = config::cluster_with_defaults(o);
   cluster::cluster_rules rules;
@@ -105,6 +87,9 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   self = introduction_of(o, policy.info);
   if (!own.no_advertise) add_connect_urls(self, policy);
   if (auto good = set_address(self, own, port); !good) return good.error();
+  self.lnoc = self.lnocu = self.ln = true;
+  self.gateway_url = others.gateway;
+  if (!others.leaf.empty()) self.leafnode_urls = {others.leaf};
   self.auth_required = !own.user.empty();
   if (own.tls) {
     // The files are read again at each reload: new routes show new certificates.
@@ -119,7 +104,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
     self.import_subjects = as_told(own.perms->publish);
     self.export_subjects = as_told(own.perms->subscribe);
   }
-  rules.topology.routes = routes_of(own.routes);
+  rules.topology.routes = addresses_of(own.routes, "route");
   if (own.pool_size > 0) {
     self.route_pool_size = static_cast<int32_t>(std::min<int64_t>(own.pool_size, INT32_MAX));
     rules.topology.accounts = own.accounts;
@@ -136,13 +121,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   rules.dial_reports = o.connect_error_reports;
   rules.redial_reports = o.reconnect_error_reports;
   rules.route.compression = compression_of(own.compression);
-  rules.route.handshake_timeout = own.auth_timeout;
-  rules.route.ping_interval = own.ping_interval;
-  rules.route.ping_max = own.ping_max;
-  rules.route.write_deadline = own.write_deadline;
-  rules.route.close_when_stuck = own.write_timeout == "close";
-  rules.route.max_payload = std::max<int64_t>(rules.route.max_payload, o.max_payload);
-  rules.route.max_control_line = static_cast<uint32_t>(o.max_control_line);
+  set_link_limits(rules.route, own, o);
   return rules;
 }
 
@@ -155,9 +134,34 @@ void warn_of_insecure_tls(const config::cluster_options& options) {
 
 } // namespace
 
+peer_info peer_info_of(const server_info& client) {
+  peer_info self;
+  self.server_id = client.server_id;
+  self.server_name = client.server_name;
+  self.version = client.version;
+  self.proto = trace_protocol;
+  self.go = client.go;
+  self.headers = client.headers;
+  self.max_payload = client.max_payload;
+  return self;
+}
+
+std::vector<cluster::route_address> addresses_of(const std::vector<std::string>& urls,
+                                                 const std::string& whom) {
+  std::vector<cluster::route_address> out;
+  for (const std::string& text : urls) {
+    const auto url = read_route_url(text);
+    // The text itself is not logged: it may hold a password.
+    if (url) out.push_back({url->address, url->user, url->pass});
+    else log::error("Error trying to connect to {}: missing port in address", whom);
+  }
+  return out;
+}
+
 bool has_routes(const config::server_options& options) { return options.cluster.port != 0; }
 
-result<std::unique_ptr<cluster_service>> cluster_service::bind(const node_policy& policy) {
+result<std::unique_ptr<cluster_service>> cluster_service::bind(const node_policy& policy,
+                                                               const other_ports& others) {
   const config::cluster_options own = config::cluster_with_defaults(*policy.options);
   auto bound = bind_socket(own.host, own.port);
   if (!bound)
@@ -166,7 +170,7 @@ result<std::unique_ptr<cluster_service>> cluster_service::bind(const node_policy
   service->listener_ = bound->fd;
   service->port_ = bound->port;
   service->listens_at_ = join_host_port(own.host, bound->port);
-  auto rules = rules_of(policy, bound->port);
+  auto rules = rules_of(policy, bound->port, others);
   if (!rules) return rules.error();
   service->name_ = rules->topology.self.cluster;
   service->rules_ = std::move(*rules);
@@ -177,26 +181,21 @@ cluster_service::~cluster_service() {
   if (listener_ >= 0) ::close(listener_);
 }
 
-void cluster_service::open(reactor& home, const std::shared_ptr<node_context>& node,
-                           std::vector<hub_handle> hubs) {
-  if (const routing::account_ptr system = node->accounts->find(node->policy()->system_account))
-    for (size_t r = 0; r < hubs.size(); ++r)
-      node->accounts->exchange_of(static_cast<reactor_index>(r))->join_cluster(system);
+void cluster_service::open(const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
+                           links::link_directory_ptr directory,
+                           cluster::cluster_listeners listeners) {
+  reactor& home = *directory->context().home;
   cluster::cluster_parts parts;
   parts.rules = std::move(rules_);
   parts.listener = std::exchange(listener_, -1);
-  parts.accounts = node->accounts;
-  parts.hub = hubs[home.index()];
-  parts.accounts_come_later = node->policy()->options->operators.enabled();
-  parts.counters = node->counters[home.index()];
+  parts.directory = std::move(directory);
+  parts.listeners = std::move(listeners);
   parts.on_change = [node, hubs = std::move(hubs)](const cluster_view_ptr& view) {
     node->publish(view);
     for (const hub_handle& hub : hubs)
       caf::anon_send(hub, view);
   };
-  parts.dialer = &dialer_;
-  parts.handshakes = &handshakes_;
-  parts.logins = &logins_;
+  parts.workers = &workers_;
   actor_ = spawn_pinned<cluster::cluster_actor>(home, std::move(parts));
 }
 
@@ -227,9 +226,9 @@ cluster_service::report(caf::actor_system& system, const routing::account_direct
   return all;
 }
 
-void cluster_service::reload(const node_policy& policy) {
+void cluster_service::reload(const node_policy& policy, const other_ports& others) {
   warn_of_insecure_tls(policy.options->cluster);
-  auto rules = rules_of(policy, port_);
+  auto rules = rules_of(policy, port_, others);
   // Addresses and certificates were judged when the file was read.
   if (!rules) return log::error("The cluster goes on by its old rules: {}", rules.error().context);
   caf::anon_send(actor_, std::make_shared<const cluster::cluster_rules>(std::move(*rules)));

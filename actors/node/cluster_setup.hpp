@@ -1,12 +1,12 @@
 // From the options of a cluster to the node's part in it.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "actors/cluster/cluster_actor.hpp"
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/session/session_messages.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -16,18 +16,45 @@ namespace troupe {
 /// Whether the node is to be reached by other servers, or is to dial some.
 bool has_routes(const config::server_options& options);
 
+/// The part of this server's INFO that routes and gateways have in common with clients.
+peer_info peer_info_of(const server_info& client);
+
+/// Logs and skips URLs without a port. `whom` is for that line: "route".
+std::vector<cluster::route_address> addresses_of(const std::vector<std::string>& urls,
+                                                 const std::string& whom);
+
+/// From a cluster or gateway block with its defaults.
+template <class Block>
+void set_link_limits(cluster::route_settings& link, const Block& own,
+                     const config::server_options& options) {
+  link.handshake_timeout = own.auth_timeout;
+  link.ping_interval = own.ping_interval;
+  link.ping_max = own.ping_max;
+  link.write_deadline = own.write_deadline;
+  link.close_when_stuck = own.write_timeout == "close";
+  link.max_payload = std::max<int64_t>(link.max_payload, options.max_payload);
+  link.max_control_line = static_cast<uint32_t>(options.max_control_line);
+}
+
+/// The addresses that routes pass on for the server's other links; empty: none.
+struct other_ports {
+  std::string gateway, leaf;
+};
+
 /// The node's routes. Belongs to the thread that has the node.
 class cluster_service {
 public:
   /// Binds the port for routes and reads their rules. All that can fail is here, so that a node
   /// with a fault in its cluster block ends before it has spawned an actor.
-  static result<std::unique_ptr<cluster_service>> bind(const node_policy& policy);
+  static result<std::unique_ptr<cluster_service>> bind(const node_policy& policy,
+                                                       const other_ports& others);
   ~cluster_service();
 
-  /// Spawns the routes' actor on `home`. The hubs hear of servers that come and go.
-  void open(reactor& home, const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs);
+  /// Spawns the routes' actor. The hubs hear of servers that come and go.
+  void open(const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
+            links::link_directory_ptr directory, cluster::cluster_listeners listeners);
   /// What the cluster block says from now on. Any thread.
-  void reload(const node_policy& policy);
+  void reload(const node_policy& policy, const other_ports& others);
   /// Tells the log of it.
   void announce(const config::cluster_options& options) const;
   /// Asks for the end of all routes; the actor system waits for it. The service has to outlive
@@ -42,11 +69,10 @@ public:
   uint16_t port() const { return port_; }
 
 private:
-  cluster::route_dialer dialer_;
   // Kept until the reactors have stopped: whoever drops the last one ends the actor on its own
   // thread.
   cluster::cluster_handle actor_;
-  wait_pool handshakes_{2, 1024}, logins_{1, 1024}; // end first, since their jobs know the actor
+  cluster::link_workers workers_; // end first, since their jobs know the actor
   std::string name_, listens_at_;
   uint16_t port_ = 0;
   // Both pass to the actor in `open`.

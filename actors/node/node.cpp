@@ -209,13 +209,14 @@ result<void> node::parts::build_context() {
     shards->exchanges.push_back(
       std::make_shared<routing::exchange>(drivers->at(static_cast<reactor_index>(i))));
   shards->use_cache = !options.disable_sublist_cache;
-  shards->has_routes = has_routes(options);
+  // A reload of the file may bring the first remote of a leaf node.
+  shards->has_routes = has_links(options) || !options.config_file.empty();
   shards->on_spawned = [this](const routing::shard_handle& shard, const std::string& name) {
     // The first ones come before the root, which finds them in its parts.
     if (root) caf::anon_send(root, shard_started{shard, name});
     const auto* made = static_cast<routing::shard_actor*>(caf::actor_cast<caf::abstract_actor*>(shard));
     if (made->home().index() == 0) jetstream->fetch_claims(made->account().name);
-    if (root && cluster) caf::anon_send(cluster->handle(), cluster::accounts_changed{});
+    if (root) links.accounts_changed();
   };
   shards->on_ending = [this](const routing::shard_handle& shard) {
     // As urgent as the word of its end, so that it comes first.
@@ -223,11 +224,7 @@ result<void> node::parts::build_context() {
   };
   c.accounts = std::make_shared<routing::account_directory>(std::move(shards));
   c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
-  if (has_routes(options)) {
-    auto bound = cluster_service::bind(*c.policy());
-    if (!bound) return bound.error();
-    cluster = std::move(*bound);
-  }
+  if (auto ok = links.bind(*c.policy()); !ok) return ok;
   if (auto ok = jetstream->open(options); !ok) return ok;
   return resolve_system_account();
 }
@@ -239,11 +236,14 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
   out->context = context;
   out->hubs = hubs;
   out->make_policy = [this](const config::server_options& o, client_ports ports) {
-    return make_policy(o, ports);
+    result<node_policy_ptr> policy = make_policy(o, ports);
+    if (policy)
+      if (auto usable = links.leafs->check(**policy); !usable) policy = usable.error();
+    return policy;
   };
   out->published = [this](const node_policy& policy) {
     watch_certificates(policy);
-    if (cluster) cluster->reload(policy);
+    links.reload(policy);
   };
   out->prepare_jetstream = [this](const config::server_options& o) { return jetstream->prepare(o); };
   out->prepare_operators = [this](const config::server_options& o) {
@@ -303,8 +303,11 @@ void node::parts::make_system_account(node& owner) {
   p.reactors = reactor_count;
   p.hooks = std::move(system_account_hooks);
   p.reload = [&owner] { return owner.reload(); };
-  if (has_routes(options))
+  if (has_links(options)) {
     p.routes = [&owner] { return owner.cluster(observe::routed_interest::nothing); };
+    p.gateways = [&owner] { return owner.gateways(observe::routed_interest::nothing); };
+  }
+  p.kick_leaf = [this](uint64_t cid) { return links.leafs->kick(*system, cid); };
   // Its shards are there before anybody stops the node: later ones would not be among those it ends.
   const routing::account_ptr account = context->accounts->get(name, true);
   account->shard(0);
@@ -398,7 +401,7 @@ result<void> node::start(const std::function<void()>& before_clients) {
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
   p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators});
-  if (p_->cluster) p_->cluster->open(p_->drivers->at(0), p_->context, p_->hubs);
+  p_->links.open(p_->drivers->at(0), p_->context, p_->hubs);
 
   node_parts parts;
   parts.context = p_->context;
@@ -414,7 +417,8 @@ result<void> node::start(const std::function<void()>& before_clients) {
   p_->add_websocket_listener(parts);
   parts.reload = p_->make_reload_parts();
   parts.system_account = p_->system_account;
-  if (p_->cluster) parts.cluster = p_->cluster->handle();
+  parts.links = p_->links.actors();
+  parts.on_lame_duck = [p = p_.get()] { p->links.enter_lame_duck(); };
   parts.jetstream = p_->jetstream;
   parts.on_stopped = [p = p_.get()](int code) { p->stopped.set_value(code); };
   parts.spawn_signals = [home = &p_->drivers->at(0)](const node_handle& root) -> caf::actor {
@@ -425,7 +429,7 @@ result<void> node::start(const std::function<void()>& before_clients) {
     caf::anon_send(root, reactor_failed{r, std::string(where) + ": " + what});
   });
   if (before_clients) before_clients();
-  if (p_->cluster) p_->cluster->announce(p_->options.cluster);
+  p_->links.announce(p_->options);
   auto open = open_ports(p_->not_open);
   p_->drivers->start();
   p_->watch_certificates(*p_->context->policy());
@@ -449,7 +453,7 @@ void node::finish() {
   if (p_->activations) p_->activations->stop();
   if (p_->operators) p_->operators->stop();
   if (p_->system_account) p_->system_account->close();
-  if (p_->cluster) p_->cluster->close();
+  p_->links.close();
   p_->hubs.clear();
   p_->system->await_all_actors_done();
   p_->jetstream->close();
@@ -461,7 +465,7 @@ void node::finish() {
   p_->root = nullptr;
   p_->context->events = nullptr;
   p_->system_account = nullptr;
-  p_->cluster = nullptr;
+  p_->links = {};
   p_->system.reset();
   p_->drivers.reset();
   p_->started = false;
@@ -488,7 +492,7 @@ const node_context& node::context() const { return *p_->context; }
 const std::string& node::server_id() const { return p_->id; }
 uint16_t node::client_port() const { return p_->port; }
 uint16_t node::websocket_port() const { return p_->websocket_port; }
-uint16_t node::cluster_port() const { return p_->cluster ? p_->cluster->port() : 0; }
+uint16_t node::cluster_port() const { return p_->links.routes ? p_->links.routes->port() : 0; }
 unsigned node::reactors() const { return p_->reactor_count; }
 const reload_record& node::reloads() const { return *p_->reloads; }
 uint64_t node::unpinned_logins() const { return p_->operators ? p_->operators->unpinned() : 0; }

@@ -11,7 +11,9 @@
 
 #include "actors/node/reload_actor.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/observe/leaf_snapshot.hpp"
 #include "actors/session/gather.hpp"
 #include "actors/system/system_service.hpp"
 #include "config/options.hpp"
@@ -77,6 +79,8 @@ public:
   result<subs_report> subscriptions(const subs_query& q);
   /// Empty without a cluster.
   result<observe::cluster_snapshot> cluster(observe::routed_interest what);
+  result<observe::gateway_snapshot> gateways(observe::routed_interest what);
+  result<observe::leaf_snapshot> leafs(observe::routed_interest what);
   /// nullptr without JetStream.
   result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.

@@ -49,7 +49,7 @@ node_actor::behavior_type node_actor::make_behavior() {
   for (further_listener& l : parts_.more_listeners) monitor(l.handle);
   if (parts_.system_account)
     watch_over(parts_.system_account->client(), "client of the system account");
-  if (parts_.cluster) watch_over(parts_.cluster, "cluster");
+  for (const auto& [actor, name] : parts_.links) watch_over(actor, name);
   spawn_signals();
   return {
     [this](const signal_event& e) { on_signal(e.number); },
@@ -96,7 +96,7 @@ void node_actor::on_exit() {
   parts_.hubs.clear();
   parts_.listener = nullptr;
   parts_.more_listeners.clear();
-  parts_.cluster = nullptr;
+  parts_.links.clear();
   reloader_ = nullptr;
   parts_.reload.reset();
   parts_.system_account.reset();
@@ -271,7 +271,7 @@ void node_actor::start_lame_duck() {
   parts_.context->lame_duck = true;
   if (parts_.system_account) parts_.system_account->announce_lame_duck();
   stop_listening_all();
-  if (parts_.cluster) send(parts_.cluster, cluster::lame_duck_begins{});
+  if (parts_.on_lame_duck) parts_.on_lame_duck();
   auto clients = static_cast<size_t>(std::max<int64_t>(parts_.context->sessions.load(), 0));
   if (clients == 0) return stop(0);
   for (auto& hub : parts_.hubs) send(hub, lame_duck_notice{});
@@ -395,7 +395,7 @@ caf::result<actor_report_ptr> node_actor::describe() {
   const auto asked = being_described_.insert(being_described_.end(), make_response_promise<actor_report_ptr>());
   auto promise = *asked;
   auto left = std::make_shared<size_t>(parts_.hubs.size() + parts_.more_listeners.size()
-                                       + (parts_.listener ? 1 : 0) + (parts_.cluster ? 1 : 0)
+                                       + (parts_.listener ? 1 : 0) + parts_.links.size()
                                        + (signals_ ? 1 : 0));
   auto heard = [this, asked, tree, left] {
     if (*left > 0 && --*left > 0) return;
@@ -424,7 +424,7 @@ caf::result<actor_report_ptr> node_actor::describe() {
   for (auto& l : parts_.more_listeners)
     request(l.handle, 2s, describe_query{}).then(add(l.record), missing);
   for (auto& hub : parts_.hubs) request(hub, 2s, describe_query{}).then(add({}), missing);
-  if (parts_.cluster) request(parts_.cluster, 2s, describe_query{}).then(add({}), missing);
+  for (const auto& link : parts_.links) request(link.first, 2s, describe_query{}).then(add({}), missing);
   if (signals_) request(signals_, 2s, describe_query{}).then(add(signals_record_), missing);
   return promise;
 }

@@ -16,7 +16,6 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/cluster_actor.hpp"
 #include "actors/node/jetstream_setup.hpp"
 #include "actors/node/lame_duck_core.hpp"
 #include "actors/node/listener.hpp"
@@ -110,8 +109,10 @@ struct node_parts {
   std::shared_ptr<const reload_parts> reload;
   /// nullptr: there is none.
   std::shared_ptr<system_service> system_account;
-  /// nullptr: the node has no routes.
-  cluster::cluster_handle cluster;
+  /// The actors of routes, gateways and leaf nodes, with their names. Each answers `describe_query`.
+  std::vector<std::pair<caf::actor, std::string>> links;
+  /// Tells those of lame duck mode; nullptr without them (tests).
+  std::function<void()> on_lame_duck;
   /// nullptr: the node keeps no messages.
   std::shared_ptr<jetstream_service> jetstream;
 };

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "actors/auth/callout_core.hpp"
-#include "actors/node/cluster_setup.hpp"
 #include "actors/node/jetstream_setup.hpp"
+#include "actors/node/link_services.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_actor.hpp"
 #include "actors/node/operator_mode.hpp"
@@ -66,8 +66,8 @@ struct node::parts {
   bool started = false;
   std::stop_source
       stops; // asked for as soon as the node is to end: nobody waits for web servers any more
-  std::shared_ptr<staple_watch> staples;    // of the policy in force
-  std::unique_ptr<cluster_service> cluster; // nullptr: the node has no routes
+  std::shared_ptr<staple_watch> staples; // of the policy in force
+  link_services links;
   std::shared_ptr<jetstream_service> jetstream = std::make_shared<jetstream_service>();
 
   /// Asked about clients' certificates; what it keeps outlives a reload. At rest until a policy

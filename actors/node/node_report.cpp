@@ -24,8 +24,18 @@ result<subs_report> node::subscriptions(const subs_query& q) {
 }
 
 result<observe::cluster_snapshot> node::cluster(observe::routed_interest what) {
-  if (!p_->cluster) return observe::cluster_snapshot{};
-  return p_->cluster->report(*p_->system, *p_->context->accounts, what);
+  if (!p_->links.routes) return observe::cluster_snapshot{};
+  return p_->links.routes->report(*p_->system, *p_->context->accounts, what);
+}
+
+result<observe::gateway_snapshot> node::gateways(observe::routed_interest what) {
+  if (!p_->links.gateways) return observe::gateway_snapshot{};
+  return p_->links.gateways->report(*p_->system, what);
+}
+
+result<observe::leaf_snapshot> node::leafs(observe::routed_interest what) {
+  if (!has_leafs(*options())) return observe::leaf_snapshot{};
+  return p_->links.leafs->report(*p_->system, what);
 }
 
 result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_query& query) const {

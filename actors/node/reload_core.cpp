@@ -181,6 +181,8 @@ void add_lines(const option_row& row, const server_options& before, const server
     {"ocsp_cache", "Reloaded OCSP peer cache"},
     {"websocket", "Reloaded: websocket"},
     {"cluster", "Reloaded: cluster"},
+    {"gateway", "Reloaded: gateway"},
+    {"leafnodes", "Reloaded: leafnodes"},
     {"jetstream", "Reloaded: JetStream"},
     {"default_js_domain", "Reloaded: default_js_domain"},
     {"resolver", "Reloaded: resolver"},
@@ -204,17 +206,24 @@ void keep_random_ports(const server_options& current, server_options& next) {
   keep(current.https_port, next.https_port);
   keep(current.websocket.port, next.websocket.port);
   keep(current.cluster.port, next.cluster.port);
+  keep(current.gateway.port, next.gateway.port);
+  keep(current.leafnodes.port, next.leafnodes.port);
 }
 
-/// Routes go on where they are; whom they lead to, and who may come, is live.
-result<void> check_cluster(const config::cluster_options& before, const config::cluster_options& after) {
-  if (before.host != after.host) return refusal("cluster host", before.host, after.host);
+/// The port for other servers and the cluster's name stay; the rest of such a block is live.
+template <class Block>
+result<void> check_link_port(const std::string& kind, const Block& before, const Block& after) {
+  if (before.host != after.host) return refusal(kind + " host", before.host, after.host);
   if (before.port != after.port)
-    return refusal("cluster port", std::to_string(before.port), std::to_string(after.port));
-  if (before.name != after.name) return refusal("cluster name", before.name, after.name);
+    return refusal(kind + " port", std::to_string(before.port), std::to_string(after.port));
+  if constexpr (requires { before.name; })
+    if (before.name != after.name) return refusal(kind + " name", before.name, after.name);
+  // The other servers of the cluster hear this address only when a route is made.
+  if (kind == "gateway" && before.advertise != after.advertise)
+    return refusal("gateway advertise", before.advertise, after.advertise);
   if (!after.advertise.empty())
     if (auto good = config::parse_advertise(after.advertise); !good)
-      return error{errc::malformed, "invalid Cluster.Advertise value of " + after.advertise
+      return error{errc::malformed, "invalid " + field_name(kind) + ".Advertise value of " + after.advertise
                                       + ", err=" + good.error().context};
   return {};
 }
@@ -266,8 +275,9 @@ result<void> check_special(const option_row& row, const server_options& before,
   if (name == "websocket" && (before.websocket.port == 0) != (after.websocket.port == 0))
     return refusal("Websocket", value_text(row, before), value_text(row, after));
   if (name == "jetstream" || name == "store_dir") return check_jetstream(before, after);
-  if (name == "cluster")
-    if (auto good = check_cluster(before.cluster, after.cluster); !good) return good;
+  if (name == "cluster") return check_link_port("cluster", before.cluster, after.cluster);
+  if (name == "gateway") return check_link_port("gateway", before.gateway, after.gateway);
+  if (name == "leafnodes") return check_link_port("leafnode", before.leafnodes, after.leafnodes);
   if (name == "resolver")
     if (auto good = check_resolver_stays(before, after); !good) return good;
   if (name == "client_advertise" && !after.client_advertise.empty())

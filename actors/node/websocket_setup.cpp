@@ -70,6 +70,7 @@ result<std::shared_ptr<const websocket_policy>> make_websocket_policy(
   }
   own->info.auth_required = policy.info.auth_required || overrides(ws);
   own->upgrade = upgrade_rules_of(ws);
+  own->upgrade.leaf_nodes = options.leafnodes.port != 0;
   if (ws.handshake_timeout > 0s) own->handshake_timeout = ws.handshake_timeout;
   return std::shared_ptr<const websocket_policy>(std::move(own));
 }

@@ -60,7 +60,8 @@ void peer_watch::on_word(const routing::internal_message& m) {
   }
   if (!is_new) return;
   for (const routing::account_ptr& account : context_->accounts->all())
-    if (account->connections() > 0 || account->rules()->limits.max_connections >= 0)
+    if (is_in_use(*account) || account->rules()->limits.max_connections >= 0
+        || account->rules()->limits.max_leafnodes >= 0)
       ask(account->name());
   on_new_server_();
 }
@@ -68,6 +69,9 @@ void peer_watch::on_word(const routing::internal_message& m) {
 void peer_watch::warn_of_second_jetstream(const remote_word& word) {
   const nanos now = client_->place().now();
   if (!word.jetstream || now < warn_again_ || !context_->policy()->options->jetstream) return;
+  // A leaf node with a domain of its own is a separate JetStream by design.
+  const bool is_peer = !word.cluster.empty() && word.cluster == context_->cluster()->name;
+  if (!is_peer && word.domain != context_->policy()->options->js.domain) return;
   warn_again_ = now + 1min;
   log::error("JetStream is enabled both here and on server {} of this cluster. Streams are NOT "
              "replicated: each server answers API requests and keeps streams of its own. Enable "
@@ -99,6 +103,7 @@ void peer_watch::settle(const std::string& name) {
   const routing::account_ptr account = context_->accounts->find(name);
   if (!account) return;
   account->set_connections_elsewhere(remote_.connections(name));
+  account->set_leafs_elsewhere(remote_.leafnodes(name));
   close_surplus(hubs_, account);
 }
 

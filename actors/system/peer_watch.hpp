@@ -21,6 +21,11 @@
 
 namespace troupe {
 
+/// Whether the account has clients or leaf nodes on this server. Any thread.
+inline bool is_in_use(const routing::account& account) {
+  return account.connections() > 0 || account.leafs() > 0;
+}
+
 class peer_watch {
 public:
   /// `on_new_server`: another one was heard for the first time, and may not know this one.

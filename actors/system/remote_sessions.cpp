@@ -29,7 +29,8 @@ std::optional<remote_word> read_remote_word(std::string_view json) {
   const bool good =
       take(server, "id", word.server_id) && take(members, "acc", word.account)
       && take(members, "conns", word.connections) && take(members, "leafnodes", word.leafnodes)
-      && take(server, "name", word.server_name) && take(server, "jetstream", word.jetstream);
+      && take(server, "name", word.server_name) && take(server, "jetstream", word.jetstream)
+      && take(server, "domain", word.domain) && take(server, "cluster", word.cluster);
   if (!good || word.server_id.empty() || word.connections < 0 || word.leafnodes < 0)
     return std::nullopt;
   // More than any server has would only make the sums overflow.
@@ -70,11 +71,11 @@ std::vector<std::string> remote_sessions::silent(nanos now) const {
   return out;
 }
 
-int64_t remote_sessions::connections(std::string_view account) const {
-  int64_t sum = 0;
+remote_sessions::sessions remote_sessions::total(std::string_view account) const {
+  sessions sum;
   for (const auto& [id, server] : servers_)
     if (const auto it = server.accounts.find(account); it != server.accounts.end())
-      sum += it->second.connections;
+      sum = {sum.connections + it->second.connections, sum.leafnodes + it->second.leafnodes};
   return sum;
 }
 

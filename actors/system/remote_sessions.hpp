@@ -23,6 +23,7 @@ struct remote_word {
   int64_t connections = 0, leafnodes = 0;
   std::string server_name{};
   bool jetstream = false;
+  std::string domain{}, cluster{};
 };
 /// The JSON of STATSZ and of an account's connections; nothing: it names no server.
 std::optional<remote_word> read_remote_word(std::string_view json);
@@ -40,7 +41,8 @@ public:
   std::vector<std::string> silent(nanos now) const;
 
   /// Over all other servers, without leaf nodes.
-  int64_t connections(std::string_view account) const;
+  int64_t connections(std::string_view account) const { return total(account).connections; }
+  int64_t leafnodes(std::string_view account) const { return total(account).leafnodes; }
   /// How many other servers the account has connections to, or leaf nodes.
   size_t servers_of(std::string_view account) const;
   size_t servers() const { return servers_.size(); }
@@ -53,6 +55,8 @@ private:
     nanos heard{};
     std::map<std::string, sessions, std::less<>> accounts; // those with any
   };
+
+  sessions total(std::string_view account) const;
 
   std::map<std::string, server, std::less<>> servers_;
 };

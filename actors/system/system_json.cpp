@@ -1,5 +1,7 @@
 #include "actors/system/system_json.hpp"
 
+#include <algorithm>
+
 #include "actors/observe/snapshot_json.hpp"
 #include "protocol/base64.hpp"
 #include "protocol/time_text.hpp"
@@ -107,6 +109,31 @@ void write_routes(json_writer& w, const std::vector<observe::route_snapshot>& ro
   w.end_array();
 }
 
+void write_gateways(json_writer& w, const observe::gateway_snapshot& gateways) {
+  if (std::ranges::none_of(gateways.remotes, [](auto& remote) { return remote.outbound.has_value(); })) return;
+  w.key("gateways");
+  w.begin_array();
+  for (const observe::remote_gateway_snapshot& remote : gateways.remotes) {
+    if (!remote.outbound) continue;
+    int64_t msgs = 0, bytes = 0, links = 0;
+    for (const observe::gateway_link_snapshot& inbound : gateways.inbound) {
+      if (inbound.cluster != remote.name) continue;
+      msgs += inbound.connection.in_msgs;
+      bytes += inbound.connection.in_bytes;
+      ++links;
+    }
+    const observe::connection_snapshot& outbound = remote.outbound->connection;
+    w.begin_object();
+    w.member("gwid", outbound.cid);
+    w.member("name", remote.name);
+    write_data(w, "sent", outbound.out_msgs, outbound.out_bytes);
+    write_data(w, "received", msgs, bytes);
+    w.member("inbound_connections", links);
+    w.end_object();
+  }
+  w.end_array();
+}
+
 void write_stats(json_writer& w, const server_stats& s) {
   const observe::reactor_snapshot& t = s.traffic;
   auto n = [](uint64_t count) { return static_cast<int64_t>(count); };
@@ -128,6 +155,7 @@ void write_stats(json_writer& w, const server_stats& s) {
   if (t.stale_connections.total() != 0) write_kinds(w, "stale_connection_stats", t.stale_connections);
   w.member_if("stalled_clients", t.stalls);
   write_routes(w, s.routes);
+  write_gateways(w, s.gateways);
   w.member_if("active_servers", s.active_servers);
   if (s.jetstream) observe::write_jetstream_block(w, *s.jetstream);
   w.member_if("gomaxprocs", s.drivers);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/peer_verifier.hpp"
@@ -103,6 +104,7 @@ struct server_stats {
   int64_t active_servers = 1;
   observe::reactor_snapshot traffic;  // of all reactors
   std::vector<observe::route_snapshot> routes;
+  observe::gateway_snapshot gateways;
   std::optional<observe::jetstream_snapshot> jetstream;
 };
 std::string statsz_json(const server_card& server, const message_mark& mark, const server_stats& stats);

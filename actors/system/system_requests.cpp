@@ -139,7 +139,7 @@ void system_service::serve_account_statz(const work& w) {
   if (w.what.one_account) names = {w.account};
   std::vector<observe::account_snapshot> list;
   auto add = [&](const routing::account_ptr& account) {
-    if (account && (w.options.include_unused || account->connections() != 0))
+    if (account && (w.options.include_unused || is_in_use(*account)))
       list.push_back(account->snapshot());
   };
   if (names.empty())
@@ -152,7 +152,7 @@ void system_service::serve_account_statz(const work& w) {
 
 void system_service::serve_account_conns(const work& w) {
   const routing::account_ptr account = parts_.context->accounts->find(w.account);
-  if (!account || account->connections() == 0) return;
+  if (!account || !is_in_use(*account)) return;
   publish_in_order(w.reply, [this, account](const message_mark& mark) {
     return account_connections_json(card(), mark, new_event(), account->snapshot());
   });
@@ -173,9 +173,11 @@ void system_service::send_statsz(const std::string& to) {
     stats.traffic += observe::snapshot_of(*counters[i], static_cast<unsigned>(i));
   // The service itself is a client of the system account.
   for (const routing::account_ptr& account : parts_.context->accounts->all())
-    if (account->connections() > 0 || account->is_system()) ++stats.active_accounts;
-  if (is_clustered())
+    if (is_in_use(*account) || account->is_system()) ++stats.active_accounts;
+  if (is_clustered()) {
     if (auto cluster = parts_.routes()) stats.routes = std::move(cluster->routes);
+    if (auto gateways = parts_.gateways()) stats.gateways = std::move(*gateways);
+  }
   if (const auto totals = parts_.jetstream(); totals && *totals)
     stats.jetstream.emplace(**totals).directory.clear();
   stats.active_servers += peers_.servers();
@@ -198,7 +200,8 @@ void system_service::serve_kick(const work& w) {
   for (const hub_handle& hub : hubs_)
     self->request(hub, answer_within, close_one{client_id{w.options.cid}})
       .receive([&](uint64_t n) { closed += n; }, [](const caf::error&) {});
-  if (closed == 0) return refuse(w, failed, "no such client or leafnode id");
+  if (closed == 0 && !parts_.kick_leaf(w.options.cid))
+    return refuse(w, failed, "no such client or leafnode id");
   reply(w, {});
 }
 
@@ -257,7 +260,7 @@ uint64_t system_service::count_subscribers(const std::string& account, const std
 void system_service::serve_subscribers(const work& w) {
   if (w.what.call == system_call::account_nsubs) {
     const routing::account_ptr account = parts_.context->accounts->find(w.options.account);
-    if (!account || account->connections() == 0) return;
+    if (!account || !is_in_use(*account)) return;
     return answer(w.reply, std::to_string(count_subscribers(w.options.account, w.options.subject,
                                                             w.options.queue)));
   }

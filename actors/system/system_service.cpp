@@ -256,7 +256,7 @@ void system_service::account_changed(routing::account& account) {
   bool is_first = false;
   {
     std::lock_guard lock(mutex_);
-    if (account.connections() == 0) told_.erase(account.name());
+    if (!is_in_use(account)) told_.erase(account.name());
     else is_first = told_.insert_or_assign(account.name(), reactor::current()->now()).second;
   }
   if (!is_clustered()) return tell_account(account);

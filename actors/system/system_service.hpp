@@ -71,8 +71,12 @@ struct system_parts {
   system_hooks hooks;
   /// Reads the configuration again and waits for the outcome.
   std::function<result<void>()> reload;
-  /// The routes to other servers; nullptr: the server has no cluster.
+  /// The routes to other servers; nullptr: the server has no links of any kind.
   std::function<result<observe::cluster_snapshot>()> routes;
+  /// Set together with `routes`.
+  std::function<result<observe::gateway_snapshot>()> gateways;
+  /// Closes the leaf connection with this id; false: there is none.
+  std::function<bool(uint64_t)> kick_leaf;
   /// The totals of JetStream; they are nullptr while it is off.
   std::function<result<observe::jetstream_snapshot_ptr>()> jetstream;
   /// The resolver of operator mode; nullptr without one.

@@ -1,6 +1,10 @@
 #include "http/endpoints/healthz.hpp"
 
+#include <set>
+
+#include "protocol/client/go_quote.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/service_url.hpp"
 
 namespace troupe::http {
 
@@ -40,6 +44,30 @@ std::optional<observe::health_snapshot> check_healthz(const health_request& requ
   if (request.details) out.errors.push_back({"BAD_REQUEST", "", "", "", text});
   else out.error = text;
   return out;
+}
+
+void add_leaf_health(observe::health_snapshot& health, const health_request& request,
+                     const result<observe::node_snapshot>& node, const result<observe::leaf_snapshot>& leafs) {
+  std::set<std::string> faults;
+  if (!node || !leafs) {
+    faults.insert((node ? leafs.error() : node.error()).context);
+  } else {
+    for (const observe::leaf_link_snapshot& missing : leafs->missing) {
+      const auto& remotes = node->options->leafnodes.remotes;
+      if (missing.remote_index >= remotes.size()) continue; // a reload has just removed it
+      std::string urls;
+      for (const std::string& url : remotes[missing.remote_index].urls)
+        urls += (urls.empty() ? "" : " ") + go_quote(shown_url(url, config::default_leaf_port));
+      faults.insert("leafnode remote for account " + go_quote(missing.account) + " (urls=[" + urls
+                    + "]) is not connected");
+    }
+  }
+  if (faults.empty()) return;
+  health.status = "unavailable";
+  health.status_code = 503;
+  if (!request.details) health.error = *faults.begin();
+  else
+    for (const std::string& text : faults) health.errors.push_back({"CONNECTION", "", "", "", text});
 }
 
 std::string render_healthz(const observe::health_snapshot& health, bool with_code) {

@@ -195,7 +195,7 @@ void write_leaf(json_writer& w, const observe::leaf_snapshot& state, const confi
   const config::leaf_options& own = options.leafnodes;
   w.key("leaf");
   w.begin_object();
-  if (own.port != 0) write_link_listener(w, own, state.port);
+  if (own.port != 0) write_link_listener(w, config::leafnodes_with_defaults(options), state.port);
   w.member_if("tls_verify", own.tls && own.tls->verify);
   if (!own.remotes.empty()) {
     w.key("remotes");
@@ -206,6 +206,7 @@ void write_leaf(json_writer& w, const observe::leaf_snapshot& state, const confi
   }
   write_ocsp_verify(w, own.tls);
   write_write_limits(w, own);
+  if (state.cert_not_after) w.member("tls_cert_not_after", format_time(*state.cert_not_after));
   w.end_object();
 }
 

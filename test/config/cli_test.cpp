@@ -122,7 +122,7 @@ TEST_CASE("cli: -t tests the file", "[config]") {
   CHECK(bad.exit_code == 1);
   CHECK(bad.diagnostics
         == "nats-server: bad.conf:1:0: unknown field \"foo\"\nbad.conf:2:1: interface "
-           "conversion: interface {} is string, not int64\n\n");
+           "conversion: interface {} is string, not int64; write a whole number, without quotes\n\n");
   CHECK(run({"-t", "-c", "warn.conf"}).exit_code == 1);
   CHECK(run({"-c", "warn.conf"}).action == cli_action::run);
   auto later = run({"-t", "-c", "later.conf"});

@@ -217,7 +217,7 @@ private:
     set("leaf_auth.nkey", user, user2);
     set("leaf_auth.users", "[{user: x}]", "[{user: y}]");
     set("remote_leaf.url", "\"nats://x\"", "\"nats://y\"");
-    set("remote_leaf.nkey", nkey_pair::generate(nkey_role::user).seed(), "x");
+    set("remote_leaf.nkey", nkey_pair::generate(nkey_role::user).seed(), nkey_pair::generate(nkey_role::user).seed());
     set("remote_leaf.deny_imports", "[x]", "[y]");
     set("remote_leaf.deny_exports", "[x]", "[y]");
     set("remote_leaf.jetstream_cluster_migrate", "true", "false");

@@ -93,13 +93,10 @@ class Missing(unittest.TestCase):
     """What is not built is named at the start."""
 
     def test_missing_features_only_warn(self):
-        for name, text in {"gateway": "gateway { name: a, port: -1 }",
-                           "leafnodes": "leafnodes { port: -1 }"}.items():
-            with self.subTest(option=name), Server(config=text + "\n") as server:
-                self.assertIn(f'{server.config_path}:1:0: option "{name}" is not built yet and has no effect',
-                              "\n".join(lines(server)))
-                with RawClient(server.port) as c:
-                    c.connect()
+        with Server(config="mqtt { port: -1 }\nserver_name: s\nleafnodes { listen: \"127.0.0.1:-1\" }\n") as server:
+            self.assertIn(f'{server.config_path}:1:0: option "mqtt" is not built yet and has no effect', "\n".join(lines(server)))
+            with RawClient(server.port) as c:
+                c.connect()
 
 
 if __name__ == "__main__":

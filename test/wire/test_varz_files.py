@@ -25,7 +25,11 @@ OWN = {"server_id", "server_name", "version", "go", "git_commit", "port", "start
 # Tokens are shown nowhere.
 NOT_SHOWN = {"trusted_operators_jwt"}
 # Of features that are not built: the file loads, a notice says so, the page has their empty state.
-NOT_BUILT = {"cluster", "gateway", "leaf", "mqtt", "jetstream", "leafnodes", "remotes", "routes", "connect_urls"}
+NOT_BUILT = {"mqtt"}
+# Compared by the tests of these features.
+ELSEWHERE = {"cluster", "gateway", "leaf", "jetstream", "leafnodes", "remotes", "routes", "connect_urls"}
+# A server with such a file would dial addresses that are not the test's.
+DIALS = re.compile(rb"\b(gateways|remotes)\b", re.IGNORECASE)
 
 
 def peer_binary():
@@ -49,7 +53,7 @@ def examples():
     if not root:
         return []
     return [(folder, path) for folder in (f"{root}/server/configs", f"{root}/test/configs", f"{root}/conf")
-            for path in sorted(str(p) for p in pathlib.Path(folder).rglob("*.conf"))]
+            for path in sorted(str(p) for p in pathlib.Path(folder).rglob("*.conf") if not DIALS.search(p.read_bytes()))]
 
 
 @unittest.skipUnless(IS_TROUPE, "compares Troupe with the Go server")
@@ -91,7 +95,7 @@ class SameFile(unittest.TestCase):
         self.assertGreater(compared, 30)
 
     def same(self, theirs, ours):
-        skipped = OWN | NOT_BUILT | NOT_SHOWN
+        skipped = OWN | NOT_BUILT | ELSEWHERE | NOT_SHOWN
         differ = {k: (theirs.get(k, "none"), ours.get(k, "none")) for k in {*theirs, *ours} - skipped
                   if theirs.get(k, "none") != ours.get(k, "none")}
         self.assertEqual(differ, {}, "option: (the Go server's, ours)")

@@ -1,0 +1,174 @@
+#include "actors/node/gateway_setup.hpp"
+
+#include <caf/send.hpp>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/node/cluster_setup.hpp"
+#include "actors/node/listener.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/own_addresses.hpp"
+#include "actors/session/ask_slices.hpp"
+#include "config/load.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/host_port.hpp"
+
+namespace troupe {
+namespace {
+
+result<peer_info> gateway_info(const node_policy& policy, const config::gateway_options& own,
+                               uint16_t port) {
+  peer_info self = peer_info_of(policy.info);
+  self.gateway = own.name;
+  self.gateway_reply_prefix = self.gateway_interest_only = true;
+  self.auth_required = !own.user.empty();
+  self.tls_required = self.tls_verify = own.tls.has_value();
+  const std::vector<std::string> hosts = reachable_hosts(own.host, told_to::elsewhere);
+  self.host = hosts.empty() ? own.host : hosts.front();
+  self.port = port;
+  if (!own.advertise.empty()) {
+    const auto address = config::parse_advertise(own.advertise);
+    if (!address)
+      return error{errc::malformed, "Error setting gateway INFO with Gateway.Advertise value of "
+                                        + own.advertise + ", err=" + address.error().context};
+    self.host = address->host;
+    if (address->port > 0) self.port = static_cast<uint16_t>(address->port);
+  }
+  self.gateway_url = join_host_port(self.host, self.port);
+  return self;
+}
+
+/// Reads the files again at each reload, so that new connections use new certificates.
+result<void> add_gateway_tls(gateway::gateway_rules& rules, const config::gateway_options& own) {
+  if (own.tls) {
+    auto context = make_tls_context(*own.tls, tls_purpose::servers);
+    if (!context) return context.error();
+    rules.tls = std::move(*context);
+  }
+  for (const config::remote_gateway_options& remote : own.gateways) {
+    if (!remote.tls) continue;
+    config::tls_options tls = *remote.tls;
+    if (own.tls && !own.tls->pinned_certs.empty()) tls.pinned_certs = own.tls->pinned_certs;
+    auto context = make_tls_context(tls, tls_purpose::servers);
+    if (!context) return context.error();
+    rules.remote_tls[remote.name] = std::move(*context);
+  }
+  return {};
+}
+
+result<gateway::gateway_rules_ptr> gateway_rules_of(const node_policy& policy, uint16_t port) {
+  const config::server_options& options = *policy.options;
+  const config::gateway_options own = config::gateway_with_defaults(options);
+  auto self = gateway_info(policy, own, port);
+  if (!self) return self.error();
+  gateway::gateway_rules rules;
+  rules.mesh = {.self = std::move(*self),
+                .clusters = {},
+                .user = own.user,
+                .pass = own.pass,
+                .connect_retries = own.connect_retries,
+                .connect_backoff = own.connect_backoff,
+                .reject_unknown = own.reject_unknown};
+  for (const config::remote_gateway_options& remote : own.gateways)
+    rules.mesh.clusters[remote.name] =
+        addresses_of(remote.urls, "gateway " + go_quote(remote.name));
+  set_link_limits(rules.link, own, options);
+  rules.dial_reports = options.connect_error_reports;
+  rules.redial_reports = options.reconnect_error_reports;
+  if (auto good = add_gateway_tls(rules, own); !good) return good.error();
+  return std::make_shared<const gateway::gateway_rules>(std::move(rules));
+}
+
+void warn_of_insecure_gateways(const config::gateway_options& own) {
+  const auto is_insecure = [](const auto& block) { return block.tls && block.tls->insecure; };
+  if (is_insecure(own) || std::ranges::any_of(own.gateways, is_insecure))
+    log::warn("TLS certificate chain and hostname of solicited gateways will not be verified. DO "
+              "NOT USE IN PRODUCTION!");
+}
+
+std::optional<error> add_filters(caf::scoped_actor& self, const gateway::gateway_handle& actor,
+                                 observe::gateway_link_snapshot& link) {
+  auto names = std::make_shared<std::vector<std::string>>();
+  for (const observe::gateway_account_snapshot& account : link.accounts)
+    names->push_back(account.name);
+  const gateway::filter_slice first{gateway::link_id{link.connection.cid}, std::move(names)};
+  return ask_all<gateway::filter_report_ptr>(
+      self, actor, first, [&](const auto&, gateway::filter_report& part) {
+        for (auto& [position, sub] : part.filters) {
+          if (!sub.queue.empty()) ++link.accounts[position].queue_subscriptions;
+          link.accounts[position].subs.push_back(std::move(sub));
+        }
+      });
+}
+
+} // namespace
+
+result<std::unique_ptr<gateway_service>> gateway_service::bind(const node_policy& policy) {
+  const config::gateway_options own = config::gateway_with_defaults(*policy.options);
+  if (own.port == 0) return std::unique_ptr<gateway_service>();
+  const auto socket = bind_socket(own.host, own.port);
+  if (!socket)
+    return error{socket.error().code, "Error listening on gateway port: " + std::to_string(own.port)
+                                          + " - " + socket.error().context};
+  auto service = std::make_unique<gateway_service>();
+  service->listener_ = socket->fd;
+  service->port_ = socket->port;
+  auto rules = gateway_rules_of(policy, socket->port);
+  if (!rules) return rules.error();
+  service->first_rules_ = std::move(*rules);
+  return service;
+}
+
+gateway_service::~gateway_service() {
+  if (listener_ >= 0) ::close(listener_);
+}
+
+void gateway_service::open(const std::shared_ptr<node_context>& node,
+                           links::link_directory_ptr directory,
+                           std::function<void(std::vector<peer_info>)> gossip_to_routes) {
+  reactor& home = *directory->context().home;
+  gateway::gateway_parts parts;
+  parts.rules = first_rules_;
+  parts.listener = std::exchange(listener_, -1);
+  parts.directory = std::move(directory);
+  parts.workers = &workers_;
+  parts.next_id = [node] { return gateway::link_id{node->next_client_id.fetch_add(1)}; };
+  parts.gossip_to_routes = std::move(gossip_to_routes);
+  actor_ = spawn_pinned<gateway::gateway_actor>(home, std::move(parts));
+}
+
+void gateway_service::reload(const node_policy& policy) {
+  warn_of_insecure_gateways(policy.options->gateway);
+  if (const auto rules = gateway_rules_of(policy, port_)) caf::anon_send(actor_, *rules);
+  else log::error("The gateways keep their old configuration: {}", rules.error().context);
+}
+
+void gateway_service::announce(const config::server_options& options) const {
+  const config::gateway_options own = config::gateway_with_defaults(options);
+  log::info("Gateway name is {}", own.name);
+  log::info("Listening for gateways connections on {}", join_host_port(own.host, port_));
+  if (own.advertise.empty()) log::info("Address for gateway {} is {}", go_quote(own.name), url());
+  else log::info("Advertise address for gateway {} is set to {}", go_quote(own.name), url());
+  warn_of_insecure_gateways(own);
+}
+
+result<observe::gateway_snapshot> gateway_service::report(caf::actor_system& system,
+                                                          observe::routed_interest what) const {
+  caf::scoped_actor self{system};
+  result<observe::gateway_snapshot> all = observe::gateway_snapshot{};
+  const gateway::gateway_query query{what != observe::routed_interest::nothing};
+  self->request(actor_, answer_within, query)
+      .receive([&](const gateway::gateway_report_ptr& report) { all = std::move(*report); },
+               [&](const caf::error& e) { all = no_answer(e, system); });
+  if (!all) return all;
+  all->listen_port = port_;
+  for (observe::remote_gateway_snapshot& remote : all->remotes)
+    if (what == observe::routed_interest::list && remote.outbound)
+      if (auto failure = add_filters(self, actor_, *remote.outbound)) return *failure;
+  return all;
+}
+
+} // namespace troupe

@@ -1,0 +1,45 @@
+// From the gateway block to the node's part in a super-cluster.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/gateway/gateway_actor.hpp"
+#include "actors/session/node_context.hpp"
+#include "protocol/result.hpp"
+
+namespace troupe {
+
+/// The node's gateways. Belongs to the thread that has the node, and outlives its actor.
+class gateway_service {
+public:
+  /// Binds the port and reads the rules: all that can fail. nullptr without a gateway block.
+  static result<std::unique_ptr<gateway_service>> bind(const node_policy& policy);
+  ~gateway_service();
+
+  /// Spawns the actor on the reactor of `directory`.
+  void open(const std::shared_ptr<node_context>& node, links::link_directory_ptr directory,
+            std::function<void(std::vector<peer_info>)> gossip_to_routes);
+  /// On the thread of the reload.
+  void reload(const node_policy& policy);
+  /// Logs the name and the addresses.
+  void announce(const config::server_options& options) const;
+  /// Any thread that may wait, until the actor stops.
+  result<observe::gateway_snapshot> report(caf::actor_system& system,
+                                           observe::routed_interest what) const;
+
+  const gateway::gateway_handle& handle() const { return actor_; }
+  /// host:port, as other clusters are told.
+  const std::string& url() const { return first_rules_->mesh.self.gateway_url; }
+
+private:
+  gateway::gateway_handle actor_;
+  cluster::link_workers workers_; // end first, since their jobs know the actor
+  gateway::gateway_rules_ptr first_rules_;
+  int listener_ = -1; // until `open`
+  uint16_t port_ = 0;
+};
+
+} // namespace troupe

@@ -1,0 +1,43 @@
+// The node's routes, gateways and leaf connections as one part: their start and stop order, and the
+// news that passes between their actors.
+//
+// Belongs to the thread that has the node, and outlives the reactors' threads.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/node/cluster_setup.hpp"
+#include "actors/node/gateway_setup.hpp"
+#include "actors/node/leaf_setup.hpp"
+
+namespace troupe {
+
+/// Whether the configuration has routes, gateways or leaf nodes.
+bool has_links(const config::server_options& options);
+
+struct link_services {
+  std::unique_ptr<leaf_service> leafs;       // always, since a reload may bring the first remote
+  std::unique_ptr<gateway_service> gateways; // nullptr: the node has none
+  std::unique_ptr<cluster_service> routes;   // likewise
+
+  /// Binds the ports and reads the rules: all that can fail.
+  result<void> bind(const node_policy& policy);
+  /// Spawns the actors, before the drivers run.
+  void open(reactor& home, const std::shared_ptr<node_context>& node,
+            const std::vector<hub_handle>& hubs) const;
+  /// With their names, for supervision. Each answers `describe_query`.
+  std::vector<std::pair<caf::actor, std::string>> actors() const;
+  void announce(const config::server_options& options) const;
+
+  // Any thread, after `open`.
+  void reload(const node_policy& policy) const;
+  void accounts_changed() const;
+  void enter_lame_duck() const;
+  /// After the clients have gone, so that their last messages still leave.
+  void close() const;
+};
+
+} // namespace troupe
