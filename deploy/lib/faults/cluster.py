@@ -8,7 +8,7 @@ import secrets
 import signal
 import socket
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from local_process import free_port
 from waiting import Timeout, wait_until
@@ -23,6 +23,9 @@ NODES_MAX = 16
 HOST = "127.0.0.1"
 # Monitoring and routes have the client port's distance from each other that 4222, 8222 and 6222 have.
 MONITOR, ROUTE = 4000, 2000
+GATEWAY, LEAF = 3000, 3200  # 7222 and 7422
+# A super-cluster: two clusters, and a leaf node of the first.
+CLUSTERS, EDGE = ("west", "east"), "edge"
 START_SECONDS = 10
 MESH_SECONDS = 15
 STATE = "cluster.json"
@@ -38,6 +41,10 @@ class Node:
     # Where the others find its routes: its own port, or that of a proxy before it.
     advertised: int
     process: Process | None = None
+    cluster: str = "local"
+    # In a super-cluster, for "gateways" and "leaf nodes": where it listens, and where the others find that.
+    link_ports: dict[str, int] = field(default_factory=dict)
+    link_advertised: dict[str, int] = field(default_factory=dict)
 
     @property
     def address(self) -> Address:
@@ -68,6 +75,24 @@ def plan(servers: list[str], number: int, first_port: int) -> list[Node]:
         port = first_port + i
         ports = (port, port + MONITOR, port + ROUTE) if first_port else (free_port(), free_port(), free_port())
         nodes.append(Node(f"n{i + 1}", binaries[i], *ports, advertised=ports[2]))
+    return nodes
+
+
+def super_names(each: int) -> list[str]:
+    most = (NODES_MAX - 1) // len(CLUSTERS)
+    if not 1 <= each <= most:
+        raise Problem(f"each cluster of a super-cluster has 1 to {most} nodes, not {each}")
+    return [f"{cluster}{i + 1}" for cluster in CLUSTERS for i in range(each)] + [EDGE]
+
+
+def plan_super(servers: list[str], names: list[str], first_port: int) -> list[Node]:
+    """Nodes with the names of `super_names`."""
+    nodes = plan(servers, len(names), first_port)
+    listeners = {CLUSTERS[0]: {"gateways": GATEWAY, "leaf nodes": LEAF}, CLUSTERS[1]: {"gateways": GATEWAY}, EDGE: {}}
+    for node, name in zip(nodes, names, strict=True):
+        node.name, node.cluster = name, name.rstrip("0123456789")
+        node.link_ports = {kind: node.port + above if first_port else free_port() for kind, above in listeners[node.cluster].items()}
+        node.link_advertised = dict(node.link_ports)
     return nodes
 
 
@@ -179,7 +204,6 @@ class Cluster:
         return os.path.join(self.folder, f"{node.name}.conf")
 
     def config(self, node: Node) -> str:
-        routes = ", ".join(f'"nats-route://{HOST}:{n.advertised}"' for n in self.nodes[:self.seeds] if n is not node)
         return f"""# Written by deploy/cluster at each start.
 server_name: {node.name}
 listen: "{HOST}:{node.port}"
@@ -189,8 +213,33 @@ logfile_size_limit: 20MB
 lame_duck_grace_period: "1s"
 lame_duck_duration: "30s"
 accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
-cluster {{
-  name: local
+""" + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node))
+
+    def _seeds(self, cluster: str) -> list[Node]:
+        return [n for n in self.nodes if n.cluster == cluster][:self.seeds]
+
+    def _urls(self, cluster: str, kind: str, login: str = "") -> str:
+        return json.dumps([f"nats://{login}{HOST}:{n.link_advertised[kind]}" for n in self._seeds(cluster)])
+
+    def _remotes(self) -> str:
+        return f"""leafnodes {{ remotes: [
+  {{urls: {self._urls(CLUSTERS[0], "leaf nodes")}}}
+  {{urls: {self._urls(CLUSTERS[0], "leaf nodes", f"sys:{self.password}@")}, account: "$SYS"}}
+] }}
+"""
+
+    def _links(self, node: Node) -> str:
+        if not node.link_ports:
+            return ""
+        at = {kind: f'listen: "{HOST}:{port}", advertise: "{HOST}:{node.link_advertised[kind]}"' for kind, port in node.link_ports.items()}
+        gateways = ", ".join(f"{{name: {name}, urls: {self._urls(name, 'gateways')}}}" for name in CLUSTERS)
+        text = f'system_account: "$SYS"\ngateway {{\n  name: {node.cluster}\n  {at["gateways"]}\n  gateways: [{gateways}]\n}}\n'
+        return text + (f"leafnodes {{ {at['leaf nodes']} }}\n" if "leaf nodes" in at else "")
+
+    def _routes(self, node: Node) -> str:
+        routes = ", ".join(f'"nats-route://{HOST}:{n.advertised}"' for n in self._seeds(node.cluster) if n is not node)
+        return f"""cluster {{
+  name: {node.cluster}
   listen: "{HOST}:{node.route_port}"
   advertise: "{HOST}:{node.advertised}"
   routes: [{routes}]
@@ -198,7 +247,7 @@ cluster {{
 """
 
     def check_ports(self, node: Node) -> None:
-        for port, what in ((node.port, "clients"), (node.monitor_port, "monitoring"), (node.route_port, "routes")):
+        for what, port in {"clients": node.port, "monitoring": node.monitor_port, "routes": node.route_port, **node.link_ports}.items():
             with socket.socket() as s:
                 s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 try:

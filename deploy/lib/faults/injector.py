@@ -9,7 +9,7 @@ from typing import Protocol
 from local_process import free_port
 
 from .address import Address
-from .cluster import Cluster, Node, create, executable, plan
+from .cluster import Cluster, Node, create, executable, plan, plan_super
 from .proxy import Proxies
 from .scenario import LINK_FAULTS, UNDO, Fault, Scenario
 from .text import Problem, plain
@@ -35,7 +35,7 @@ class Nodes(Protocol):
 
 class LocalNodes:
     def __init__(self, scenario: Scenario, servers: list[str], folder: str) -> None:
-        nodes = plan(servers, len(scenario.nodes), 0)
+        nodes = plan_super(servers, scenario.nodes, 0) if scenario.is_super else plan(servers, len(scenario.nodes), 0)
         self.cluster: Cluster = create(folder, nodes, own_session=False, seeds=scenario.seeds)
         self.addresses = {n.name: n.address for n in nodes}
         self.proxies = Proxies(lambda: {n.process.pid: n.name for n in nodes if n.process})
@@ -43,6 +43,7 @@ class LocalNodes:
         try:
             for node in nodes:
                 node.advertised = free_port()
+                node.link_advertised = {kind: free_port() for kind in node.link_ports}
             for node in nodes:
                 self.start(node)
             self.cluster.wait_mesh()
@@ -53,6 +54,8 @@ class LocalNodes:
     def start(self, node: Node, server: str | None = None) -> None:
         # The proxy cannot refuse a connection later on as the system does when nobody listens.
         self.proxies.open(node.name, node.advertised, node.route_port)
+        for kind, port in node.link_ports.items():
+            self.proxies.open(node.name, node.link_advertised[kind], port)
         self.down.discard(node.name)
         self.cluster.start_node(node, server)
 
@@ -94,8 +97,10 @@ class LocalNodes:
         self.start(node)
 
     def pairs(self, fault: Fault) -> list[tuple[str, str]]:
-        others = fault.nodes[1:] or [name for name in self.addresses if name != fault.nodes[0]]
-        return [(fault.nodes[0], other) for other in others]
+        """The name of a cluster stands for all its nodes."""
+        here, *there = ([n.name for n in self.cluster.nodes if end in (n.name, n.cluster)] for end in fault.nodes)
+        others = there[0] if there else [name for name in self.addresses if name not in here]
+        return [(a, b) for a in here for b in others if a != b]
 
     def deaths(self) -> list[str]:
         return [f"{n.name} ended by itself; the end of its log:\n{self.cluster.last_words(n)}"

@@ -1,4 +1,4 @@
-"""Proxies before the nodes' route ports, which cut, silence, delay or slow the links between two nodes.
+"""Proxies before the nodes' ports for links, which cut, silence, delay or slow the links between two nodes.
 
 A node advertises its proxy's address, so links that nodes find by gossip lead through it as well. The system tells which
 process has the other end of a connection, and so which node dials: no word of the protocol is read.
@@ -47,8 +47,8 @@ class Proxies:
         inode(1, 1)  # a kernel that cannot tell says so now
         self._processes = processes
         self._links: dict[frozenset[str], Link] = {}
-        self._up: dict[str, tuple[int, int]] = {}  # the proxy's port and the node's
-        self._ports: dict[str, socket.socket] = {}
+        self._up: dict[str, dict[int, int]] = {}  # the proxies' ports, and the node's behind them
+        self._ports: dict[str, dict[int, socket.socket]] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
@@ -58,9 +58,9 @@ class Proxies:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(CALL_SECONDS)
 
     def open(self, node: str, port: int, target: int) -> None:
-        """Connections to `port` reach the node's route port `target`."""
+        """Connections to `port` reach the node's port `target`."""
         async def work() -> None:
-            self._up[node] = (port, target)
+            self._up.setdefault(node, {})[port] = target
             self._balance()
         self._call(work())
 
@@ -116,14 +116,15 @@ class Proxies:
             others = [self._link(frozenset((node, other))) for other in self._up if other != node]
             needed = any(not link.down and not link.connections for link in others)
             if node not in self._up or (down and not needed):
-                if port := self._ports.pop(node, None):
+                for port in self._ports.pop(node, {}).values():
                     self._loop.remove_reader(port)
                     port.close()
-            elif node not in self._ports:
-                number, target = self._up[node]
-                port = self._ports[node] = socket.create_server((HOST, number))
+                continue
+            ports = self._ports.setdefault(node, {})
+            for number in self._up[node].keys() - ports.keys():
+                port = ports[number] = socket.create_server((HOST, number))
                 port.setblocking(False)
-                self._loop.add_reader(port, self._accept, port, node, target)
+                self._loop.add_reader(port, self._accept, port, node, self._up[node][number])
 
     def _accept(self, port: socket.socket, node: str, target: int) -> None:
         try:

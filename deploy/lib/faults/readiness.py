@@ -9,19 +9,28 @@ from .mesh import silent_pairs
 PROBE_SECONDS = 2
 
 
+def cluster_of(monitor: str | None) -> str | None:
+    """None: the node does not say."""
+    varz = pages.fetch(monitor, "varz")
+    cluster = varz.get("cluster") if isinstance(varz, dict) else None
+    return str(cluster.get("name", "")) if isinstance(cluster, dict) else None
+
+
 def troubles(nodes: dict[str, Address], monitors: dict[str, str | None], subject: str, deadline: float,
              known: list[str]) -> list[str]:
     """Repeats the check until it finds no fault outside `known`, or the deadline; returns the faults that are left."""
     end = time.monotonic() + deadline
     while True:
         found = [f"no message passes from {a} to {b}" for a, b in silent_pairs(nodes, PROBE_SECONDS, subject)]
+        clusters = {name: cluster_of(monitor) for name, monitor in monitors.items()}
         for name, monitor in monitors.items():
             status, _ = pages.answer(monitor, "healthz")
             if status not in (0, 200, 404):  # 0 and 404: there is no such page, and messages have to do
                 found.append(f"/healthz of {name} answers with {status}")
             # A server without this page, or without its content yet, shows no peers at all.
             peers = pages.peers(monitor)
-            if peers and len(peers) < len(nodes) - 1:
+            elsewhere = sum(cluster not in (None, clusters[name]) for cluster in clusters.values())
+            if peers and len(peers) < len(nodes) - elsewhere - 1:
                 found.append(f"/routez of {name} shows only {', '.join(sorted(peers))}")
         if set(found) <= set(known) or time.monotonic() > end:
             return found

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .address import Address, parse
-from .cluster import NODES_MAX
+from .cluster import CLUSTERS, NODES_MAX, super_names
 from .text import Problem, plain
 from .workload import MESSAGES_MAX, Load
 
@@ -71,6 +71,7 @@ class Scenario:
     faults: list[Fault]
     expect: Expect
     seconds: float
+    is_super: bool = False
 
 
 class Reader:
@@ -150,17 +151,20 @@ def parse_file(path: str) -> dict[str, Any]:
 def read(table: dict[str, Any]) -> Scenario:
     top = Reader(table, "the scenario")
     own = own_nodes(top.take("node", dict, {}))
-    number = top.take("nodes", int, 3)
+    is_super = top.take("super", bool, False)
+    if own and is_super:
+        raise Problem("`super = true` is for local nodes; your own nodes may be of any clusters without it")
+    number = top.take("nodes", int, 2 if is_super else 3)
     if own and "nodes" in table:
         raise Problem("a scenario has `nodes = N` for a local cluster or [node.NAME] for your own, not both")
     if not 1 <= number <= NODES_MAX:
         raise Problem(f"nodes is from 1 to {NODES_MAX}")
-    nodes = list(own) or [f"n{i + 1}" for i in range(number)]
+    nodes = super_names(number) if is_super else list(own) or [f"n{i + 1}" for i in range(number)]
     seeds = top.take("seeds", int, number)
 
     system = top.take("system", str)
     load = read_load(Reader(top.take("workload", dict, {"stream": 300, "requests": 60, "queue": 60}), "workload"))
-    faults = read_faults(top.take("fault", list, []), nodes)
+    faults = read_faults(top.take("fault", list, []), nodes, CLUSTERS if is_super else ())
     expect = read_expect(Reader(top.take("expect", dict, {}), "expect"))
     last = max((f.at + (f.lasts or 0) for f in faults), default=0.0)
     seconds = top.span("duration", last + (expect.recovery_within or TAIL_SECONDS) + 1) or 0.0
@@ -170,7 +174,7 @@ def read(table: dict[str, Any]) -> Scenario:
     if (load.stream + load.requests + load.queue) * seconds > MESSAGES_MAX:
         raise Problem(f"that load for {seconds:g} s is more than {MESSAGES_MAX:,} messages: lower its rates")
     login = parse(f"{system}@localhost").login if system else None
-    return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds)
+    return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds, is_super)
 
 
 def read_load(load: Reader) -> Load:
@@ -217,10 +221,10 @@ def own_nodes(tables: dict[str, Any]) -> dict[str, OwnNode]:
     return own
 
 
-def read_faults(tables: list[Any], nodes: list[str]) -> list[Fault]:
+def read_faults(tables: list[Any], nodes: list[str], clusters: tuple[str, ...]) -> list[Fault]:
     if len(tables) > FAULTS_MAX:
         raise Problem(f"at most {FAULTS_MAX} faults")
-    faults = [read_fault(Reader(table, f"fault {i + 1}"), nodes) for i, table in enumerate(tables)]
+    faults = [read_fault(Reader(table, f"fault {i + 1}"), nodes, clusters) for i, table in enumerate(tables)]
     faults.sort(key=lambda f: f.at)
     for i, a in enumerate(faults):
         for b in faults[i + 1:]:
@@ -237,11 +241,13 @@ def touch(a: Fault, b: Fault) -> bool:
     return bool(common) and len(common) == min(len(a.nodes), len(b.nodes))
 
 
-def read_fault(fault: Reader, nodes: list[str]) -> Fault:
+def read_fault(fault: Reader, nodes: list[str], clusters: tuple[str, ...]) -> Fault:
     kinds = [kind for kind in (*NODE_FAULTS, *LINK_FAULTS) if kind in fault.table]
     if len(kinds) != 1:
         raise Problem(f"{fault.where} needs one of {', '.join((*NODE_FAULTS, *LINK_FAULTS))}")
     kind = kinds[0]
+    if kind in LINK_FAULTS:
+        nodes = [*nodes, *clusters]
     named = fault.take(kind, (str, list))
     named = tuple([named] if isinstance(named, str) else named)
     if any(name not in nodes for name in named) or len(set(named)) != len(named):
