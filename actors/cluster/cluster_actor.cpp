@@ -1,16 +1,8 @@
 #include "actors/cluster/cluster_actor.hpp"
 
-#include <caf/actor_cast.hpp>
-#include <caf/send.hpp>
-
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/epoll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <random>
 #include <utility>
 
@@ -18,13 +10,10 @@
 #include "actors/cluster/route_identity.hpp"
 #include "actors/cluster/route_role.hpp"
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/listening_socket.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "actors/reactor/tls_transport.hpp"
-#include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
-#include "protocol/system_error.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -35,20 +24,20 @@ constexpr nanos sweep_interval = 100ms;
 constexpr nanos accounts_interval = 1s;
 constexpr size_t most_routes = 1024;
 constexpr size_t most_unread_when_repeating = size_t{8} * 1024 * 1024;
-constexpr int routes_per_event = 16;
 
 } // namespace
 
 cluster_actor::cluster_actor(caf::actor_config& cfg, cluster_parts parts)
-    : pinned(cfg), parts_(std::move(parts)), topology_(*this, parts_.rules.topology),
-      timer_(timer_fired, this), started_(steady_now()) {}
-
-cluster_actor::~cluster_actor() {
-  if (parts_.listener >= 0) ::close(parts_.listener);
-}
+    : pinned(cfg), parts_(std::move(parts)), listener_(parts_.listener, "Route",
+                                                       [this](int fd, const std::string& ip) {
+                                                         if (links_.size() < most_routes)
+                                                           add_link(topology_.accept(), fd, ip);
+                                                         else ::close(fd);
+                                                       }),
+      topology_(*this, parts_.rules.topology), timer_(timer_fired, this), started_(steady_now()) {}
 
 cluster_actor::behavior_type cluster_actor::make_behavior() {
-  if (parts_.listener >= 0) slot_ = home().watch(parts_.listener, EPOLLIN, this, this);
+  listener_.open(home(), this);
   topology_.start(home().now());
   arm();
   return {
@@ -65,6 +54,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
         arm();
       },
       [this](const lame_duck_begins&) { topology_.leave(); },
+      [this](const connected_gateways& now) { topology_.set_gateways(now.clusters); },
       [this](const stop_cluster&) { stop(); },
       [this](const cluster_query&) {
         return std::make_shared<observe::cluster_snapshot>(
@@ -79,6 +69,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
 
 void cluster_actor::on_exit() {
   timer_.cancel();
+  listener_.close();
   links_.clear();
   over_.clear();
   parts_.directory = nullptr;
@@ -110,12 +101,7 @@ route_link* cluster_actor::link_of(link_id id) {
 
 void cluster_actor::add_link(link_id id, int fd, const std::string& host,
                              std::vector<std::string> names) {
-  std::unique_ptr<transport> socket = make_tcp_transport(fd);
-  if (const tls_context_ptr& tls = parts_.rules.tls) {
-    socket = names.empty() ? make_tls_transport(tls, std::move(socket), tls_steps::elsewhere)
-                           : make_tls_client_transport(tls, std::move(names), std::move(socket),
-                                                       tls_steps::elsewhere);
-  }
+  auto socket = make_link_transport(fd, parts_.rules.tls, std::move(names));
   auto& link = links_[id];
   link = std::make_unique<route_link>(*this, *parts_.directory, id, std::move(socket), host,
                                       parts_.rules.route);
@@ -123,41 +109,10 @@ void cluster_actor::add_link(link_id id, int fd, const std::string& host,
   link->open(this);
 }
 
-void cluster_actor::on_io(uint32_t) {
-  for (int i = 0; i < routes_per_event; ++i) {
-    sockaddr_storage from{};
-    socklen_t bytes = sizeof from;
-    const int fd = ::accept4(parts_.listener, reinterpret_cast<sockaddr*>(&from), &bytes,
-                             SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (fd < 0) {
-      if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED) return;
-      log::error("Temporary Route Accept Error({}), sleeping {}ms", system_error_text(errno),
-                 accounts_interval / 1ms);
-      return home().rewatch(slot_, 0); // the timer looks again
-    }
-    if (links_.size() >= most_routes) {
-      ::close(fd);
-      continue;
-    }
-    const int on = 1;
-    ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    add_link(topology_.accept(), fd, address_of(from).ip);
-  }
-}
-
 void cluster_actor::dial(link_id link, const route_address& to) {
   dialing_[link] = to;
   history_.dialed(link, to.address);
-  parts_.dialer->dial(to.address,
-                      [link, address = to.address,
-                       self = caf::actor_cast<cluster_handle>(ctrl())](result<int> got) {
-                        auto route = std::make_shared<dialed_route>();
-                        route->link = link;
-                        route->address = address;
-                        if (got) route->fd = *got;
-                        else route->failure = got.error().context;
-                        caf::anon_send(self, dialed_route_ptr(std::move(route)));
-                      });
+  parts_.workers->dial(ctrl(), link, to.address);
 }
 
 peer_connect cluster_actor::login(const route_address& to) const {
@@ -170,6 +125,9 @@ peer_connect cluster_actor::login(const route_address& to) const {
   who.name = self.server_id;
   who.cluster = self.cluster;
   who.cluster_dynamic = self.cluster_dynamic;
+  who.lnoc = self.lnoc;
+  who.lnocu = self.lnocu;
+  who.ln = self.ln;
   return who;
 }
 
@@ -201,12 +159,7 @@ void cluster_actor::on_dialed(const dialed_route& route) {
 }
 
 void cluster_actor::run_elsewhere(route_link& link, std::function<void()> step) {
-  const auto job = [step = std::move(step), id = link.id(),
-                    self = caf::actor_cast<cluster_handle>(ctrl())] {
-    step();
-    caf::anon_send(self, handshake_stepped{id});
-  };
-  if (!parts_.handshakes->run(job)) job(); // better late than never
+  parts_.workers->run_step(ctrl(), link.id(), std::move(step));
 }
 
 void cluster_actor::on_open(route_link& link) {
@@ -275,6 +228,17 @@ void cluster_actor::tell_change() {
   view->clients.met_others = met_clients_ && advertises;
   view->websocket.met_others = met_websocket_ && advertises;
   parts_.on_change(view);
+  if (!parts_.listeners.on_peers) return;
+  std::vector<peer_info> peers;
+  for (const auto& [id, peer] : topology_.peers().all())
+    if (!peer.slots.empty()) peers.push_back(peer.info);
+  parts_.listeners.on_peers(self.cluster, std::move(peers));
+}
+
+void cluster_actor::on_gateway_gossip(const peer_info& about) {
+  if (parts_.listeners.on_gateway) return parts_.listeners.on_gateway(about);
+  log::error("Received information about gateway {} from {}, but gateway is not configured",
+             go_quote(about.gateway), go_quote(about.server_id));
 }
 
 void cluster_actor::log_error(std::string_view text) { log::error("{}", text); }
@@ -289,24 +253,13 @@ login_verdict cluster_actor::authorize(route_link& link, const peer_connect& who
   const tls_context_ptr& context = parts_.rules.tls;
   const config::tls_options* const tls = context ? &context->options() : nullptr;
   const topology_settings& rules = parts_.rules.topology;
-  if (checks_hash(rules, tls)) return check_hash(link.id(), who);
+  if (checks_hash(rules, tls)) return parts_.workers->check_hash(ctrl(), link.id(), rules, who);
   const certificate_identity* const shown = link.tls() ? link.tls()->identity.get() : nullptr;
   if (may_be_route(rules, tls, who, shown)) return login_verdict::accepted;
   if (tls != nullptr && tls->verify_and_map && shown != nullptr)
     link.log_error("The certificate is of " + certificate_map::names_in(*shown)
                    + ", and none of them is the user of cluster { authorization }");
   return login_verdict::refused;
-}
-
-/// Elsewhere, for it would hold up the clients of this reactor.
-login_verdict cluster_actor::check_hash(link_id link, const peer_connect& who) {
-  topology_settings login;
-  login.user = parts_.rules.topology.user;
-  login.pass = parts_.rules.topology.pass;
-  const auto job = [login, who, link, self = caf::actor_cast<cluster_handle>(ctrl())] {
-    caf::anon_send(self, login_checked{link, may_be_route(login, nullptr, who, nullptr)});
-  };
-  return parts_.logins->run(job) ? login_verdict::pending : login_verdict::refused;
 }
 
 void cluster_actor::on_connect(route_link& link, const peer_connect& who) {
@@ -371,7 +324,7 @@ void cluster_actor::on_timer(nanos now) {
   if (now >= refresh_at_) {
     refresh_at_ = now + accounts_interval;
     parts_.directory->refresh();
-    if (slot_ != UINT32_MAX) home().rewatch(slot_, EPOLLIN);
+    listener_.retry();
   }
   topology_.on_deadline(now);
   arm();
@@ -392,7 +345,7 @@ actor_report_ptr cluster_actor::describe() {
 
 void cluster_actor::stop() {
   if (std::exchange(stopping_, true)) return;
-  if (slot_ != UINT32_MAX) home().unwatch(std::exchange(slot_, UINT32_MAX));
+  listener_.close();
   for (const auto& [id, link] : links_)
     link->end(closed_reason::server_shutdown, {});
   arm();

@@ -16,10 +16,10 @@
 
 #include "actors/cluster/cluster_report.hpp"
 #include "actors/cluster/link_history.hpp"
-#include "actors/cluster/route_dialer.hpp"
+#include "actors/cluster/link_listener.hpp"
+#include "actors/cluster/link_workers.hpp"
 #include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/observe/counters.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/reactor/tls_context.hpp"
@@ -40,33 +40,25 @@ struct cluster_rules {
 };
 using cluster_rules_ptr = std::shared_ptr<const cluster_rules>;
 
+/// The server's gateways and leaf connections hear of the cluster by these. Each may be empty.
+struct cluster_listeners {
+  std::function<void(const std::string& cluster, std::vector<peer_info> peers)> on_peers;
+  std::function<void(const peer_info& about)> on_gateway;
+};
+
 struct cluster_parts {
   cluster_rules rules;
   int listener = -1; // a listening socket, taken over
   links::link_directory_ptr directory;
-  route_dialer* dialer = nullptr;  // outlives the actor
-  wait_pool* handshakes = nullptr; // the same; does the arithmetic of TLS
-  wait_pool* logins = nullptr;     // the same; calculates hashes of passwords
+  link_workers* workers = nullptr; // outlive the actor
+  cluster_listeners listeners;
   /// Hears what clients are to be told whenever servers come or go.
   std::function<void(const cluster_view_ptr&)> on_change;
 };
 
-/// A connection that this server has opened, or why it could not.
-struct dialed_route {
-  link_id link{};
-  std::string address;
-  int fd = -1;
-  std::string failure;
-};
-using dialed_route_ptr = std::shared_ptr<const dialed_route>;
-/// A step of this connection's handshake was done.
-struct handshake_stepped {
-  link_id link{};
-};
-/// The hashed password of a server that has connected was checked.
-struct login_checked {
-  link_id link{};
-  bool accepted = false;
+/// One INFO for each cluster that this server has a gateway to, as gossip for its peers.
+struct connected_gateways {
+  std::vector<peer_info> clusters;
 };
 struct accounts_changed {};
 /// The node takes no more clients and will end: the other servers send theirs elsewhere.
@@ -77,23 +69,20 @@ using cluster_handle =
     caf::typed_actor<caf::reacts_to<dialed_route_ptr>, caf::reacts_to<handshake_stepped>,
                      caf::reacts_to<login_checked>, caf::reacts_to<cluster_rules_ptr>,
                      caf::reacts_to<accounts_changed>, caf::reacts_to<lame_duck_begins>,
-                     caf::reacts_to<stop_cluster>,
+                     caf::reacts_to<connected_gateways>, caf::reacts_to<stop_cluster>,
                      // For the monitoring pages.
                      caf::replies_to<cluster_query>::with<cluster_report_ptr>,
                      caf::replies_to<interest_slice>::with<interest_report_ptr>,
                      caf::replies_to<describe_query>::with<actor_report_ptr>>;
 
 class cluster_actor final : public pinned<cluster_handle::base>,
-                            public io_handler,
+
                             public topology_port,
                             public link_owner {
 public:
   cluster_actor(caf::actor_config& cfg, cluster_parts parts);
-  ~cluster_actor() override;
 
   const char* name() const override { return "cluster"; }
-  /// Servers connect.
-  void on_io(uint32_t events) override;
 
   // topology_port
   void dial(link_id link, const route_address& to) override;
@@ -103,6 +92,7 @@ public:
   void tell(link_id link, const peer_info& other) override;
   void rename_cluster(std::string_view name) override;
   void peers_changed() override { changed_ = true; }
+  void on_gateway_gossip(const peer_info& about) override;
   void log_error(std::string_view text) override;
   uint64_t random(uint64_t bound) override;
 
@@ -126,7 +116,6 @@ private:
   /// `names`: whose certificate the other side has to show, if it was dialed.
   void add_link(link_id id, int fd, const std::string& host, std::vector<std::string> names = {});
   void apply(const cluster_rules& rules);
-  login_verdict check_hash(link_id link, const peer_connect& who);
   peer_connect login(const route_address& to) const;
   void on_dialed(const dialed_route& route);
   void report_failure(const dialed_route& route);
@@ -140,6 +129,7 @@ private:
   static void timer_fired(void* self, nanos now);
 
   cluster_parts parts_;
+  link_listener listener_;
   topology_core topology_;
   link_history history_;
   link_map links_;
@@ -147,7 +137,6 @@ private:
   std::vector<std::unique_ptr<route_link>> over_; // until nobody can call them any more
   timer timer_;
   nanos refresh_at_{};
-  uint32_t slot_ = UINT32_MAX;
   bool changed_ = true;                              // since clients were told of the servers
   bool met_clients_ = false, met_websocket_ = false; // addresses of others, at some time
   bool stopping_ = false;
@@ -156,9 +145,7 @@ private:
 
 } // namespace troupe::cluster
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::dialed_route_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::handshake_stepped)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::login_checked)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::connected_gateways)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::cluster_rules_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::accounts_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::lame_duck_begins)

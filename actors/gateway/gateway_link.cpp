@@ -87,7 +87,10 @@ std::string gateway_link::log_prefix() const {
 
 void gateway_link::log_error(std::string_view text) {
   last_error_ = text;
-  log::error("{} - {}", log_prefix(), text);
+  // The socket's advice on TLS is worded for routes.
+  if (const size_t at = last_error_.find("cluster { tls }"); at != std::string::npos)
+    last_error_.replace(at, std::string_view("cluster").size(), "gateway");
+  log::error("{} - {}", log_prefix(), last_error_);
 }
 
 void gateway_link::on_end(closed_reason why) {
