@@ -1,5 +1,7 @@
 #include "actors/routing/remote_latency.hpp"
 
+#include "protocol/peer/gateway_reply.hpp"
+
 namespace troupe::routing {
 namespace {
 
@@ -36,8 +38,11 @@ void remote_latency::await_part(std::string_view reply, measured_answer_ptr own)
 
 bool remote_latency::deliver(subscription& sub, const message& m) {
   ++sub.delivered;
-  if (const auto part = read_responder_latency(m.payload.substr(m.headers().size())))
-    add(tracking_key(part->account, part->reply), {nullptr, part});
+  const auto part = read_responder_latency(m.payload.substr(m.headers().size()));
+  if (!part) return true;
+  // nats-server names the reply as it crossed the gateway, with the prefix.
+  const auto routed = read_routed_reply(part->reply);
+  add(tracking_key(part->account, routed ? routed->inbox : part->reply), {nullptr, part});
   return true;
 }
 
