@@ -15,10 +15,10 @@ class SuperCluster(ToolCase):
         self.assertIn("1 to 7 nodes", self.cluster("--super", "-n", "8", "--server", server_binary(), code=2).stderr)
 
     def paths_cut_by(self, scenario: str) -> list[str]:
-        """The streams that lose messages to its first fault. All its expectations have to hold."""
+        """The streams that lose messages to its last fault. All its expectations have to hold."""
         self.run_tool("faults", f"{TREE}/deploy/scenarios/{scenario}.toml", "--server", server_binary(), "--out", self.path("report"))
         with open(self.path("report"), encoding="utf-8") as f:
-            return [path["path"] for path in json.load(f)["faults"][0]["paths"] if path["lost"]]
+            return [path["path"] for path in json.load(f)["faults"][-1]["paths"] if path["lost"]]
 
     def test_gateways(self) -> None:
         paths = self.paths_cut_by("gateways")

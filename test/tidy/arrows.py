@@ -34,11 +34,12 @@ ALLOWED = {
     "actors/session": ["actors/routing", "actors/auth", "actors/ocsp"],
     "actors/raft": ["actors/routing", "actors/auth"],
     "actors/links": ["actors/session"],
+    "actors/gateway": ["actors/cluster"],
     "actors/leaf": ["actors/cluster"],
     "actors/cluster": ["actors/links", "actors/raft"],
     "actors/jetstream": ["actors/session", "actors/raft"],
     "actors/system": ["actors/session"],
-    "actors/node": ["actors/jetstream", "actors/leaf", "actors/system"],
+    "actors/node": ["actors/gateway", "actors/jetstream", "actors/leaf", "actors/system"],
     "actors/main": ["actors/node", "http"],
     # The window.
     "http": ["actors/observe", "actors/reactor"],

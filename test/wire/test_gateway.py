@@ -21,6 +21,10 @@ class Handshake(GatewayCase):
                           "gateway_iom": True})
         self.assertEqual(self.client(west).info["cluster"], "west")
 
+    def test_a_port_in_use_ends_the_start(self) -> None:
+        with self.assertRaisesRegex(AssertionError, "(?s)ended with 1 .*Error listening on gateway port"):
+            self.start(config=f'gateway {{ name: west, listen: "{GatewayPort(self, "other").address}" }}')
+
     def test_advertise(self) -> None:
         proxy = GatewayPort(self, "west")
         west = self.member("west", gateway=f'advertise: "{proxy.address}"')

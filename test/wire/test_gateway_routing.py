@@ -1,10 +1,12 @@
 """Messages across gateways, and the pages that show them."""
 
 import json
+import threading
 import time
 
-from harness import hpub, msg, pub, wait_until
+from harness import connect_line, hpub, msg, pub, wait_until
 from harness.gateway_case import ACCOUNTS, GatewayCase, GatewayPort
+from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
 from harness.peer import recent_go_server
 from harness.super_cluster import SuperCluster, body_of
 
@@ -53,6 +55,40 @@ class Routing(SuperCluster):
         watcher.fence()
         receiver.fence()
 
+    def test_an_account_is_fetched_from_another_cluster(self) -> None:
+        operator, account, user = Operator(), Key(ACCOUNT), Key(USER)
+        rest = f"system_account: {operator.system.public}\nauthorization {{ timeout: 30 }}\n"
+        east = self.member("east", more=operator.config((account, operator.account(account)), resolver="{type: full, dir: jwt}") + rest)
+        west = self.member("west", [east], more=operator.config(resolver="{type: cache, dir: jwt}") + rest)
+        for key in (operator.system, account):
+            here, there = self.raw(west), self.raw(east)
+            for client in (here, there):
+                client.send(connect_line(jwt=user_jwt(key, user), sig=user.sign_text(client.read_info()["nonce"]))).fence()
+            self.reaches(here, there, "out")
+            self.reaches(there, here, "back")
+
+    def test_a_mapping_for_one_cluster(self) -> None:
+        rule = 'mappings { in: [{dest: out.west, weight: "100%", cluster: west}, {dest: out.other, weight: "100%"}] }'
+        east = self.member("east", more=rule)
+        sender = self.client(self.member("west", [east], more=rule))
+        receiver = self.subscriber(east, "out.*", sender)
+        sender.send(pub("in"))
+        receiver.expect(msg("out.west", 1))
+
+    def test_a_slow_subscriber_paces_the_publisher_and_keeps_the_link(self) -> None:
+        self.only_troupe()
+        east = self.member("east")
+        west = self.member("west", [east])
+        sender, body = self.client(west), b"x" * 100_000
+        receiver = self.subscriber(east, "flood", sender)
+        flood = threading.Thread(target=lambda: [sender.send(pub("flood", body)) for _ in range(1000)])
+        flood.start()
+        for _ in range(1000):
+            self.assertGreater(len(receiver.read_op()), len(body))
+            time.sleep(0.001)  # the slowness
+        flood.join()
+        self.assertNotIn("Gateway connection closed", west.log())
+
     def test_jetstream_in_another_cluster(self) -> None:
         self.only_troupe()  # nats-server wants a JetStream cluster here
         east = self.member("east", more='jetstream { store_dir: "store" }')
@@ -90,6 +126,23 @@ class Pages(GatewayCase):
         self.assertFalse(east.json("/gatewayz")["outbound_gateways"]["west"]["configured"])
         self.assertEqual(west.json("/gatewayz?gw_name=other")["inbound_gateways"], {})
 
+    def test_gatewayz_lists_many_filters_once(self) -> None:
+        east = self.member("east", more=ACCOUNTS)
+        west = self.member("west", [east], more=ACCOUNTS)
+        subjects = sorted(f"many.{i}" for i in range(2500))
+        for user in "ab":
+            self.reaches(self.login(west, user), self.login(east, user).send("".join(f"SUB {s} {s}\r\n" for s in subjects)), "known")
+        listed = {account["name"]: sorted(s for s in account.get("subscriptions_list", []) if s.startswith("many"))
+                  for account in west.json("/gatewayz?accs=1&subs=1")["outbound_gateways"]["east"]["accounts"]}
+        self.assertTrue(listed["A"] == listed["B"] == subjects)
+
+    def test_healthz_asks_for_the_remotes_of_a_leaf_node(self) -> None:
+        mute = GatewayPort(self, "mute")
+        edge = self.start(config=f'leafnodes {{ remotes: [{{url: "{mute.url()}"}}] }}', monitor=True)
+        status, _, body = edge.http("/healthz?leaf-remotes-connected=1")
+        self.assertEqual((edge.http("/healthz")[0], status, json.loads(body)["error"]),
+                         (200, 503, f'leafnode remote for account "$G" (urls=["{mute.url()}"]) is not connected'))
+
     def test_the_blocks_of_varz_are_those_of_nats_server(self) -> None:
         if not recent_go_server():
             self.skipTest("no recent nats-server")
@@ -106,6 +159,8 @@ class Pages(GatewayCase):
         self.only_troupe()
         west = self.member("west", [GatewayPort(self, "mute")])
         self.joined(west, self.member("east", [west]))
+        self.assertIn("no gateway to mute", west.json("/healthz?details=1")["errors"][0]["error"])
+        self.assertIn(b'"east"', west.http("/metrics")[2])
         (actor,) = [child for child in west.json("/actorz")["root"]["children"] if child["kind"] == "gateways"]
         self.assertEqual([(row["kind"], row["name"].split()[0], row["state"]) for row in actor["children"]],
                          [("outbound gateway", "east", "running"), ("outbound gateway", "mute", "connecting"),
