@@ -186,7 +186,9 @@ bool leaf_actor::kick(uint64_t id) {
 }
 
 void leaf_actor::on_end(leaf_link& link, closed_reason why) {
-  const std::string& peer = link.core().peer().name;
+  std::string peer = link.core().peer().name;
+  std::ranges::replace_if(
+      peer, [](unsigned char c) { return c < ' '; }, '?');
   const bool is_known = link.membership.account && !peer.empty();
   log::info("{} - Leafnode connection closed: {}{}", link.label(), to_text(why),
             is_known ? " - Remote: " + peer : "");

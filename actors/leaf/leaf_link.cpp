@@ -1,5 +1,6 @@
 #include "actors/leaf/leaf_link.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -30,6 +31,9 @@ std::string leaf_link::label() const {
 void leaf_link::log_error(std::string_view text) {
   constexpr size_t longest = 1024, always_logged = 8;
   last_error_ = text.substr(0, longest);
+  // The socket's advice about TLS is worded for routes.
+  if (const size_t at = last_error_.find("cluster { tls }"); at != std::string::npos)
+    last_error_.replace(at, std::string::npos, "its tls block under leafnodes");
   if (++errors_ < always_logged || std::has_single_bit(errors_))
     log::error("{} - {}", label(), last_error_);
 }
@@ -39,11 +43,27 @@ void leaf_link::log_error(std::string_view text) {
 void leaf_link::take_limits(const leaf_rules& rules) {
   write_deadline = rules.options.write_deadline;
   close_when_stuck = rules.options.write_timeout == "close";
-  max_backlog = static_cast<size_t>(rules.server->max_pending);
+  max_backlog =
+      static_cast<size_t>(std::max<int64_t>(rules.server->max_pending, default_max_pending_bytes));
 }
 
 void leaf_link::avoid_double_compression() {
   if (is_websocket() && stages_.websocket()->facts().compression) core_.forgo_compression();
+}
+
+/// nats-server puts S2 around the frames of WebSocket, and not into them.
+void leaf_link::compress(compression_mode how) {
+  if (!is_websocket()) return link_socket::compress(how);
+  const s2_writer::effort effort = how >= compression_mode::s2_better ? s2_writer::effort::better
+                                   : how == compression_mode::s2_fast ? s2_writer::effort::fast
+                                                                      : s2_writer::effort::none;
+  if (s2_below_websocket_ != nullptr) return s2_below_websocket_->set_effort(effort);
+  at_turn_end(); // one INFO may wait, which a fresh socket takes at once
+  if (pending() != 0 || stages_.wants() != 0) return core_.end(closed_reason::write_error, {});
+  std::unique_ptr<transport>& lower = stages_.websocket()->lower();
+  auto stage = make_s2_transport(std::move(lower), {}, effort);
+  s2_below_websocket_ = stage.get();
+  lower = std::move(stage);
 }
 
 void leaf_link::start_accepted(const leaf_rules& rules, caf::resumable* keeper) {
@@ -82,7 +102,9 @@ void leaf_link::on_open() {
 
 void leaf_link::on_stage_failure(const std::string& why) {
   report_verdict();
-  log_error(stages_.doing() + (": " + why));
+  const bool advises_routes =
+      why.find(" routes") != why.npos || why.find("of a cluster") != why.npos;
+  log_error(stages_.doing() + (": " + why.substr(0, advises_routes ? why.rfind("; ") : why.npos)));
 }
 
 leaf_info leaf_link::own_info() {

@@ -119,7 +119,7 @@ private:
 
   // leaf_port
   void close(closed_reason reason) override { link_socket::close(reason); }
-  void compress(compression_mode how) override { link_socket::compress(how); }
+  void compress(compression_mode how) override;
   leaf_info own_info() override;
   void sign(leaf_connect& login, std::string_view nonce) override;
   void authorize(const leaf_connect& who) override { owner_.on_login(*this, who); }
@@ -138,6 +138,7 @@ private:
   leaf_origin origin_;
   leaf_core core_;
   timer tls_delay_;
+  s2_stage* s2_below_websocket_ = nullptr;
   std::string nonce_, last_error_;
   size_t subscriptions_ = 0;
   uint64_t errors_ = 0;

@@ -149,11 +149,7 @@ result<leaf_rules_ptr> make_leaf_rules(const node_policy& policy, uint16_t port)
   rules->settings.compression = leaf_compression(own.compression);
   rules->settings.min_version = own.min_version;
   rules->settings.isolate = own.isolate;
-  if (own.tls && port != 0) {
-    auto tls = make_tls_context(*own.tls, tls_purpose::clients, policy.peers);
-    if (!tls) return tls.error();
-    rules->tls = std::move(*tls);
-  }
+  rules->tls = policy.leaf_tls;
   rules->system_account = policy.system_account;
   rules->client_auth = rules->auth = rules->websocket_auth = policy.auth;
   if (auto logins = own_logins(own)) rules->auth = rules->websocket_auth = std::move(logins);

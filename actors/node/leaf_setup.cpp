@@ -40,6 +40,13 @@ bool has_leafs(const config::server_options& options) {
   return options.leafnodes.port != 0 || !options.leafnodes.remotes.empty();
 }
 
+bool judges_leaf_peers(const config::leaf_options& options) {
+  const auto judges = [](const auto& block) {
+    return block.tls && block.tls->ocsp_peer && block.tls->ocsp_peer->verify;
+  };
+  return judges(options) || std::ranges::any_of(options.remotes, judges);
+}
+
 leaf_service::leaf_service() : inside_(std::make_unique<inside>()) {}
 
 leaf_service::~leaf_service() {

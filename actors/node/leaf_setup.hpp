@@ -19,6 +19,8 @@ class link_directory;
 
 /// Whether leaf nodes connect to the node, or it has remotes.
 bool has_leafs(const config::server_options& options);
+/// Whether the listener or a remote has certificates checked by OCSP.
+bool judges_leaf_peers(const config::leaf_options& options);
 
 /// The node's leaf connections. Belongs to the thread that has the node. Without a listener and
 /// remotes it has no socket and no thread, and waits for a reload that brings the first remote.

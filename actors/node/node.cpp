@@ -142,8 +142,14 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
     if (!tls) return tls.error();
     policy->monitor_tls = std::move(*tls);
   }
+  if (options.leafnodes.tls && options.leafnodes.port != 0) {
+    auto tls = make_tls_context(*options.leafnodes.tls, tls_purpose::clients, peers);
+    if (!tls) return tls.error();
+    policy->leaf_tls = std::move(*tls);
+  }
   auto staples = staple_watch::prepare(
-    options, {policy->tls, policy->websocket ? policy->websocket->tls : nullptr, policy->monitor_tls}, stops.get_token());
+    options, {policy->tls, policy->websocket ? policy->websocket->tls : nullptr, policy->monitor_tls, policy->leaf_tls},
+    stops.get_token());
   if (stops.stop_requested()) return error{errc::unavailable, "the server is stopping"};
   if (!staples) return staples.error();
   policy->staples = std::move(*staples);
@@ -265,7 +271,7 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
 /// The certificates of the policy that is in force now are watched, those of the one before no more;
 /// and what is known of clients' is kept as it says.
 void node::parts::watch_certificates(const node_policy& policy) {
-  if (policy.judges_peers()) peers->obey(policy.options->ocsp_cache);
+  if (policy.judges_peers() || judges_leaf_peers(policy.options->leafnodes)) peers->obey(policy.options->ocsp_cache);
   if (staples) staples->stop();
   staples = policy.staples;
   if (staples) staples->start([root = root] { caf::anon_send(root, signal_event{SIGINT}); });

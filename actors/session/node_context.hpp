@@ -38,6 +38,7 @@ struct node_policy {
   tls_context_ptr tls;         // of clients; nullptr: they come without
   std::shared_ptr<const websocket_policy> websocket;  // nullptr: no such listener
   tls_context_ptr monitor_tls;  // of HTTPS for the monitoring pages; nullptr: they have none
+  tls_context_ptr leaf_tls;     // of the listener for leaf nodes; nullptr: it has none
   std::shared_ptr<staple_watch> staples;  // of the certificates above; nullptr: none is stapled
   std::shared_ptr<peer_verifier> peers;   // whom tls blocks with ocsp_peer ask about clients
   std::string system_account;  // empty: there is none

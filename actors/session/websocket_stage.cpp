@@ -99,6 +99,7 @@ public:
   const tls_session* tls() const override { return lower_->tls(); }
   websocket_stage* websocket() override { return this; }
   const upgrade_facts& facts() const override { return facts_; }
+  std::unique_ptr<transport>& lower() override { return lower_; }
   void close() override { lower_->close(); }
   int fd() const override { return lower_->fd(); }
 

@@ -24,6 +24,8 @@ class websocket_stage : public transport {
 public:
   /// What the upgrade told about the client; once `handshake` said ok.
   virtual const websocket::upgrade_facts& facts() const = 0;
+  /// The stage below, for a leaf connection that puts S2 there.
+  virtual std::unique_ptr<transport>& lower() = 0;
   /// All has been written: now the close frame, unless one was sent. Before the upgrade, nothing.
   virtual void say_goodbye(uint16_t code, std::string_view text) = 0;
 };

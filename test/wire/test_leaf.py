@@ -148,7 +148,7 @@ class Reload(LeafCase):
 
     @troupe_only
     def test_the_first_remote_carries_the_interest_from_before(self) -> None:
-        hub, spoke = self.hub(), self.spoke()
+        hub, spoke = self.hub(), self.spoke(more="reactors: 1")
         early = self.client(spoke).send("SUB early 1\r\n").fence()
         change(spoke, "remotes: [", "remotes: [" + remote(hub))
         wait_until(lambda: "early" in interest(hub), "the interest")

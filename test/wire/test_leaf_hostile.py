@@ -105,6 +105,23 @@ class AtTheHub(LeafCase):
         self.assertIn(b"Permissions Violation", peer.send("LMSG x 0\r\n\r\n" * 2).wait_closed())
         self.watcher.expect("MSG x 2 0\r\n\r\n")
 
+    def test_a_name_forges_no_line_of_the_log(self) -> None:
+        self.stranger().join(name="x\n[1] forged").close()
+        self.target.wait_log("forged")
+        self.assertNotIn("\n[1] forged", self.target.log())
+
+    def test_a_leaf_node_that_reads_nothing_is_closed_on_request(self) -> None:
+        hub = self.hub('write_deadline: "100ms", write_timeout: close')
+        self.leaf_peer(hub).join().send("LS+ x\r\n").read_to_fence()
+        self.client(hub).send(pub("x", b"-" * 1_000_000) * 20).fence()
+        hub.wait_log("Slow Consumer (Write Deadline)")
+
+    def test_a_leaf_node_that_reads_nothing_stops_no_publisher(self) -> None:
+        self.member().send("LS+ flood\r\n").read_to_fence()
+        for _ in range(100):
+            self.watcher.send(pub("flood", b"-" * 1_000_000))
+        self.target.wait_log("dropped")
+
     def test_a_stranger_that_says_nothing(self) -> None:
         self.assertIn(b"Authentication Timeout", self.leaf_peer(self.hub("authorization { timeout: 0.1 }")).wait_closed())
 
@@ -130,7 +147,9 @@ class AtTheSpoke(LeafCase):
 
     def test_it_drops_what_it_denies(self) -> None:
         client = self.client(self.target).send("SUB > 1\r\n").fence()
-        self.welcomed().send("LMSG secret.x 0\r\n\r\nLMSG $KV.b.k 0\r\n\r\nLMSG x 0\r\n\r\n")
+        hub = self.welcomed()
+        hub.line_with("LS+ >")
+        hub.send("LMSG secret.x 0\r\n\r\nLMSG $KV.b.k 0\r\n\r\nLMSG x 0\r\n\r\n")
         client.expect("MSG x 1 0\r\n\r\n")
 
     def test_the_requester_gets_the_name_of_its_account_at_the_hub(self) -> None:

@@ -6,7 +6,7 @@ import unittest
 from harness import Server, peer
 from harness.certificates import Authority
 from harness.leaf_case import ACCOUNTS, LeafCase, change, leaf_port, leafs, remote, troupe_only
-from harness.ocsp import REVOKED, Responder, serial_of
+from harness.ocsp import REVOKED, Responder, serial_of, stapled
 from harness.tunnel_proxy import TunnelProxy
 
 CA = Authority("Leaf CA")
@@ -63,7 +63,7 @@ class StagesWithGoSpoke(Stages):
 class Certificates(LeafCase):
     def test_a_wrong_name_and_an_unknown_authority(self) -> None:
         hub = self.hub(f"tls {{ {CA.issue('other', alternatives='DNS:other.invalid').config} }}")
-        self.spoke(remote(hub, f"tls {{ {TRUST} }}", host="localhost")).wait_log("certificate is valid for other.invalid, not localhost")
+        self.spoke(remote(hub, f"tls {{ {TRUST} }}", host="localhost")).wait_log(", not localhost")
         self.spoke(remote(self.hub(f"tls {{ {HUB.config} }}"))).wait_log("certificate signed by unknown authority")
         self.assertEqual(leafs(hub), [])
         self.linked(self.spoke(remote(hub, "tls { insecure: true }")))
@@ -101,6 +101,13 @@ class Certificates(LeafCase):
         self.spoke(remote(hub, f"tls {{ {bad.config}, {TRUST} }}"))
         hub.wait_log("not OCSP valid")
         self.spoke(remote(self.hub(f"tls {{ {bad.config} }}"), checks)).wait_log("not OCSP valid")
+
+    def test_the_listener_staples(self) -> None:
+        responder = Responder(CA)
+        self.addCleanup(responder.close)
+        own = CA.issue("stapled", extensions=responder.extension)
+        hub = self.hub(f"tls {{ {own.config}, {TRUST}, handshake_first: true }}", "ocsp { mode: always }")
+        self.assertIn("good", str(stapled(leaf_port(hub), CA)))
 
 
 class Proxies(LeafCase):

@@ -114,6 +114,19 @@ class Clusters(LeafCase):
         for receiver in receivers:
             receiver.fence()
 
+    def count_until(self, least: int, sender: RawClient, members: list[RawClient]) -> int:
+        """A server may pass a queue group's message to a peer, where it arrives behind the mark."""
+        seen: list[str] = []
+
+        def enough() -> bool:
+            before = len(seen)
+            for more in self.arrivals(sender, [], *members):
+                seen.extend(more)
+            return len(seen) == before >= least
+
+        wait_until(enough, f"{least} messages")
+        return len(seen)
+
     def two_uplinks(self, apart: bool) -> list[Server]:
         hub = self.hub(more=self.cluster("core"))
         other = self.hub(more=self.cluster("core", hub))
@@ -132,7 +145,8 @@ class Clusters(LeafCase):
         for sender in (self.client(hub), self.client(edge[0])):
             for member in members:
                 self.listen(sender, member, "work q")
-            self.assertEqual(sum(map(len, self.arrivals(sender, ["work"] * 50, *members))), 50)
+            sender.send(pub("work") * 50)
+            self.assertEqual(self.count_until(50, sender, members), 50)
 
     def test_a_hub_that_dials(self) -> None:
         edge = self.hub()
