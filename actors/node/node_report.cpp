@@ -63,6 +63,9 @@ result<observe::actor_snapshot> node::actors(bool with_connections) {
   self->request(p_->root, answer_within, describe_query{})
       .receive([&](const actor_report_ptr& r) { tree = *r; },
                [&](const caf::error& e) { tree = no_answer(e, *p_->system); });
+  // Without leaf nodes in the configuration, their actor only waits for a reload.
+  if (tree && !has_leafs(*options()))
+    std::erase_if(tree->children, [](const auto& child) { return child.kind == "leafnodes"; });
   if (!tree || !with_connections) return tree;
   auto connections = gather_actors(*p_->system, p_->hubs, described_connections);
   if (!connections) return connections.error();
