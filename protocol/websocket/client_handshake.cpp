@@ -1,7 +1,8 @@
 #include "protocol/websocket/client_handshake.hpp"
 
+#include <algorithm>
+
 #include "protocol/base64.hpp"
-#include "protocol/client/go_quote.hpp"
 
 namespace troupe::websocket {
 namespace {
@@ -9,7 +10,9 @@ namespace {
 /// "200 OK"; empty: the answer is no HTTP.
 std::string_view status_in(std::string_view head) {
   constexpr size_t version_bytes = sizeof "HTTP/1.1", longest = 100;
-  const std::string_view line = head.substr(0, head.find(crlf));
+  const std::string_view line = head.substr(
+      0, static_cast<size_t>(std::ranges::find_if(head, [](unsigned char c) { return c < ' '; })
+                             - head.begin()));
   if (!line.starts_with("HTTP/1.") || line.size() < version_bytes) return {};
   return line.substr(version_bytes, longest);
 }
@@ -31,7 +34,7 @@ std::string tunnel_request(const std::string& target, const std::string& user,
 
 result<void> judge_tunnel_answer(std::string_view head) {
   if (has_status(head, "200")) return {};
-  return error{errc::malformed, "proxy CONNECT failed: " + go_quote(status_in(head))};
+  return error{errc::malformed, "proxy CONNECT failed: " + std::string(status_in(head))};
 }
 
 std::string upgrade_request(const upgrade_offer& offer) {
@@ -47,7 +50,7 @@ std::string upgrade_request(const upgrade_offer& offer) {
 
 result<upgrade_facts> judge_upgrade_answer(std::string_view head, const upgrade_offer& offer) {
   const error invalid{errc::malformed,
-                      "invalid websocket connection, status " + go_quote(status_in(head))};
+                      "invalid websocket connection, status " + std::string(status_in(head))};
   if (!has_status(head, "101") || head.find(crlf) == head.npos) return invalid;
   // Headers have one grammar in requests and answers.
   size_t scanned = 0;

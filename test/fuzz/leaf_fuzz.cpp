@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "actors/leaf/leaf_core.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/peer/leaf_request_info.hpp"
 #include "protocol/peer/leaf_url.hpp"
