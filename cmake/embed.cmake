@@ -1,6 +1,8 @@
 # cmake -DFOLDER=http/ui -DOUT=ui_files.cpp -P embed.cmake: the dashboard's files as one source file.
 set(text "#include \"http/ui_files.hpp\"\n\nnamespace troupe::http {\n\nnamespace {\n\nconstexpr ui_file files[] = {\n")
-foreach(entry "index.html|/ui|text/html" "app.js|/ui/app.js|text/javascript" "style.css|/ui/style.css|text/css")
+file(GLOB scripts RELATIVE ${FOLDER} ${FOLDER}/*.js)
+list(TRANSFORM scripts REPLACE ".+" "\\0|/ui/\\0|text/javascript")
+foreach(entry "index.html|/ui|text/html" "style.css|/ui/style.css|text/css" ${scripts})
   string(REPLACE "|" ";" parts "${entry}")
   list(GET parts 0 name)
   list(GET parts 1 path)
