@@ -168,14 +168,14 @@ class Own(Pages, ClusterCase):
         self.assertEqual((link["name"], link["restarts"]), (name, 1))
         self.assertEqual(self.metric(second, "troupe_route_losses"), {(("peer", name),): 1})
 
-    @unittest.skipIf(browser.find() is None, "no Chromium on this machine (apt-get install chromium)")
     def test_the_dashboard_lists_the_links(self) -> None:
+        browser.require()
         server = self.one()
         self.route_by_hand(server, name=HOSTILE)
         with browser.Browser() as page:
             page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
             page.value("document.getElementById('tab-cluster').click()")
-            page.wait(f"document.getElementById('table').tBodies[0].innerText.includes({json.dumps(HOSTILE)})", "the other server")
+            page.shows("#table", HOSTILE)
             self.assertEqual(page.value("document.querySelectorAll('td img').length"), 0)
             self.assertEqual(page.events, [])
 

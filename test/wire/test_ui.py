@@ -1,9 +1,7 @@
 """The dashboard at /ui: its headers, and in a headless Chromium what an operator sees. The screenshots stay in the folder
 of the binary, as ui-*.png."""
 
-import base64
 import json
-import os
 import unittest
 
 from harness import Server, WireCase, browser, pub, server_binary
@@ -47,17 +45,10 @@ class Dashboard(UiCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        if not browser.find():
-            raise unittest.SkipTest("no Chromium on this machine (apt-get install chromium)")
-
-    def shoot(self, page, name):
-        path = os.path.join(os.path.dirname(server_binary()), f"ui-{name}.png")
-        with open(path, "wb") as f:
-            f.write(base64.b64decode(page.screenshot()))
-        self.assertGreater(os.path.getsize(path), 10000)
+        browser.require()
 
     def test_connections_come_and_go(self):
-        table = "document.getElementById('table').tBodies[0].innerText"
+        table = "(document.querySelector('#table tbody')?.innerText ?? '')"
         tile = "document.querySelector('#tile-connections b').textContent"
         with browser.Browser() as page:
             page.open(f"http://127.0.0.1:{self.server.monitor_port}/ui")
@@ -68,24 +59,26 @@ class Dashboard(UiCase):
             a = self.client(name="first-of-two", lang="py", version="1", user="a", **{"pass": "p"})
             b = self.client(name=HOSTILE, lang="<b>", user="b", **{"pass": "p"})
             a.send("SUB orders.* q 1\r\nSUB orders.new 2\r\n").fence()
-            page.wait(f"{table}.includes('first-of-two') && {tile} === '{there + 2}'", "both connections")
-            page.wait(f"{table}.includes({json.dumps(HOSTILE)})", "the hostile name as text")
-            self.assertEqual(page.value("document.querySelectorAll('td img, td script').length"), 0)
+            page.wait(f"{tile} === '{there + 2}'", "both connections")
             b.send(pub("orders.new", "x" * 1000) * 200).fence()
             self.client(name="watcher", user="a", **{"pass": "p"}).send("SUB > 1\r\n").fence()
             a.send(pub("orders.new", "y" * 100) * 300).read_to_fence()
             page.wait("document.querySelector('#tile-in_msgs b').textContent.match(/^[1-9]/) !== null", "a rate")
-            self.shoot(page, "connections")
+            page.save("overview")
+            page.follow("Connections")
+            page.shows("#table", "first-of-two", HOSTILE)
+            self.assertEqual(page.value("document.querySelectorAll('td img, td script').length"), 0)
+            page.save("connections")
             page.value("document.getElementById('tab-subjects').click()")
             page.wait(f"{table}.includes('orders.new') && {table}.includes('orders.*')", "subjects")
-            self.shoot(page, "subjects")
+            page.save("subjects")
             page.value("document.getElementById('tab-accounts').click()")
             page.wait(f"/^A\\s+2\\s/m.test({table}) && /^B\\s+1\\s/m.test({table})", "accounts")
             page.value("document.getElementById('tab-actors').click()")
             page.wait(f"{table}.includes('running') && {table}.includes('listener')", "actors")
-            self.shoot(page, "actors")
+            page.save("actors")
             page.value("document.getElementById('tab-slow').click()")
-            page.wait("document.getElementById('note').textContent.includes('closed for it')", "slow consumers")
+            page.shows("#view", "closed for it")
             page.value("document.getElementById('tab-connections').click()")
             a.close()
             page.wait(f"!{table}.includes('first-of-two') && {table}.includes('watcher')", "its end")
@@ -93,7 +86,7 @@ class Dashboard(UiCase):
 
     def test_streams_and_consumers(self) -> None:
         server = self.start("-js", "-sd", "{dir}", monitor=True)
-        a, table = Asker(self, server), "document.getElementById('table').tBodies[0].innerText"
+        a, table = Asker(self, server), "(document.querySelector('#table tbody')?.innerText ?? '')"
         a.create("ORDERS", subjects=["orders.*"])
         a.create("<img&amp;", subjects=["<img/src=x/onerror=alert(1)>"], storage="memory")
         for _ in range(12):
@@ -104,9 +97,52 @@ class Dashboard(UiCase):
             for tab, texts in [("streams", ["<img&amp;", "onerror=alert(1)>", "limits\t12"]), ("consumers", ["<b&lt;\tORDERS", "\t12"])]:
                 page.value(f"document.getElementById('tab-{tab}').click()")
                 page.wait(f"{json.dumps(texts)}.every((text) => {table}.includes(text))", tab)
-                self.assertEqual(page.value("document.querySelectorAll('td *').length"), 0)
-                self.shoot(page, tab)
+                self.assertEqual(page.value("document.querySelectorAll('td :not(a)').length"), 0)
+                page.save(tab)
+            page.follow("ORDERS")
+            page.shows("#view", "Stream ORDERS", "12 messages", "<b&lt;")
             self.assertEqual(page.events, [])
+
+    def test_search_details_and_copy_by_keyboard_on_a_phone(self) -> None:
+        server = self.start(config=ACCOUNTS, monitor=True)
+        with browser.Browser() as page:
+            page.emulate(390, 844, "dark")
+            page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
+            page.shows("#welcome", f"nats -s nats://127.0.0.1:{server.port} sub", "requires a login")
+            page.save("phone-empty")
+            for name in [*map(str, range(101)), "Needle" + HOSTILE]:
+                last = self.client(server, name=name, user="a", **{"pass": "p"})
+            last.send("SUB <i>?a&b=#c 1\r\n").fence()
+            page.press("/")
+            page.shows("#view", "1\u2013100 of 102")
+            page.save("phone-list")
+            page.press(*"needle")
+            page.shows("#view", "1\u20131 of 1")
+            page.follow("Needle")
+            page.shows("dl", HOSTILE)
+            page.follow("Copy")
+            page.shows("#toast", "Copied")
+            page.save("phone-details")
+            self.assertLessEqual(page.value("document.documentElement.scrollWidth"), 390)
+            page.follow("<i>")
+            page.shows("#view", "Subject <i>?a&b=#c", "1 of 1")
+            page.press("3")
+            page.shows("#table tbody tr:first-child", "<i>", "\tA\t")
+            page.shows("#table tbody tr:last-child", "$SYS")
+            page.value("location.hash = 'account?acc=A'")
+            page.shows("#view", "Account A", "102")
+            self.assertEqual((page.value("document.querySelectorAll('main img, main i, main script').length"), page.events), (0, []))
+
+    def test_history_outlives_the_page_for_an_hour(self) -> None:
+        url = f"http://127.0.0.1:{self.server.monitor_port}/ui"
+        with browser.Browser() as page:
+            page.open(url + "/style.css")
+            page.value("""localStorage['troupe-history:/ui'] = JSON.stringify(Array.from({length: 420}, (_, i) =>
+                ({time: Date.now() - (420 - i) * 1e4, in_msgs: i < 50 ? 9e6 : 2500 + 900 * Math.sin(i / 20), out_msgs: 5e3 + i})))""")
+            page.open(url + "#overview?minutes=60")
+            page.wait("document.querySelector('svg')?.textContent.startsWith('03\u00a0k6\u00a0k')", "an axis for the last hour")
+            self.assertLess(page.value("JSON.parse(localStorage['troupe-history:/ui']).length"), 370)
+            page.save("history")
 
     def test_says_when_the_server_is_gone(self):
         server = Server(monitor=True)

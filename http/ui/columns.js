@@ -1,0 +1,152 @@
+// The columns of each kind of thing, with the links to its details.
+import { bytes, count, moment, percent, whole } from "./format.js";
+
+/**
+ * @import {Account, Actor, Connection, Consumer, Link, Peer, Route, Stream, Subscription, Traffic} from "./api.js"
+ * @import {Column} from "./table.js"
+ * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number}} Subject
+ */
+
+const backlogBytes = 1024 * 1024;
+
+/** @type {Column<{account?: string}>} */
+const account = { title: "Account", value: (r) => r.account, to: (r) => ["account", { acc: r.account }] };
+
+/** @type {Column<{pending_bytes: number}>} */
+const pending = { title: "Pending", value: (r) => r.pending_bytes, format: bytes, hot: (r) => r.pending_bytes > backlogBytes, order: "pending" };
+
+/** @type {Column<Partial<Traffic>>[]} */
+const traffic = [
+  { title: "Msgs in", value: (r) => r.in_msgs, format: count, order: "msgs_from" },
+  { title: "Msgs out", value: (r) => r.out_msgs, format: count, order: "msgs_to" },
+  { title: "Bytes in", value: (r) => r.in_bytes, format: bytes, order: "bytes_from" },
+  { title: "Bytes out", value: (r) => r.out_bytes, format: bytes, order: "bytes_to" },
+];
+
+/** @type {Column<Connection>[]} */
+const client = [
+  { title: "Id", value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid }], order: "cid" },
+  { title: "Name", value: (c) => c.name ?? [c.lang, c.version].join(" ").trim(), to: (c) => ["connection", { cid: c.cid }] },
+  { title: "Address", value: (c) => `${c.ip}:${c.port}` },
+  { title: "Account", value: (c) => c.name_tag ?? c.account ?? "$G", to: (c) => ["account", { acc: c.account ?? "$G" }] },
+  { title: "User", value: (c) => c.authorized_user },
+];
+
+/** @type {Column<Connection>[]} */
+export const connections = [...client,
+  { title: "Subs", value: (c) => c.subscriptions, format: whole, order: "subs" }, pending, ...traffic,
+  { title: "RTT", value: (c) => c.rtt, order: "rtt" },
+  { title: "Idle", value: (c) => c.idle, order: "idle" },
+  { title: "Up", value: (c) => c.uptime, order: "uptime" },
+];
+
+/** @type {Column<Connection>[]} */
+export const closedConnections = [...client,
+  { title: "State", value: (c) => c.reason ?? "open", wrap: true, order: "reason" },
+  { title: "Closed", value: (c) => c.stop && moment(c.stop), order: "stop" }, pending,
+  { title: "Stalls", value: (c) => c.stalls ?? 0, format: whole }, traffic[1],
+  { title: "Up", value: (c) => c.uptime, order: "uptime" },
+];
+
+/** @type {Column<{account?: string, subject: string}>} */
+const subject = { title: "Subject", value: (s) => s.subject, wrap: true, to: (s) => ["subject", { acc: s.account, name: s.subject }] };
+
+/** @type {Column<Subject>[]} */
+export const subjects = [subject, account,
+  { title: "Subscriptions", value: (s) => s.subscribers, format: whole },
+  { title: "Queue groups", value: (s) => [...s.queues].join(", ") },
+  { title: "Delivered", value: (s) => s.msgs, format: count },
+];
+
+/** @type {Column<Subscription>[]} */
+export const subscriptions = [subject,
+  { title: "Queue group", value: (s) => s.qgroup },
+  { title: "Connection", value: (s) => s.cid, to: (s) => ["connection", { cid: s.cid }] },
+  { title: "Sid", value: (s) => s.sid },
+  { title: "Delivered", value: (s) => s.msgs, format: count },
+];
+
+/** @type {Column<Account>[]} */
+export const accounts = [
+  { title: "Account", value: (a) => a.name || a.acc, to: (a) => ["account", { acc: a.acc }] },
+  { title: "Connections", value: (a) => a.conns, format: whole, to: (a) => ["connections", { acc: a.acc }] },
+  { title: "Leaf nodes", value: (a) => a.leafnodes, format: whole },
+  { title: "Subscriptions", value: (a) => a.num_subscriptions, format: whole, to: (a) => ["subjects", { acc: a.acc }] },
+  { title: "Msgs in", value: (a) => a.received.msgs, format: count },
+  { title: "Msgs out", value: (a) => a.sent.msgs, format: count },
+  { title: "Bytes in", value: (a) => a.received.bytes, format: bytes },
+  { title: "Bytes out", value: (a) => a.sent.bytes, format: bytes },
+  { title: "Slow consumers", value: (a) => a.slow_consumers, format: whole, hot: (a) => a.slow_consumers },
+];
+
+/** @type {Column<Stream>[]} */
+export const streams = [
+  { title: "Stream", value: (s) => s.name, to: (s) => ["stream", { acc: s.account, name: s.name }] }, account,
+  { title: "State", value: (s) => (s.offline ? `offline: ${s.offline}` : "running"), hot: (s) => s.offline },
+  { title: "Subjects", value: (s) => s.config?.subjects?.join(", ") },
+  { title: "Storage", value: (s) => s.config?.storage },
+  { title: "Retention", value: (s) => s.config?.retention },
+  { title: "Messages", value: (s) => s.state?.messages, format: whole },
+  { title: "Bytes", value: (s) => s.state?.bytes, format: bytes },
+  { title: "First", value: (s) => s.state?.first_seq, format: whole },
+  { title: "Last", value: (s) => s.state?.last_seq, format: whole },
+  { title: "Consumers", value: (s) => s.state?.consumer_count, format: whole },
+];
+
+/** @type {Column<Consumer>[]} */
+export const consumers = [
+  { title: "Consumer", value: (c) => c.name, wrap: true },
+  { title: "Stream", value: (c) => c.stream_name, to: (c) => ["stream", { acc: c.account, name: c.stream_name }] }, account,
+  { title: "Mode", value: (c) => (c.config.deliver_subject ? "push" : "pull") + (c.paused ? ", paused" : "") },
+  { title: "Filter", value: (c) => c.config.filter_subject ?? c.config.filter_subjects?.join(", ") },
+  { title: "Unprocessed", value: (c) => c.num_pending, format: whole },
+  { title: "Awaiting ack", value: (c) => c.num_ack_pending, format: whole, hot: (c) => c.num_ack_pending === c.config.max_ack_pending },
+  { title: "Redelivered", value: (c) => c.num_redelivered, format: whole, hot: (c) => c.num_redelivered },
+  { title: "Pulls", value: (c) => c.num_waiting, format: whole },
+  { title: "Ack floor", value: (c) => c.ack_floor.stream_seq, format: whole },
+];
+
+/** @type {Column<Link>[]} */
+export const links = [
+  { title: "Peer", value: (l) => l.peer, to: (l) => ["link", { name: l.peer }] },
+  { title: "Kind", value: (l) => l.kind },
+  { title: "State", value: (l) => l.state, hot: (l) => l.state === "down" },
+  { title: "Address", value: (l) => l.address }, account,
+  { title: "RTT", value: (l) => l.rtt }, pending, ...traffic,
+  { title: "Lost", value: (l) => l.losses, format: whole, hot: (l) => l.losses },
+  { title: "Last error", value: (l) => l.last_error, wrap: true },
+  { title: "Up", value: (l) => l.uptime },
+];
+
+/** @type {Column<Route>[]} */
+export const routes = [
+  { title: "Id", value: (r) => r.rid },
+  { title: "Address", value: (r) => `${r.ip}:${r.port}` },
+  { title: "Opened by", value: (r) => (r.did_solicit ? "this server" : "the peer") }, account,
+  { title: "RTT", value: (r) => r.rtt },
+  { title: "Subs", value: (r) => r.subscriptions, format: whole },
+  { title: "Pending", value: (r) => r.pending_size, format: bytes }, ...traffic,
+  { title: "Up", value: (r) => r.uptime },
+];
+
+/** @type {Column<Peer>[]} */
+export const nodes = [
+  { title: "Server", value: (n) => n.server_name, to: (n) => ("peers" in n ? ["overview", {}] : ["link", { name: n.server_name }]) },
+  { title: "Status", value: (n) => n.status, hot: (n) => n.status !== "ok" && n.status !== "up" },
+  { title: "Problems", value: (n) => Object.keys(n.problem_counts ?? {}).join(", ").replaceAll("_", " "), wrap: true },
+  { title: "Connections", value: (n) => n.connections, format: whole },
+  { title: "Subs", value: (n) => n.subscriptions, format: whole }, ...traffic,
+  { title: "CPU", value: (n) => n.cpu, format: percent },
+  { title: "Memory", value: (n) => n.mem, format: bytes },
+];
+
+/** @type {Column<Actor>[]} */
+export const actors = [
+  { title: "Name", value: (a) => a.name, wrap: true },
+  { title: "Kind", value: (a) => a.kind },
+  { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
+  { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
+  { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
+  { title: "Last error", value: (a) => a.last_error, wrap: true },
+  { title: "Up", value: (a) => a.uptime },
+];

@@ -1,0 +1,109 @@
+// The views of one thing: its problems, its facts with whole keys, and what belongs to it.
+import * as api from "./api.js";
+import * as columns from "./columns.js";
+import { badge, copyable, el, facts, link, note } from "./dom.js";
+import { bytes, moment, shortKey, whole } from "./format.js";
+import { streamsPause } from "./lists.js";
+import { problemsOf } from "./problems.js";
+import { listing, pageSize, table } from "./table.js";
+
+/** @import {Load} from "./lists.js" */
+
+/** @param {import("./dom.js").Child} text */
+const heading = (text) => el("h2", {}, text);
+
+/** @param {number} msgs @param {number} size */
+const volume = (msgs, size) => `${whole(msgs)} messages, ${bytes(size)}`;
+
+/** @param {string | undefined} acc */
+const accountLink = (acc) => acc && link(acc, "account", { acc });
+
+/** @type {Load} */
+export async function connection(place) {
+  const cid = Number(place.params.cid);
+  const top = [heading(`Connection ${place.params.cid}`), problemsOf(place.status, (p) => p.cid === cid)];
+  const [c] = cid > 0 ? (await api.connections({ cid, state: "any", subs: "detail" })).rows : [];
+  if (!c) return { nodes: [...top, note("No such client: it is a part of the server, or it closed too long ago.")] };
+  const acc = c.account ?? "$G";
+  const subs = (c.subscriptions_list_detail ?? []).map((s) => ({ ...s, account: acc }));
+  return {
+    nodes: [...top, heading("Client"), facts([
+      ["State", c.stop ? `closed at ${moment(c.stop)}: ${c.reason}` : badge("open", "ok")],
+      ["Name", copyable(c.name)], ["Library", [c.lang, c.version].join(" ").trim()], ["Address", copyable(`${c.ip}:${c.port}`)],
+      ["Transport", c.type + (c.tls_version ? `, TLS ${c.tls_version}` : "")],
+      ["Account", accountLink(acc)], ["User", copyable(c.authorized_user)], ["Issuer", copyable(c.issuer_key)],
+      ["Connected", `${moment(c.start)} (${c.uptime})`], ["Idle", c.idle], ["Round trip", c.rtt],
+      ["Published", volume(c.in_msgs, c.in_bytes)], ["Delivered", volume(c.out_msgs, c.out_bytes)],
+      ["Pending", bytes(c.pending_bytes)], ["Publisher stalls", c.stalls]]),
+    heading("Subscriptions"), ...listing(columns.subscriptions, subs, place)],
+    pauseMs: subs.length,
+  };
+}
+
+/** @type {Load} */
+export async function account({ params: { acc = "$G" }, status }) {
+  const [all, clients, streams] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }), api.streams({ acc })]);
+  const a = all.find((one) => one.acc === acc);
+  if (!a) return { nodes: [heading(`Account ${acc}`), note("This server has no such account.")] };
+  return {
+    nodes: [heading(`Account ${shortKey(a.name || acc)}`), problemsOf(status, (p) => p.account === acc), heading("Usage"), facts([
+      ["Id", copyable(acc)], ["Connections", link(whole(a.conns), "connections", { acc })], ["Leaf nodes", a.leafnodes],
+      ["Subscriptions", link(whole(a.num_subscriptions), "subjects", { acc })], ["Streams", link(whole(streams.length), "streams", { acc })],
+      ["Published", volume(a.received.msgs, a.received.bytes)], ["Delivered", volume(a.sent.msgs, a.sent.bytes)],
+      ["Slow consumers", a.slow_consumers]]),
+    heading(clients.total > pageSize ? `First ${pageSize} connections` : "Connections"), table(columns.connections, clients.rows),
+    ...(streams.length > 0 ? [heading("Streams"), table(columns.streams, streams)] : [])],
+    pauseMs: status.connections + 10 * all.length + streamsPause(status),
+  };
+}
+
+/** @type {Load} */
+export async function subject(place) {
+  const { acc, name } = place.params;
+  const { rows, total } = await api.subscriptions({ acc, search: name });
+  return {
+    nodes: [heading(`Subject ${name}`), facts([["Subject", copyable(name)], ["Account", accountLink(acc)]]), heading("Subscriptions"),
+      ...listing(columns.subscriptions, rows.filter((s) => s.subject === name), place),
+      total > rows.length && note(`From the first ${whole(rows.length)} of ${whole(total)} similar subscriptions.`)],
+    pauseMs: place.status.subscriptions,
+  };
+}
+
+/** @type {Load} */
+export async function stream(place) {
+  const { acc, name } = place.params;
+  const top = [heading(`Stream ${name}`), problemsOf(place.status, (p) => p.account === acc && p.stream === name)];
+  const s = (await api.streams({ acc, consumers: 1 })).find((one) => one.name === name);
+  const pauseMs = streamsPause(place.status);
+  if (!s?.config || !s.state) return { nodes: [...top, note(s?.offline ?? "This server has no such stream.")], pauseMs };
+  const { config, state } = s;
+  const limits = [config.max_msgs > 0 && `${whole(config.max_msgs)} messages`, config.max_bytes > 0 && bytes(config.max_bytes),
+    config.max_age > 0 && `${config.max_age / 1e9} s`].filter(Boolean).join(", ");
+  return {
+    nodes: [...top, heading("State"), facts([
+      ["Name", copyable(name)], ["Account", accountLink(acc)], ["Subjects", config.subjects?.join(", ")],
+      ["Storage", `${config.storage}, retention by ${config.retention}`], ["Limits", limits ? `${limits}; discards ${config.discard} messages` : "none"],
+      ["Holds", volume(state.messages, state.bytes)], ["Sequences", `${whole(state.first_seq)} to ${whole(state.last_seq)}`],
+      ["Last message", state.messages > 0 && moment(state.last_ts)]]),
+    heading("Consumers"), ...listing(columns.consumers, api.consumersOf([s]), place)],
+    pauseMs,
+  };
+}
+
+/** @type {Load} */
+export async function peerLink({ params: { name = "" }, status }) {
+  const all = await api.links();
+  const links = all.filter((l) => l.peer === name);
+  const routes = links.some((l) => l.kind === "route") ? (await api.routes()).filter((r) => r.remote_name === name) : [];
+  return {
+    nodes: [heading(`Link to ${shortKey(name)}`), problemsOf(status, (p) => p.link === name),
+      links.length === 0 && note("This server has no such link now."),
+      ...links.flatMap((l) => [heading("State"), facts([
+        ["Kind", l.kind], ["State", badge(l.state, l.connections > 0 ? "ok" : "critical")], ["Address", copyable(l.address)],
+        ["Server id", copyable(l.server_id)], ["Account", accountLink(l.account)], ["Up", l.uptime], ["Round trip", l.rtt],
+        ["Received", volume(l.in_msgs, l.in_bytes)], ["Sent", volume(l.out_msgs, l.out_bytes)], ["Pending", bytes(l.pending_bytes)],
+        ["Connections lost", l.losses], ["Last error", l.last_error]])]),
+      ...(routes.length > 0 ? [heading("Connections"), table(columns.routes, routes)] : [])],
+    pauseMs: Math.max(5 * all.length, ...routes.map((r) => r.subscriptions / 10)),
+  };
+}

@@ -1,0 +1,70 @@
+// The first view: problems, figures, the cluster and charts, all from /statusz.
+import { chart } from "./chart.js";
+import * as columns from "./columns.js";
+import { chip, copyable, el, facts, note } from "./dom.js";
+import { bytes, count, moment, percent, whole } from "./format.js";
+import { samples } from "./history.js";
+import { allProblems } from "./problems.js";
+import { table } from "./table.js";
+
+/** @import {Status} from "./api.js" */
+
+/** @param {Status} status */
+function welcome(status) {
+  const own = status.host.includes(":") ? `[${status.host}]` : status.host;
+  const host = ["0.0.0.0", "[::]"].includes(own) ? location.hostname : own;
+  const nats = `nats -s ${status.tls ? "tls" : "nats"}://${host}:${status.port}`;
+  return el("section", { id: "welcome" }, el("h2", {}, "No client is connected"), el("div", { class: "card" },
+    note("Any NATS client can connect. With the nats command, in two terminals:"),
+    el("p", {}, copyable(`${nats} sub hello`)), el("p", {}, copyable(`${nats} pub hello world`)),
+    status.auth_required && note("This server requires a login: add --user and --password, or --creds.")));
+}
+
+/** @param {Status} s */
+function tiles(s) {
+  const latest = samples[samples.length - 1];
+  const rate = (/** @type {string} */ field, format = count) => (field in latest ? format(latest[field]) + "/s" : "\u2026");
+  const all = [
+    ["connections", "Connections", whole(s.connections), `${whole(s.subscriptions)} subscriptions`, "#connections"],
+    ["in_msgs", "Messages in", rate("in_msgs"), rate("in_bytes", bytes), "#connections?sort=msgs_from"],
+    ["out_msgs", "Messages out", rate("out_msgs"), rate("out_bytes", bytes), "#connections?sort=msgs_to"],
+    ["slow_consumers", "Closed as slow", whole(s.slow_consumers), `${whole(s.stale_connections)} as stale`, "#slow"],
+    ["cpu", "Processor", percent(s.cpu), `of ${s.cores * 100}%`],
+    s.jetstream ? ["storage", "File storage", bytes(s.jetstream.storage), `of ${bytes(s.jetstream.max_storage)}`, "#streams"]
+      : ["mem", "Memory", bytes(s.mem), "resident"],
+  ];
+  return el("section", { id: "tiles", "aria-label": "Figures" }, ...all.map(([id, name, value, more, href]) =>
+    el(href ? "a" : "div", { id: "tile-" + id, class: "card tile", href }, name, el("b", {}, value), more)));
+}
+
+/** @param {Status} status @param {number} wanted minutes */
+function charts(status, wanted) {
+  const spans = [5, 15, 60];
+  const minutes = spans.includes(wanted) ? wanted : spans[0];
+  /** @type {import("./chart.js").Chart[]} */
+  const all = [
+    { title: "Messages/s", format: count, series: [["in_msgs", "in"], ["out_msgs", "out"]] },
+    { title: "Bytes/s", format: bytes, series: [["in_bytes", "in"], ["out_bytes", "out"]] },
+    { title: "Connections", format: count, series: [["connections", ""]] },
+    { title: "Processor", format: percent, series: [["cpu", ""]] },
+    { title: "Memory", format: bytes, series: [["mem", ""]] },
+    status.jetstream ? { title: "Stored in streams", format: bytes, series: [["stored", ""]] }
+      : { title: "Subscriptions", format: count, series: [["subscriptions", ""]] },
+  ];
+  return el("section", {},
+    el("div", { class: "heading" }, el("h2", {}, "History"), ...spans.map((n) => chip(`${n} min`, "overview", { minutes: n }, n === minutes))),
+    el("div", { class: "charts" }, ...all.map((one) => chart(one, samples, minutes * 60e3))));
+}
+
+/** @param {import("./table.js").Place} place */
+export const overview = ({ status, params }) => [
+  allProblems(status),
+  status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
+  tiles(status),
+  status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, [status, ...status.peers])) : "",
+  charts(status, Number(params.minutes)),
+  el("h2", {}, "Server"),
+  facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],
+    ["Started", `${moment(status.start)} (${status.uptime})`],
+    ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`]]),
+];
