@@ -1,0 +1,45 @@
+"""Leaf nodes and gateways in /statusz, its problems and its metrics."""
+
+import unittest
+
+from harness import Server, free_port, pub, wait_until
+from harness.status_case import StatusCase, metric
+
+
+class Links(StatusCase):
+    def up_and_down(self, kind: str, near_config: str, far_config: str) -> None:
+        """The peer is called "far"."""
+        far = Server(config=far_config)
+        self.addCleanup(far.kill)
+        near = self.start(config=near_config, monitor=True)
+        self.client(far).send("SUB a 1\r\n").fence()
+        wait_until(lambda: [(x["kind"], x["peer"], x["state"]) for x in near.json("/statusz?links=1")["links"]] == [(kind, "far", "up")], "the link")
+        sender = self.client(near)
+
+        def traffic_counts() -> bool:
+            sender.send(pub("a", "x" * 100000)).fence()
+            return metric(near, "troupe_link_sent_bytes", kind=kind, peer="far") >= 100000
+
+        wait_until(traffic_counts, "traffic on the link")
+        self.assertEqual(near.json("/statusz")["problems"], [])
+        far.kill()
+        down = self.problem(near, "link_down")
+        self.assertEqual(down["title"], f'The {kind} link to "far" is down')
+        self.assertIn("127.0.0.1:", down["reason"])
+        self.assertNotIn(b"link-secret", near.http("/statusz?links=1")[2])
+        self.assertEqual(self.problem(near, "link_lost")["count"], 1)
+        self.assertEqual(metric(near, "troupe_link_up", kind=kind, peer="far"), 0)
+
+    def test_leaf_node(self) -> None:
+        address = f"127.0.0.1:{free_port()}"
+        self.up_and_down("leafnode", f'leafnodes {{ remotes: [{{url: "nats://u:link-secret@{address}"}}] }}',
+                         f'server_name: far\nleafnodes {{ listen: "{address}", authorization {{ user: u, password: link-secret }} }}')
+
+    def test_gateway(self) -> None:
+        address = f"127.0.0.1:{free_port()}"
+        self.up_and_down("gateway", f'gateway {{ name: near, listen: "127.0.0.1:-1", gateways: [{{name: far, url: "nats://u:link-secret@{address}"}}] }}',
+                         f'gateway {{ name: far, listen: "{address}", authorization {{ user: u, password: link-secret }} }}')
+
+
+if __name__ == "__main__":
+    unittest.main()
