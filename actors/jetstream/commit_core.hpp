@@ -52,6 +52,9 @@ public:
 
   /// Readers see messages up to this one.
   stream_seq committed() const { return committed_; }
+  /// The numbers of the last units.
+  std::uint64_t taken() const { return taken_; }
+  std::uint64_t finished() const { return finished_; }
   bool is_idle() const { return finished_ == taken_; }
   /// Messages are refused meanwhile. It is false again after a second, for the next attempt.
   bool is_disk_full() const { return retry_at_ != nanos::max(); }

@@ -362,6 +362,7 @@ void stream_actor::after_commit() {
       && waiting_messages_ <= setup_.tools->most_waiting_messages / 8)
     release_publishers();
   send_answers(commits_->take_ready());
+  supervisor_.on_answered(commits_->taken(), commits_->finished());
   if (std::exchange(announced_, committed) == committed) return;
   consumers_->set_committed(committed);
   supervisor_.on_committed();

@@ -22,6 +22,12 @@ class Push(ConsumerCase):
         self.fill("c")
         self.assertEqual(self.reader("d").next().seq, 3)
 
+    def test_the_answer_to_its_creation_comes_first(self) -> None:
+        self.stream("a")
+        r = self.reader("d")
+        r.c.send(pub("$JS.API.CONSUMER.CREATE.S", '{"stream_name": "S", "config": {"deliver_subject": "d"}}', "d"))
+        self.assertEqual([d.subject for d in r.take(2)], ["d", "s.a"])
+
     def test_no_delivery_goes_to_the_api(self) -> None:
         self.stream("a")
         self.assertEqual(self.try_consumer(deliver_subject="$JS.API.STREAM.PURGE.S")["error"]["err_code"], 10112)

@@ -31,10 +31,7 @@ void consumer_actor::start() {
   if (core_->config().flow_control)
     filters.insert(flow_control_prefix(s.long_subjects ? long_acks : short_acks) + "*");
   subscriptions_.set(filters);
-  tools_.hub.add_internal_producer(id_, [this](bool waits) {
-    if (waits) ++holds_;
-    else if (holds_ > 0 && --holds_ == 0) wake();
-  });
+  tools_.hub.add_internal_producer(id_, [this](bool waits) { waits ? hold() : release(); });
   core_->wake_by([this] { wake(); });
   watch_interest();
   wake();
@@ -61,6 +58,10 @@ void consumer_actor::stop() {
   if (full_links_ != 0) home().stop_waiting(*this);
   std::exchange(core_, nullptr)->wake_by(nullptr);
   end_with(caf::exit_reason::user_shutdown);
+}
+
+void consumer_actor::release() {
+  if (holds_ > 0 && --holds_ == 0) wake();
 }
 
 void consumer_actor::wake() {

@@ -55,6 +55,9 @@ public:
   void watch_interest();
   /// One slice of deliveries, outside of any match.
   delivery_step run(std::int64_t& budget, std::int64_t now);
+  /// It delivers nothing until each hold has been released.
+  void hold() { ++holds_; }
+  void release();
   void stop();
 
   bool is_scheduled = false, awaits_commit = false; // in the supervisor's lists
@@ -80,7 +83,7 @@ private:
   alarm_timer alarm_;
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor
-  unsigned holds_ = 0;           // readers whose backlog is too long
+  unsigned holds_ = 0;
   bool reading_ = false;
 };
 

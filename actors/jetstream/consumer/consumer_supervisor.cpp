@@ -42,6 +42,17 @@ void consumer_supervisor::on_added(consumer_core& consumer) {
   auto* actor = static_cast<consumer_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
   children_.emplace(&consumer, child{std::move(handle), actor});
   actor->start();
+  if (!consumer.config().is_push()) return;
+  actor->hold();
+  unanswered_[actor] = UINT64_MAX;
+}
+
+void consumer_supervisor::on_answered(std::uint64_t taken, std::uint64_t finished) {
+  for (auto& [actor, unit] : unanswered_) {
+    unit = std::min(unit, taken);
+    if (unit <= finished) actor->release();
+  }
+  std::erase_if(unanswered_, [finished](const auto& one) { return one.second <= finished; });
 }
 
 void consumer_supervisor::on_updated(consumer_core& consumer) {
@@ -55,6 +66,7 @@ void consumer_supervisor::on_removed(consumer_core& consumer) {
   actor->stop();
   if (actor->is_scheduled) std::erase(ready_, actor);
   if (actor->awaits_commit) std::erase(awaiting_commit_, actor);
+  unanswered_.erase(actor);
   children_.erase(at);
 }
 
@@ -62,6 +74,7 @@ void consumer_supervisor::stop_all() {
   for (const auto& [core, one] : std::exchange(children_, {}))
     one.actor->stop();
   ready_.clear();
+  unanswered_.clear();
   awaiting_commit_.clear();
 }
 

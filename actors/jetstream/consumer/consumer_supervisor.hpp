@@ -7,6 +7,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -29,6 +30,9 @@ public:
   /// Runs consumers until the budget is spent.
   void run(consumer_set& consumers, std::int64_t& budget, std::int64_t now);
   void on_committed();
+  /// After each write and each commit, with the numbers of the last units. A new push consumer
+  /// starts once its creation has been answered; clients rely on that order.
+  void on_answered(std::uint64_t taken, std::uint64_t finished);
   void stop_all();
 
   void on_added(consumer_core& consumer) override;
@@ -52,6 +56,7 @@ private:
   std::unordered_map<consumer_core*, child> children_;
   std::deque<consumer_actor*> ready_;
   std::vector<consumer_actor*> awaiting_commit_;
+  std::map<consumer_actor*, std::uint64_t> unanswered_; // with the unit that each waits for
   restart_budget restarts_;
 };
 
