@@ -15,7 +15,8 @@ void route_link::authorized(bool accepted) {
 }
 
 void route_link::after_input() {
-  if (const auto who = std::exchange(introduced_, std::nullopt)) owner_.on_introduction(*this, *who);
+  if (const auto who = std::exchange(introduced_, std::nullopt))
+    owner_.on_introduction(*this, *who);
   if (std::exchange(resumes_, false)) resume();
 }
 

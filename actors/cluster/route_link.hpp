@@ -38,8 +38,8 @@ public:
   /// `socket`: connected. `host`: its other end.
   route_link(link_owner& owner, links::link_directory& directory, link_id id,
              std::unique_ptr<transport> socket, std::string host, const route_settings& settings)
-      : link_socket(directory, std::move(socket), std::move(host), settings), owner_(owner), id_(id),
-        core_(*this, settings) {}
+      : link_socket(directory, std::move(socket), std::move(host), settings), owner_(owner),
+        id_(id), core_(*this, settings) {}
 
   void authorized(bool accepted);
   /// The connection is a route; it reads on from the end of the turn.

@@ -18,7 +18,8 @@ source_kinds sources_heard_by(const member& listener, const wanted_filter& filte
   // Each server of a spoke cluster has its own uplink, and speaks only for itself there.
   if (listener.kind == link_kind::leaf || filter.text.starts_with(loop_detection_prefix))
     heard |= kinds(kind::peer, kind::peer_leaf, kind::hub, kind::gateway);
-  return listener.link->role().is_isolated ? heard & ~kinds(kind::leaf, kind::hub, kind::peer_leaf) : heard;
+  return listener.link->role().is_isolated ? heard & ~kinds(kind::leaf, kind::hub, kind::peer_leaf)
+                                           : heard;
 }
 
 uint64_t sum_of(const source_weights& weights, source_kinds heard) {
@@ -65,11 +66,14 @@ heard_weight filter_totals::heard_by(const member& listener) const {
 }
 
 source_kinds near_sources(const wanted_filter& filter) {
-  return filter.queue().empty() ? kinds(kind::peer, kind::peer_leaf, kind::leaf, kind::hub, kind::gateway) : kinds(kind::peer);
+  return filter.queue().empty()
+             ? kinds(kind::peer, kind::peer_leaf, kind::leaf, kind::hub, kind::gateway)
+             : kinds(kind::peer);
 }
 
 source_kinds distant_sources(const wanted_filter& filter) {
-  return filter.queue().empty() ? kinds(kind::gateway_reply) : kinds(kind::peer_leaf, kind::leaf, kind::hub, kind::gateway);
+  return filter.queue().empty() ? kinds(kind::gateway_reply)
+                                : kinds(kind::peer_leaf, kind::leaf, kind::hub, kind::gateway);
 }
 
 bool hears(const member& listener, const interest_source& source, const wanted_filter& filter) {
@@ -77,7 +81,8 @@ bool hears(const member& listener, const interest_source& source, const wanted_f
          && (!listener.origin || listener.origin != source.origin);
 }
 
-route_line line_for(const member& route, const interest_source& source, const wanted_filter& filter) {
+route_line line_for(const member& route, const interest_source& source,
+                    const wanted_filter& filter) {
   const leaf_support peer_has = route.link->role().understands;
   const auto own = leaf_line_of(source, peer_has);
   route_line line;
@@ -91,7 +96,8 @@ route_line line_for(const member& route, const interest_source& source, const wa
   }
   // An old peer keeps one entry for a filter, with the first origin that it heard. That would hide
   // later plain subscriptions from the leaf cluster, so only groups and loop detection name one.
-  const bool needs_origin = !filter.queue().empty() || filter.text.starts_with(loop_detection_prefix);
+  const bool needs_origin =
+      !filter.queue().empty() || filter.text.starts_with(loop_detection_prefix);
   line.names.leaf = own.has_value() || (is_of_one_origin && needs_origin);
   if (line.names.leaf) line.names.origin = source.origin->name;
   return line;

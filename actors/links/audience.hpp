@@ -48,6 +48,7 @@ struct route_line {
   heard_weight weight;
   const interest_source* first = nullptr; // of those that count in it
 };
-route_line line_for(const member& route, const interest_source& source, const wanted_filter& filter);
+route_line line_for(const member& route, const interest_source& source,
+                    const wanted_filter& filter);
 
 } // namespace troupe::links

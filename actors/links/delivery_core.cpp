@@ -37,14 +37,15 @@ source_kinds receivers_behind(link_kind from, std::string_view subject) {
 }
 
 inline bool delivery_core::is_usable(const interest_source& source, std::string_view subject,
-                              std::string_view queue) const {
+                                     std::string_view queue) const {
   if (source.owner == nullptr) return source.kind == source_kind::reactor;
   server_link* const link = source.owner->link;
   return link != nullptr && (!link->is_restricted() || link->may_send(account_, subject, queue));
 }
 
 inline delivery_target& delivery_core::target_of(const interest_source& source, uint8_t hops) {
-  uint32_t& hint = source.owner != nullptr ? source.owner->target : reactor_targets_[source.reactor];
+  uint32_t& hint =
+      source.owner != nullptr ? source.owner->target : reactor_targets_[source.reactor];
   const auto is_same = [&](const delivery_target& t) {
     return t.server == source.owner && t.reactor == source.reactor;
   };
@@ -68,7 +69,8 @@ std::span<const delivery_target> delivery_core::plan(std::string_view subject, c
   if (how.plain && how.hops == 0)
     for (const routing::subscription* indexed : found.plain)
       for (const claim& c : interest_.filter_of(*indexed).claims)
-        if (is_within(how, *c.by) && is_usable(*c.by, subject, {})) target_of(*c.by, 0).plain = true;
+        if (is_within(how, *c.by) && is_usable(*c.by, subject, {}))
+          target_of(*c.by, 0).plain = true;
   for (const routing::queue_match& group : found.queues)
     if (how.all_queues || std::ranges::find(how.queues, group.name) != how.queues.end())
       pick(group, found, subject, how);
@@ -77,11 +79,12 @@ std::span<const delivery_target> delivery_core::plan(std::string_view subject, c
 
 /// nats-server knows no hop marker, and would give the message to its plain subscriptions again.
 /// Between routes it does so itself.
-bool delivery_core::takes_passed_on(const interest_source& source, const routing::match_result& found,
-                                    const reach& how) const {
+bool delivery_core::takes_passed_on(const interest_source& source,
+                                    const routing::match_result& found, const reach& how) const {
   const member* const server = source.owner;
   if (server == nullptr || server->link->role().is_troupe) return true;
-  if (server->kind == link_kind::route && (how.sender == nullptr || how.sender->kind == link_kind::route))
+  if (server->kind == link_kind::route
+      && (how.sender == nullptr || how.sender->kind == link_kind::route))
     return source.kind == source_kind::peer || source.origin.get() != how.origin;
   return is_within(how, source)
          && std::ranges::none_of(found.plain, [&](const routing::subscription* indexed) {

@@ -48,7 +48,8 @@ public:
   std::span<const delivery_target> plan(std::string_view subject, const reach& how);
 
 private:
-  bool is_usable(const interest_source& source, std::string_view subject, std::string_view queue) const;
+  bool is_usable(const interest_source& source, std::string_view subject,
+                 std::string_view queue) const;
   bool takes_passed_on(const interest_source& source, const routing::match_result& found,
                        const reach& how) const;
   void pick(const routing::queue_match& group, const routing::match_result& found,

@@ -81,10 +81,11 @@ std::shared_ptr<leaf_origin> interest_core::origin_named(std::string_view name) 
   if (name.empty()) return std::make_shared<leaf_origin>();
   std::weak_ptr<leaf_origin>& known = origins_[std::string(name)];
   if (auto origin = known.lock()) return origin;
-  std::shared_ptr<leaf_origin> origin(new leaf_origin{std::string(name)}, [this](leaf_origin* gone) {
-    origins_.erase(gone->name);
-    delete gone;
-  });
+  std::shared_ptr<leaf_origin> origin(new leaf_origin{std::string(name)},
+                                      [this](leaf_origin* gone) {
+                                        origins_.erase(gone->name);
+                                        delete gone;
+                                      });
   known = origin;
   return origin;
 }
@@ -110,7 +111,8 @@ void interest_core::change(member& who, const server_link& by, const peer_op& op
     it = who.sources.emplace(name, std::move(source)).first;
   }
   const bool begins = op.kind == peer_op_kind::subscribe;
-  set(*it->second, op.subject, op.queue, begins ? static_cast<uint32_t>(std::max(op.weight, 1)) : 0, now);
+  set(*it->second, op.subject, op.queue, begins ? static_cast<uint32_t>(std::max(op.weight, 1)) : 0,
+      now);
   // An old peer has one total for a filter, whichever origin its lines name.
   if (who.kind == link_kind::route && by.role().understands == leaf_support::announced)
     for (const auto& [other, source] : who.sources)
@@ -124,7 +126,8 @@ uint32_t interest_core::hash_of(std::string_view subject, std::string_view queue
 }
 
 /// 0: it is no valid filter.
-uint32_t interest_core::add_filter(std::string_view subject, std::string_view queue, uint32_t hash) {
+uint32_t interest_core::add_filter(std::string_view subject, std::string_view queue,
+                                   uint32_t hash) {
   const uint32_t id = filters_.create();
   rollback unmake([&] { filters_.destroy(id); });
   wanted_filter& filter = filters_[id];
@@ -187,7 +190,9 @@ void interest_core::erase_if(interest_source& of,
 
 bool interest_core::is_fresh(std::string_view subject, nanos since) {
   if (last_claim_ <= since) return false;
-  const auto fresh = [&](const routing::subscription* s) { return filter_of(*s).claimed_at > since; };
+  const auto fresh = [&](const routing::subscription* s) {
+    return filter_of(*s).claimed_at > since;
+  };
   const routing::match_result& found = match(subject);
   return std::ranges::any_of(found.plain, fresh)
          || std::ranges::any_of(found.queues, [&](const routing::queue_match& group) {
@@ -197,7 +202,8 @@ bool interest_core::is_fresh(std::string_view subject, nanos since) {
 
 // -- listeners ------------------------------------------------------------------------------------
 
-void interest_core::publish(const wanted_filter& filter, const interest_source& by, int64_t growth) {
+void interest_core::publish(const wanted_filter& filter, const interest_source& by,
+                            int64_t growth) {
   const filter_totals totals(filter);
   const auto has_changed = [&](source_kinds heard) {
     return (heard & kinds(by.kind)) != 0 && totals.of(heard).changed_by(growth);

@@ -52,7 +52,8 @@ private:
       if (!import_.allow_trace && m.trace->only()) return false;
       // The leaf node is in another account, from which no event finds its way back.
       if (!m.trace->only())
-        here.payload = set_header(m.headers(), routing::trace_destination_header, routing::tracing_is_off);
+        here.payload =
+            set_header(m.headers(), routing::trace_destination_header, routing::tracing_is_off);
       if (import_.allow_trace) {
         m.trace->join();
         here.trace = m.trace->shared_from_this();

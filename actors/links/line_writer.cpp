@@ -14,8 +14,8 @@ std::string_view line_writer::queues_of(const delivery_target& to) {
   return queues_;
 }
 
-void line_writer::write(const delivery_target& to, const routing::message& m, std::string_view origin,
-                        std::string_view reply_prefix) {
+void line_writer::write(const delivery_target& to, const routing::message& m,
+                        std::string_view origin, std::string_view reply_prefix) {
   server_link& link = *to.server->link;
   const link_role& role = link.role();
   peer_message line;

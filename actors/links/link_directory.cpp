@@ -59,7 +59,8 @@ void link_directory::add(server_link& link, link_role role) {
   remove(link);
   link.role_ = std::move(role);
   const link_role& added = link.role_;
-  do last_number_ = (last_number_ + 1) & INT32_MAX;
+  do
+    last_number_ = (last_number_ + 1) & INT32_MAX;
   while (links_.contains(last_number_));
   link.producer_bits_ = routing::remote_producer | uint64_t{last_number_} << 32
                         | static_cast<uint64_t>(added.kind) << 16;
@@ -148,7 +149,8 @@ link_shard* link_directory::find_shard(std::string_view name, bool may_announce_
   // In operator mode the account's claims come with its first user here, who then reaches
   // subscribers at other servers at once.
   if (!account && may_announce_it && context_.accounts_come_later
-      && is_public_nkey(name, nkey_role::account) && announced_accounts_ < most_announced_accounts) {
+      && is_public_nkey(name, nkey_role::account)
+      && announced_accounts_ < most_announced_accounts) {
     ++announced_accounts_;
     account = context_.accounts->get(std::string(name));
   }
@@ -206,7 +208,9 @@ void link_directory::restrict(server_link& link, const std::function<void()>& ch
     });
   };
   std::vector<bool> passed;
-  each_filter([&](link_shard&, const member&, const wanted_filter&, bool passes) { passed.push_back(passes); });
+  each_filter([&](link_shard&, const member&, const wanted_filter&, bool passes) {
+    passed.push_back(passes);
+  });
   change();
   auto before = passed.cbegin();
   each_filter([&](link_shard& shard, const member& who, const wanted_filter& filter, bool passes) {
@@ -216,7 +220,8 @@ void link_directory::restrict(server_link& link, const std::function<void()>& ch
     const member* const who = shard.find_member(server);
     if (who == nullptr || who->told_by != &link) return;
     for (const auto& [origin, source] : who->sources)
-      shard.interest().erase_if(*source, [&](const wanted_filter& f) { return !keeps(f.subject(), f.queue()); });
+      shard.interest().erase_if(
+          *source, [&](const wanted_filter& f) { return !keeps(f.subject(), f.queue()); });
     shard.publish_later();
   });
 }

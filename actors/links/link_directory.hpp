@@ -52,7 +52,8 @@ public:
   void add(server_link& link, link_role role);
   /// Nothing happens to a link that is not there.
   void remove(server_link& link);
-  /// Accounts may have come or gone. The links' actors call it when they hear so, and once a second.
+  /// Accounts may have come or gone. The links' actors call it when they hear so, and once a
+  /// second.
   void refresh();
 
   /// RS+, RS-, LS+ or LS-. False: it is this server's own loop detection subject, from a leaf

@@ -4,6 +4,7 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <climits>
 #include <set>
 #include <utility>
 
@@ -22,13 +23,15 @@ constexpr nanos sweep_pause = std::chrono::milliseconds(1);
 
 } // namespace
 
-link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account, const link_context& context)
+link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
+                       const link_context& context)
     : pinned(cfg), account_(std::move(account)), local_(account_->shard(home().index())),
       shards_(account_->shard_handles()), exchange_(context.accounts->exchange_of(home().index())),
       latency_(exchange_ != nullptr ? exchange_->latency_with_peers() : nullptr),
-      interest_(account_->name(), context.seed), delivery_(interest_, account_->name(), context.seed),
-      replies_(interest_), writer_(account_->name()), reactors_(shards_.size()),
-      outgoing_(shards_.size()), timer_(timer_fired, this) {
+      interest_(account_->name(), context.seed),
+      delivery_(interest_, account_->name(), context.seed), replies_(interest_),
+      writer_(account_->name()), reactors_(shards_.size()), outgoing_(shards_.size()),
+      timer_(timer_fired, this) {
   for (size_t r = 0; r < reactors_.size(); ++r)
     reactors_[r].reactor = static_cast<reactor_index>(r);
   if (context.gateway_name.empty()) return;
@@ -59,6 +62,11 @@ link_shard::behavior_type link_shard::make_behavior() {
 }
 
 void link_shard::open() {
+  local_.count_servers_by([this](std::string_view subject) {
+    const size_t peers = delivery_.plan(subject, {.receivers = kinds(source_kind::peer)}).size();
+    const reach beyond{.receivers = other_servers & ~kinds(source_kind::peer)};
+    return delivery_.plan(subject, beyond).empty() ? static_cast<int>(peers) : INT_MAX;
+  });
   auto peers = std::make_shared<routing::shard_peers>();
   peers->shards = shards_;
   peers->shards.push_back(caf::actor_cast<routing::shard_handle>(ctrl()));
@@ -72,6 +80,7 @@ void link_shard::close() {
   if (!account_) return;
   timer_.cancel();
   local_.forget_links_watcher(this);
+  local_.count_servers_by(nullptr);
   interest_.watch_leaf_interest(nullptr);
   imports_ = nullptr;
   outgoing_.clear();
@@ -241,7 +250,8 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
     if (way_back) p.m.reply = way_back->inbox;
     if (p.m.reply.starts_with('$')) p.m.stream_subject = take_stream_subject(p.m.reply);
     // A leaf node must not divert what is published at its hub.
-    if (way_back && from.kind != link_kind::leaf) p.routed_reply = {op.reply.begin(), p.m.reply.end()};
+    if (way_back && from.kind != link_kind::leaf)
+      p.routed_reply = {op.reply.begin(), p.m.reply.end()};
     if (routing::remote_latency::is_tracked(p.m.reply) && latency_ != nullptr) [[unlikely]]
       latency_->on_routed_request(*account_, p.m.reply);
   }
@@ -340,7 +350,8 @@ bool link_shard::route(const passage& p) {
       batch = std::make_shared<routing::delivery_batch>(home().index(), home().buffers());
       publish_later();
     }
-    batch->append_record(p.m, to.plain, to.hops, to.queues, p.m.wants_untaken && targets.size() == 1);
+    batch->append_record(p.m, to.plain, to.hops, to.queues,
+                         p.m.wants_untaken && targets.size() == 1);
     expect_reply(p);
   }
   return !targets.empty();
@@ -382,7 +393,9 @@ void link_shard::send_batch(reactor_index target) {
       link->pause_for_link(target);
 }
 
-void link_shard::timer_fired(void* self, nanos now) { static_cast<link_shard*>(self)->on_timer(now); }
+void link_shard::timer_fired(void* self, nanos now) {
+  static_cast<link_shard*>(self)->on_timer(now);
+}
 
 void link_shard::on_timer(nanos now) {
   replies_.on_deadline(now);

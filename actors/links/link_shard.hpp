@@ -80,8 +80,8 @@ private:
   routing::account_ptr account_; // nullptr once closed
   routing::shard_actor& local_;  // the account's shard on this reactor
   std::vector<routing::shard_handle> shards_;
-  routing::exchange* const exchange_;      // may be nullptr
-  routing::remote_latency* const latency_; // the same
+  routing::exchange* const exchange_;                     // may be nullptr
+  routing::remote_latency* const latency_;                // the same
   std::string cluster_hash_, server_hash_, reply_prefix_; // empty without gateways
   std::string loop_subject_;                              // from the first leaf connection on
   interest_core interest_;

@@ -27,6 +27,7 @@ constexpr size_t pieces_per_write = 64;
 /// What one turn compresses, so that others have theirs: about a millisecond, or three.
 constexpr size_t most_written_per_turn = size_t{1024} * 1024;
 constexpr size_t most_written_thoroughly = size_t{256} * 1024;
+constexpr size_t small_payload = 4096; // is written with its line, in one piece
 constexpr int reads_per_event = 4;
 constexpr nanos hold_renewal_interval = 300ms;
 
@@ -105,7 +106,6 @@ void link_socket::fail_handshake(const std::string& why) {
 
 // -- reading --------------------------------------------------------------------------------------
 
-/// What goes wrong within a route ends that route and nothing else.
 void link_socket::contained(const std::function<void()>& step) {
   try {
     step();
@@ -244,10 +244,16 @@ bool link_socket::send_message(const peer_message& line, std::string_view payloa
     if (dropped_++ == 0) log_error("the server there lags behind, messages to it are dropped");
     return false;
   }
-  char* const at = outbox_.reserve(home_.buffers(), peer_message_bound(line));
-  outbox_.commit(write_peer_message_line(at, line));
-  outbox_.append(home_.buffers(), payload);
-  outbox_.append(home_.buffers(), crlf);
+  const bool is_small = payload.size() < small_payload;
+  char* const at = outbox_.reserve(
+      home_.buffers(), peer_message_bound(line) + (is_small ? payload.size() + crlf.size() : 0));
+  char* end = at + write_peer_message_line(at, line);
+  if (is_small) end = detail::write_crlf(detail::copy_short(end, payload));
+  outbox_.commit(static_cast<size_t>(end - at));
+  if (!is_small) {
+    outbox_.append(home_.buffers(), payload);
+    outbox_.append(home_.buffers(), crlf);
+  }
   ++traffic_.out_msgs;
   traffic_.out_bytes += payload.size();
   home_.flush_later(*this);

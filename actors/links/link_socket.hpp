@@ -35,7 +35,8 @@ class link_socket : public server_link,
                     public link_waiter,
                     private pacing_port {
 public:
-  /// Brings up the stages, then calls `on_open`. `keeper` is kept alive while the socket is watched.
+  /// Brings up the stages, then calls `on_open`. `keeper` is kept alive while the socket is
+  /// watched.
   void open(caf::resumable* keeper);
   /// The step that `run_elsewhere` was given has run.
   void step_done();

@@ -22,7 +22,9 @@ public:
   void expect(std::string_view prefixed, nanos now);
   /// The inbox with its prefix; empty if it is not expected.
   std::string_view find(std::string_view inbox) const;
-  nanos deadline() const { return oldest_first_.empty() ? nanos::max() : oldest_first_.front().until; }
+  nanos deadline() const {
+    return oldest_first_.empty() ? nanos::max() : oldest_first_.front().until;
+  }
   void on_deadline(nanos now);
 
 private:

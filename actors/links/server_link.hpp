@@ -34,16 +34,16 @@ struct link_role {
   link_kind kind = link_kind::route;
   uint64_t id = 0;       // the connection's number in traces
   std::string server_id; // of a route; the routes of one server share its interest
-  std::string name;      // of the other server; of a gateway: of its cluster
-  std::string cluster;   // of a leaf connection: the cluster at its other end, if there is one
+  std::string name;      // of the other server
+  std::string cluster;   // at the other end of a leaf connection or a gateway, if there is one
   /// The only account on this link, which lines then do not name. Leaf connections have one.
   std::string account;
   /// Of a route in a pool: whether this server sends the account by it. Empty: all accounts.
   std::function<bool(std::string_view account)> carries;
   leaf_support understands = leaf_support::none; // of a route
-  bool is_troupe = false;     // understands pace signals and hop markers
-  bool traces = false;        // `proto` is at least `trace_protocol`
-  bool headers = true;        // false: they are cut off
+  bool is_troupe = false;                        // understands pace signals and hop markers
+  bool traces = false;                           // `proto` is at least `trace_protocol`
+  bool headers = true;                           // false: they are cut off
   bool is_isolated = false;   // a leaf connection that hears no interest of other leaf nodes
   bool is_optimistic = false; // an outbound gateway that wants ">" in each account until RS- of it
 };

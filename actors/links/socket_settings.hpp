@@ -7,7 +7,7 @@
 namespace troupe::links {
 
 struct socket_settings {
-  std::chrono::nanoseconds tls_timeout = std::chrono::seconds(2); // for each stage to come up
+  std::chrono::nanoseconds tls_timeout = std::chrono::seconds(2);     // for each stage to come up
   std::chrono::nanoseconds write_deadline = std::chrono::seconds(10); // for a write's first byte
   bool close_when_stuck = false; // after that deadline; otherwise the heartbeat decides
   /// Beyond it messages are dropped. Interest and PONGs are not: twice as much closes the link.

@@ -10,7 +10,8 @@
 namespace troupe {
 
 links::link_directory_ptr open_links(reactor& home, node_context& node,
-                                     const std::vector<hub_handle>& hubs, std::string gateway_name) {
+                                     const std::vector<hub_handle>& hubs,
+                                     std::string gateway_name) {
   const node_policy_ptr policy = node.policy();
   if (const routing::account_ptr system = node.accounts->find(policy->system_account))
     for (size_t r = 0; r < hubs.size(); ++r)

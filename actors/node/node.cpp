@@ -376,7 +376,8 @@ node::node(config::server_options options, reload_hooks hooks) : p_(std::make_un
   p_->options = std::move(options);
   p_->hooks = std::move(hooks);
   const auto cores = static_cast<unsigned>(processors_worth_using());
-  p_->reactor_count = std::min(p_->options.reactors ? p_->options.reactors : cores, max_reactors);
+  // Links take two places behind the reactors, and a reload can bring the first link.
+  p_->reactor_count = std::min(p_->options.reactors ? p_->options.reactors : cores, max_reactors - 2);
 }
 
 node::~node() { finish(); }

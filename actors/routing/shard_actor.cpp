@@ -12,13 +12,12 @@
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
+#include "protocol/peer/hop_marker.hpp"
 
 namespace troupe::routing {
 
 namespace {
 
-/// A message whose picked queue member has just gone is passed on at most so often.
-constexpr uint8_t max_hops = 8;
 constexpr size_t interest_repeats = 5;
 
 uint64_t next_random(uint64_t& state) {
@@ -59,12 +58,7 @@ shard_actor::behavior_type shard_actor::make_behavior() {
   return {
     [this](const shard_peers_ptr& peers) {
       peers_ = peers;
-      // Other servers stand behind the reactors; what was for one that has left goes nowhere.
-      const size_t places = peers->shards.size();
-      for (size_t r = places; r < outgoing_.size(); ++r) {
-        outgoing_[r] = nullptr;
-        contributors_[r].clear();
-      }
+      const size_t places = peers->shards.size();  // the link shard may have joined
       if (places > outgoing_.size()) {
         outgoing_.resize(places);
         contributors_.resize(places);
@@ -124,10 +118,11 @@ bool shard_actor::publish(const message& m, producer* from, const request_chain*
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);
-  if (r.remote_plain >> (links_place_ - 1) >> 2) [[unlikely]] {
+  if (r.remote_plain >> links_place_ > 1) [[unlikely]] {
     message diverted = m;
     diverted.is_diverted = true;
     forward(diverted, uint64_t{1} << links_place_, from, false);
+    if (links_ && links_->imports.may_serve(m.subject)) serve(m, from, chain);
     return true;
   }
   bool delivered = deliver_plain(r, m);
@@ -422,7 +417,7 @@ bool shard_actor::take_queues(const message& m, const match_result& r, const rem
       const bool done =
         !q.members.empty() && deliver_to_member(q, m, pick_below(random_, q.members.size()));
       taken |= done;
-      if (!done && q.total_weight > q.local_weight && how.hops < max_hops)
+      if (!done && q.total_weight > q.local_weight && how.hops < max_queue_hops)
         deliver_queue({q.name, {}, q.remote, 0, q.total_weight - q.local_weight}, m,
                       static_cast<uint8_t>(how.hops + 1));
       break;

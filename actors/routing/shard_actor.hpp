@@ -93,6 +93,9 @@ public:
   /// For subscribers that no hub tells of a reload: `tell` is called when the imports have changed.
   void watch_links(const void* who, std::function<void()> tell) { links_watchers_[who] = std::move(tell); }
   void forget_links_watcher(const void* who) { links_watchers_.erase(who); }
+  /// On the links' reactor: how many other servers get a message; INT_MAX if some pass it on.
+  int count_servers(std::string_view subject) const { return count_servers_ ? count_servers_(subject) : 0; }
+  void count_servers_by(std::function<int(std::string_view)> count) { count_servers_ = std::move(count); }
   /// Makes the draws for queue groups repeatable, for the simulation.
   void seed(uint64_t value) { random_ = value; }
   const std::shared_ptr<const account_links>& links() const { return links_; }
@@ -165,6 +168,7 @@ private:
   caf::strong_actor_ptr until_published_;  // itself, while the reactor has it among its hooks
   std::shared_ptr<const account_links> links_;
   std::map<const void*, std::function<void()>> links_watchers_;
+  std::function<int(std::string_view)> count_servers_;
   exchange* exchange_ = nullptr;
   std::vector<delivery_batch_ptr> outgoing_;   // by target reactor
   std::vector<producer_list> contributors_;    // who filled each of them

@@ -131,34 +131,13 @@ void shard_core::apply(reactor_index from, std::string_view subject, std::string
 }
 
 void shard_core::forget(reactor_index from) {
-  begin_forget(from);
-  while (!forget_some(from, SIZE_MAX)) {
-  }
-}
-
-void shard_core::begin_forget(reactor_index from) {
   if (from == self_ || from >= max_reactors) return;
-  forgotten_until_ = 0;
-  absent_ |= uint64_t{1} << from;
-  index_.forget_groups(from, [this](std::string_view subject, std::string_view queue) {
+  index_.forget(from, [this](std::string_view subject, std::string_view queue) {
     if (!watch_.empty()) note_event(subject, queue, false);
   });
   cache_.invalidate_all();
   ++epoch_;
   fire_notifications();
-}
-
-bool shard_core::forget_some(reactor_index from, size_t at_most) {
-  if (from == self_ || from >= max_reactors) return true;
-  forgotten_until_ = index_.forget_plain(
-      from, forgotten_until_, at_most, [this](std::string_view subject, std::string_view queue) {
-        if (!watch_.empty()) note_event(subject, queue, false);
-      });
-  const bool done = forgotten_until_ == 0;
-  if (done) absent_ &= ~(uint64_t{1} << from);
-  ++epoch_;
-  fire_notifications();
-  return done;
 }
 
 std::vector<interest_change> shard_core::take_interest_changes(size_t at_most) {
@@ -187,7 +166,6 @@ const match_result& shard_core::match_other(std::string_view subject) {
     ++misses_;
     cached_match& fresh = cache_.prepare(subject, hash);
     builder_.build(index_, subject, hash, fresh);
-    fresh.result.remote_plain &= ~absent_;
     cache_.keep();
     if (cache_.take_recycled()) ++epoch_;
     found = &fresh;

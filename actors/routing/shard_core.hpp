@@ -82,10 +82,6 @@ public:
   void apply(reactor_index from, std::string_view subject, std::string_view queue, uint32_t weight);
   /// A peer's shard restarted: drops all that it said.
   void forget(reactor_index from);
-  /// The same in slices: from now on no match names that reactor; `forget_some` frees what it said,
-  /// among `at_most` filters a call, and is true when that is done. It may say nothing until then.
-  void begin_forget(reactor_index from);
-  bool forget_some(reactor_index from, size_t at_most);
 
   bool has_interest_changes() const { return index_.has_changes(); }
   /// What peers must learn since the last call, at most `at_most` of it, in the order in which each
@@ -139,16 +135,6 @@ public:
   template <class F>
   uint32_t visit_some(uint32_t from, size_t at_most, F&& visit) const {
     return index_.visit_some(from, at_most, visit);
-  }
-  /// Visits what other reactors want, in parts as subject_index::visit_remote: visit(reactors, queue,
-  /// text), where text() is the filter.
-  template <class F>
-  uint64_t visit_remote(uint64_t from, size_t at_most, F&& visit) const {
-    std::string scratch;
-    return index_.visit_remote(
-        from, at_most, [&](uint64_t reactors, uint32_t node, std::string_view queue) {
-          visit(reactors, queue, [&] { return index_.subject_view(node, scratch); });
-        });
   }
   void subject_of(const subscription& sub, std::string& out) const { index_.subject_of(sub, out); }
   std::string_view queue_of(const subscription& sub) const { return index_.queue_of(sub); }
@@ -204,8 +190,6 @@ private:
   match_cache cache_;
   result_builder builder_;
   interest_watch watch_;
-  uint64_t absent_ = 0;         // reactors that are being forgotten
-  uint32_t forgotten_until_ = 0; // of the one that is under way
   std::vector<interest_event> events_; // of the call in progress
   std::string scratch_;                // a filter's text
   uint64_t epoch_ = 1;

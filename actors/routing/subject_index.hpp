@@ -150,14 +150,9 @@ public:
   /// False if it changed nothing.
   bool apply(reactor_index from, std::string_view subject, const filter_shape& shape,
              std::string_view queue, uint32_t weight, bool& flipped);
-  /// Drops a reactor's members of queue groups; ended(subject, queue) for each interest that ended
-  /// with it.
+  /// Drops all interest of a reactor; ended(subject, queue) for each interest that ended with it.
   template <class F>
-  void forget_groups(reactor_index from, F&& ended);
-  /// The same for its other interest, among `at_most` filters; returns where to go on, 0 if there are
-  /// no more. Begins with 0. Filters may come and go between calls.
-  template <class F>
-  uint32_t forget_plain(reactor_index from, uint32_t at, size_t at_most, F&& ended);
+  void forget(reactor_index from, F&& ended);
 
   bool has_changes() const { return dirty_next_ < dirty_.size() || !all_noted_; }
   /// visit(subject, queue, weight) for at most `at_most` changes. Must not change the index.
@@ -189,11 +184,6 @@ public:
       visit(sub, subject_view(sub, text));
     });
   }
-  /// Visits the interest of other reactors, a bounded part of it at a time: visit(reactors, node,
-  /// queue), `reactors` with a bit for each that has it. Looks at no more than `at_most` filters and
-  /// groups from the place `from` on, and returns where to go on. 0 is the beginning and the end.
-  template <class F>
-  uint64_t visit_remote(uint64_t from, size_t at_most, F&& visit) const;
   /// visit(subscription&) for each local subscription whose filter overlaps `pattern`. Cheap for
   /// a literal pattern; looks at every filter otherwise.
   template <class F>

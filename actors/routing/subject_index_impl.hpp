@@ -106,66 +106,37 @@ void subject_index::visit_told_interest(F&& visit) const {
   });
 }
 
-// Nodes and groups are freed on the way: first note which are meant. None of them goes before its
-// turn, since it still has the interest.
 template <class F>
-void subject_index::forget_groups(reactor_index from, F&& ended) {
+void subject_index::forget(reactor_index from, F&& ended) {
+  // Nodes and groups are freed on the way: first note which are meant. None of them goes before its
+  // turn, since it still has the interest.
+  std::vector<uint32_t> nodes;
   std::vector<uint32_t> groups;
+  const uint64_t bit = uint64_t{1} << from;
+  nodes_.visit_ids([&](uint32_t id) {
+    if ((nodes_[id].remote_plain & bit) != 0) nodes.push_back(id);
+  });
   groups_.visit_ids([&](uint32_t id) {
     for (const remote_weight& r : groups_[id].remote)
       if (r.reactor == from) groups.push_back(id);
   });
   std::string scratch;
+  for (const uint32_t id : nodes) {
+    node& n = nodes_[id];
+    const std::string_view subject = subject_view(id, scratch); // may throw: before any change
+    n.remote_plain &= ~bit;
+    if (!n.wanted_plain()) ended(subject, std::string_view{});
+    prune(id);
+  }
   for (const uint32_t id : groups) {
     group& g = groups_[id];
     const uint32_t node_id = g.node;
-    const std::string_view subject = subject_view(node_id, scratch); // may throw: before any change
+    const std::string_view subject = subject_view(node_id, scratch);
     set_weight(g, from, 0);
     if (!g.wanted()) ended(subject, queue_name(g));
     free_group_if_unused(id);
     prune(node_id);
   }
-}
-
-template <class F>
-uint32_t subject_index::forget_plain(reactor_index from, uint32_t at, size_t at_most, F&& ended) {
-  std::vector<uint32_t> nodes;
-  const uint64_t bit = uint64_t{1} << from;
-  const uint32_t next = nodes_.visit_some(at, at_most, [&](uint32_t id) {
-    if ((nodes_[id].remote_plain & bit) != 0) nodes.push_back(id);
-  });
-  std::string scratch;
-  for (const uint32_t id : nodes) {
-    node& n = nodes_[id];
-    const std::string_view subject = subject_view(id, scratch);
-    n.remote_plain &= ~bit;
-    if (!n.wanted_plain()) ended(subject, std::string_view{});
-    prune(id);
-  }
-  return next;
-}
-
-template <class F>
-uint64_t subject_index::visit_remote(uint64_t from, size_t at_most, F&& visit) const {
-  constexpr uint64_t in_groups = uint64_t{1} << 32; // a place there, in front of the group's id
-  size_t looked_at = 0;
-  if (from < in_groups) {
-    const uint32_t next = nodes_.visit_some(static_cast<uint32_t>(from), at_most, [&](uint32_t id) {
-      ++looked_at;
-      if (nodes_[id].remote_plain != 0) visit(nodes_[id].remote_plain, id, std::string_view{});
-    });
-    if (next != 0) return next;
-    from = in_groups;
-  }
-  const uint32_t next =
-      groups_.visit_some(static_cast<uint32_t>(from), at_most - looked_at, [&](uint32_t id) {
-        const group& g = groups_[id];
-        uint64_t reactors = 0;
-        for (const remote_weight& there : g.remote)
-          reactors |= uint64_t{1} << there.reactor;
-        if (reactors != 0) visit(reactors, g.node, queue_name(g));
-      });
-  return next == 0 ? 0 : in_groups | next;
 }
 
 template <class F>

@@ -1,7 +1,6 @@
 #include "actors/system/resolver_sync.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <charconv>
 #include <exception>
 #include <utility>
@@ -82,10 +81,7 @@ result<std::string> resolver_sync::look_up(const std::string& key) {
 void resolver_sync::send_lookup(uint64_t number, const std::string& key, lookup pending) {
   const std::string subject = "$SYS.REQ.ACCOUNT." + key + ".CLAIMS.LOOKUP";
   reactor& home = client_.direct->place();
-  // One reply comes from each server with interest; servers have the bits behind the reactors'.
-  const uint64_t targets = system_->shard(home.index()).core().match(subject).remote_plain;
-  if (home.pool().size() < max_reactors)
-    pending.awaited = std::popcount(targets >> home.pool().size());
+  pending.awaited = system_->shard(home.index()).count_servers(subject); // each replies once
   if (pending.awaited == 0 || closed_) return pending.jwt->set_value({});
   lookups_.emplace(number, std::move(pending));
   const std::string reply = inbox_ + '.' + std::to_string(number);

@@ -28,7 +28,7 @@ struct peer_interest {
   std::string_view account; // empty on a route that is dedicated to one
   std::string_view subject;
   std::string_view queue;
-  int32_t weight = 0; // members of the queue group
+  int32_t weight = 0;     // members of the queue group
   bool leaf_line = false; // for a leaf connection
 };
 

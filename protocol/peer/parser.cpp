@@ -185,7 +185,8 @@ void read_peer_line(std::string_view in, const peer_rule& rule, const peer_parse
     break;
   }
   out.argument = line.argument;
-  if (limits.leaf_lines && !rule.leaf && !rule.headers) return refuse_op(violation::unknown_op, out);
+  if (limits.leaf_lines && !rule.leaf && !rule.headers)
+    return refuse_op(violation::unknown_op, out);
   out.leaf = rule.leaf && !limits.leaf_lines;
   switch (rule.kind) {
   case peer_op_kind::message:

@@ -67,9 +67,9 @@ TEST_CASE("route identity: only addresses may have certificates of other names",
 
 TEST_CASE("tls advice: what the other side complains of is not taken for this side's",
           "[cluster]") {
-  CHECK(tls_advice("remote error: tls: unknown certificate authority")
+  CHECK(links::tls_advice("remote error: tls: unknown certificate authority")
             .starts_with("the ca_file of the other"));
-  CHECK(tls_advice("x509: certificate signed by unknown authority")
+  CHECK(links::tls_advice("x509: certificate signed by unknown authority")
             .starts_with("name the authority"));
-  CHECK(tls_advice("something else").empty());
+  CHECK(links::tls_advice("something else").empty());
 }

@@ -7,7 +7,7 @@
 #include "test/catch.hpp"
 
 using namespace troupe;
-using namespace troupe::cluster;
+using namespace troupe::links;
 using namespace std::chrono_literals;
 
 namespace {

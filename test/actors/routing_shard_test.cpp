@@ -201,28 +201,6 @@ TEST_CASE("remote interest is a set of reactors, and goes with the reactor") {
   CHECK(shard.usage().nodes == 0);
 }
 
-TEST_CASE("remote interest is told in parts, each of it once") {
-  shard_core shard(0);
-  shard.subscribe(nullptr, "own", "", "1");
-  for (const char* filter : {"a", "b.*.c", "d"})
-    shard.apply(3, change(filter, "", 1));
-  shard.apply(4, change("d", "", 1));
-  shard.apply(4, change("d", "workers", 7));
-  shard.apply(4, change("gone", "", 1));
-  shard.apply(4, change("gone", "", 0));
-  for (const size_t at_most : {size_t{1}, size_t{2}, size_t{100}}) {
-    names found;
-    uint64_t from = 0;
-    do {
-      from = shard.visit_remote(from, at_most, [&](uint64_t reactors, std::string_view queue, auto text) {
-        found.push_back(std::to_string(reactors) + " " + std::string(text()) + std::string(queue));
-      });
-    } while (from != 0);
-    std::sort(found.begin(), found.end());
-    CHECK(found == names{"16 dworkers", "24 d", "8 a", "8 b.*.c"});
-  }
-}
-
 TEST_CASE("reverse match finds the filters that overlap a pattern") {
   shard_core shard(0);
   for (const char* filter : {"foo", "bar", "foo.bar", "foo.baz", "foo.bar.baz"})
@@ -306,29 +284,4 @@ TEST_CASE("statistics count as the Go server's sublist does") {
   CHECK(stats.avg_fanout == 1.0);
   shard.unsubscribe(s);
   CHECK(shard.get_stats().num_cache == 1);
-}
-
-TEST_CASE("shard core: a server that leaves counts no more, though its interest goes in slices", "[routing]") {
-  shard_core shard(0);
-  constexpr troupe::reactor_index gone = 7, other = 3;
-  constexpr size_t filters = 1000;
-  for (size_t i = 0; i < filters; ++i) shard.apply(gone, "a." + std::to_string(i), "", 1);
-  shard.apply(gone, "a.1", "group", 2);
-  shard.apply(other, "a.1", "group", 1);
-  shard.apply(other, "a.2", "", 1);
-  REQUIRE(shard.match("a.2").remote_plain == (1U << gone | 1U << other));
-  shard.begin_forget(gone);
-  CHECK(shard.match("a.2").remote_plain == 1U << other);
-  CHECK(shard.match("a.3").remote_plain == 0);
-  REQUIRE(shard.match("a.1").queues.size() == 1);
-  CHECK(shard.match("a.1").queues[0].total_weight == 1);
-  size_t slices = 1;
-  while (!shard.forget_some(gone, 100)) {
-    CHECK(shard.match("a.999").remote_plain == 0);
-    ++slices;
-  }
-  CHECK(slices >= filters / 100);
-  shard.apply(gone, "a.3", "", 1); // it is back
-  CHECK(shard.match("a.3").remote_plain == 1U << gone);
-  CHECK(shard.match("a.4").remote_plain == 0);
 }

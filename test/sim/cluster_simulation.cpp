@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/cluster/route_role.hpp"
+
 using namespace std::chrono_literals;
 
 namespace troupe::test {
@@ -25,7 +27,7 @@ peer_connect login_of(const peer_info& self, const cluster::route_address& to) {
 } // namespace
 
 simulated_end::simulated_end(simulated_server& s, link_id link)
-    : peer_link(link, simulated_route), world(s.world), server(s) {}
+    : world(s.world), server(s), id_(link), core_(*this, simulated_route) {}
 
 uint64_t simulated_end::random(uint64_t bound) { return world.below(bound); }
 
@@ -53,7 +55,7 @@ void simulated_end::close(closed_reason) {
   closed_at = world.now;
   server.ends.erase(id());
   world.after({}, [this] {
-    server.reactors.on(0, [this] { server.reactors.places().remove(*this); });
+    server.reactors.on(0, [this] { server.reactors.directory().remove(*this); });
     if (server.is_up()) server.core.on_closed(id(), world.now);
   });
   if (mute || !other->open) return;
@@ -90,14 +92,11 @@ void simulated_end::news(const peer_info& info) { server.core.on_news(id(), info
 void simulated_end::answered() { server.core.on_pong(id(), world.now); }
 
 void simulated_end::change_interest(const peer_op& change) {
-  server.reactors.on_input(0, [&] {
-    server.reactors.places().find(*this, change.account)->change_interest(*this, change);
-  });
+  server.reactors.on_input(0, [&] { server.reactors.directory().on_interest(*this, change); });
 }
 
 void simulated_end::deliver(const peer_op& message) {
-  server.reactors.on_input(
-      0, [&] { server.reactors.places().find(*this, message.account)->deliver(*this, message); });
+  server.reactors.on_input(0, [&] { server.reactors.directory().on_message(*this, message); });
 }
 
 void simulated_end::receive(std::string_view bytes) {
@@ -106,13 +105,14 @@ void simulated_end::receive(std::string_view bytes) {
 }
 
 void simulated_end::read() {
-  if (open && !syncing) held.erase(0, core().on_bytes(held, world.now));
+  if (open) held.erase(0, core().on_bytes(held, world.now));
 }
 
 // -- one server -----------------------------------------------------------------------------------
 
 simulated_server::simulated_server(cluster_simulation& w, size_t n, cluster::topology_settings s)
-    : world(w), node(n), core(*this, std::move(s)), reactors(w, w.system) {}
+    : world(w), node(n), core(*this, std::move(s)),
+      reactors(w, w.system, core.self().server_id, core.self().gateway) {}
 
 bool simulated_server::is_up() const { return world.servers[node].get() == this; }
 
@@ -129,15 +129,12 @@ void simulated_server::admit(link_id link, const route_slot& slot) {
   if (!ends.contains(link)) return; // closed, which the topology is about to hear
   simulated_end* const end = ends.at(link);
   end->core().admit(slot, core.introduction(link, slot));
-  end->admitted = end->syncing = true;
-  cluster::peer_places::route route{
-      end, std::string(core.server_at(link)), slot, core.own_pool(link), {}, {}};
-  if (core.has_pool(link)) route.dedicated = world.settings[node].accounts;
-  route.on_synced = [this, end] {
-    end->syncing = false;
-    world.after({}, [end] { end->read(); });
-  };
-  reactors.on(0, [&] { reactors.places().add(std::move(route)); });
+  end->admitted = true;
+  reactors.on(0, [&] {
+    reactors.directory().add(
+        *end, cluster::role_of(link, slot, end->core(), core, world.settings[node].accounts));
+  });
+  world.after({}, [end] { end->read(); });
   world.on_admitted(node, end->other->server.node);
 }
 

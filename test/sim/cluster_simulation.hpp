@@ -25,7 +25,7 @@ class cluster_simulation;
 class simulated_server;
 
 /// One end of a connection.
-class simulated_end final : public cluster::peer_link {
+class simulated_end final : public links::server_link, public cluster::route_port {
 public:
   simulated_end(simulated_server& server, link_id link);
 
@@ -44,10 +44,14 @@ public:
   void deliver(const peer_op& message) override;
   bool send_message(const peer_message& line, std::string_view payload,
                     const routing::producer_ref& from) override;
-  void pause_for(reactor_index) override {}
+  void pause_for_link(reactor_index) override {}
+  void pace(uint32_t, bool) override {}
   void log_error(std::string_view) override {}
   uint64_t random(uint64_t bound) override;
 
+  link_id id() const { return id_; }
+  cluster::route_core& core() { return core_; }
+  void end(closed_reason why, std::string_view err) { core_.end(why, err); }
   void receive(std::string_view bytes);
   void read();
   /// Closes the connection at both ends, or only at this one: the other hears nothing more.
@@ -61,9 +65,12 @@ public:
   nanos closed_at = nanos::max();
   bool open = true;
   bool admitted = false;
-  bool syncing = false; // reads nothing until its server's interest was sent
   bool accepted = false;
   bool mute = false; // what it sends is lost
+
+private:
+  link_id id_;
+  cluster::route_core core_;
 };
 
 class simulated_server final : public cluster::topology_port {

@@ -2,7 +2,8 @@
 
 namespace troupe::test {
 
-simulated_reactors::simulated_reactors(event_queue& events, caf::actor_system& system)
+simulated_reactors::simulated_reactors(event_queue& events, caf::actor_system& system,
+                                       std::string server_id, std::string gateway_name)
     : events_(events), drivers_(simulated_reactor_count) {
   drivers_.attach(system);
   auto env = std::make_shared<routing::shard_environment>();
@@ -14,11 +15,17 @@ simulated_reactors::simulated_reactors(event_queue& events, caf::actor_system& s
   for (size_t account = 0; account < simulated_accounts.size(); ++account)
     for (reactor_index r = 0; r < simulated_reactor_count; ++r)
       shard(r, account).seed(events.below(UINT64_MAX));
-  places_ = std::make_unique<cluster::peer_places>(drivers_.at(0), accounts_);
+  links::link_context context;
+  context.home = &drivers_.at(0);
+  context.accounts = accounts_;
+  context.server_id = std::move(server_id);
+  context.gateway_name = std::move(gateway_name);
+  context.seed = events.below(UINT64_MAX);
+  directory_ = std::make_unique<links::link_directory>(std::move(context));
 }
 
 simulated_reactors::~simulated_reactors() {
-  places_.reset();
+  directory_.reset();
   accounts_->close();
   do {
     turn(0);

@@ -1,4 +1,4 @@
-// The reactors of one simulated server, with the real shards and peer shards. No thread drives
+// The reactors of one simulated server, with the real shards and link shards. No thread drives
 // them: each turn is an event, a random moment after the reactor got work.
 #pragma once
 
@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "actors/cluster/peer_places.hpp"
+#include "actors/links/link_directory.hpp"
 #include "test/sim/event_queue.hpp"
 
 namespace troupe::test {
@@ -17,7 +17,8 @@ inline constexpr std::array<const char*, 2> simulated_accounts{"$G", "$SYS"};
 
 class simulated_reactors {
 public:
-  simulated_reactors(event_queue& events, caf::actor_system& system);
+  simulated_reactors(event_queue& events, caf::actor_system& system, std::string server_id,
+                     std::string gateway_name);
   ~simulated_reactors();
 
   /// Runs `what` on the reactor, and lets its turn end soon. Calls do not nest.
@@ -28,7 +29,7 @@ public:
     return accounts_->get(simulated_accounts.at(account))->shard(r);
   }
   /// Belongs to reactor 0.
-  cluster::peer_places& places() { return *places_; }
+  links::link_directory& directory() { return *directory_; }
 
 private:
   void wake(reactor_index r);
@@ -37,7 +38,7 @@ private:
   event_queue& events_;
   driver_pool drivers_;
   std::shared_ptr<routing::account_directory> accounts_;
-  std::unique_ptr<cluster::peer_places> places_;
+  std::unique_ptr<links::link_directory> directory_;
   std::array<bool, simulated_reactor_count> awake_{};
 };
 
