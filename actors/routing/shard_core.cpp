@@ -159,8 +159,30 @@ std::vector<interest_change> shard_core::all_local_interest() const {
   return out;
 }
 
+/// Each ack of JetStream has a subject of its own and would miss the cache. Those of one consumer
+/// share the result of a stand-in, unless a filter tells them apart.
+bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
+  if (stand_in_epoch_ != epoch_
+      || !subject.starts_with(std::string_view(stand_in_).substr(0, stand_in_.size() - 1))) {
+    const size_t prefix = index_.deciding_prefix(subject);
+    if (prefix == 0) return false;
+    stand_in_epoch_ = 0;
+    stand_in_.assign(subject.substr(0, prefix)) += '>';
+    stand_in_epoch_ = epoch_;
+  }
+  bool has_empty_token = subject.back() == '.';
+  for (size_t i = stand_in_.size() - 1; i < subject.size(); ++i)
+    has_empty_token |= std::memcmp(&subject[i - 1], "..", 2) == 0;
+  return !has_empty_token && !index_.has_literal(subject, hash);
+}
+
 const match_result& shard_core::match_other(std::string_view subject) {
-  const uint64_t hash = index_.hash(subject);
+  uint64_t hash = index_.hash(subject);
+  if (subject.starts_with("$JS.ACK.") && has_stand_in(subject, hash)) {
+    subject = stand_in_;
+    if (last_epoch_ == epoch_ && same_subject(subject, last_subject_)) return *last_result_;
+    hash = index_.hash(subject);
+  }
   const cached_match* found = cache_.find(subject, hash);
   if (found == nullptr) {
     ++misses_;

@@ -181,6 +181,7 @@ private:
     return true;
   }
   const match_result& match_other(std::string_view subject);
+  bool has_stand_in(std::string_view subject, uint64_t hash);
   void changed(std::string_view subject, bool literal);
   void remove(subscription* sub, bool clear_cache);
   void note_event(std::string_view subject, std::string_view queue, bool present);
@@ -192,6 +193,8 @@ private:
   interest_watch watch_;
   std::vector<interest_event> events_; // of the call in progress
   std::string scratch_;                // a filter's text
+  std::string stand_in_;               // matches as the last ack subject did ...
+  uint64_t stand_in_epoch_ = 0;        // ... in this epoch
   uint64_t epoch_ = 1;
   uint64_t last_epoch_ = 0;
   std::string_view last_subject_;

@@ -414,6 +414,21 @@ bool subject_index::apply_to_group(uint32_t node_id, reactor_index from, std::st
   return changed;
 }
 
+size_t subject_index::deciding_prefix(std::string_view subject) const {
+  size_t start = 0;
+  for (uint32_t at = root; at != 0 && nodes_[at].branch != 0;) {
+    const branch& b = branches_[nodes_[at].branch];
+    if (b.any_token != 0) return 0;
+    if (b.inner_children == 0) break;
+    const size_t dot = subject.find('.', start);
+    if (dot == subject.npos) return 0;
+    const std::string_view token = subject.substr(start, dot - start);
+    at = find_child(at, token, key(at, token));
+    start = dot + 1;
+  }
+  return start;
+}
+
 bool subject_index::wanted_exactly(std::string_view literal, std::string_view queue) const {
   const uint32_t id = find_child(root, literal, key(root, literal));
   if (id == 0) return false;

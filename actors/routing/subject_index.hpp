@@ -189,6 +189,13 @@ public:
   template <class F>
   void visit_overlapping(std::string_view pattern, F&& visit) const;
 
+  /// The length of a front part of `subject`, up to a dot, such that the same wildcard filters match
+  /// whatever tokens follow; 0 if none is found.
+  size_t deciding_prefix(std::string_view subject) const;
+  bool has_literal(std::string_view subject, uint64_t subject_hash) const {
+    return find_child(root, subject, key(root, subject_hash)) != 0;
+  }
+
   // A filter without wildcards, exactly.
   bool wanted_exactly(std::string_view literal, std::string_view queue) const;
 

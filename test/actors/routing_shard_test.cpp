@@ -2,6 +2,7 @@
 #include "actors/routing/shard_core.hpp"
 
 #include <algorithm>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -284,4 +285,26 @@ TEST_CASE("statistics count as the Go server's sublist does") {
   CHECK(stats.avg_fanout == 1.0);
   shard.unsubscribe(s);
   CHECK(shard.get_stats().num_cache == 1);
+}
+
+TEST_CASE("acks of one consumer share a cached result, and match as any subject does") {
+  shard_core shard(0);
+  shard.subscribe(nullptr, "$JS.ACK.a.a.>", "", "1");
+  for (int i = 0; i < 100; ++i) CHECK(shard.match("$JS.ACK.a.a." + std::to_string(i)).plain.size() == 1);
+  CHECK(shard.counts().cache_hits == 99);
+
+  std::mt19937 random(1);
+  const auto made_of = [&](const names& tokens) {
+    std::string text = "$JS.ACK";
+    for (size_t n = 1 + random() % 4; n > 0; --n) text += "." + tokens[random() % tokens.size()];
+    return text;
+  };
+  for (int round = 0; round < 2000; ++round) {
+    auto* const sub = shard.subscribe(nullptr, made_of({"a", "a", "b", "*", ">"}), "", "2");
+    for (int i = 0; i < 10; ++i) {
+      const std::string subject = made_of({"a", "a", "a", "b", "c", ""});
+      REQUIRE(shard.match(subject).plain.size() == shard.num_interest(subject).first);
+    }
+    if (sub != nullptr) shard.unsubscribe(sub);
+  }
 }

@@ -72,7 +72,8 @@ TEST_CASE("jetstream block: gives keys, queue limits and the limits of batches",
   const jetstream_options js = loaded(R"(jetstream {
     key: new, prev_key: old, cipher: AES, request_queue_limit: 9
     limits { batch { max_inflight_per_stream: 1, max_inflight_total: 2, max_msgs: 3, timeout: "4s" } }
-  })").options.js;
+  })")
+                                   .options.js;
   CHECK(js.key == "new");
   CHECK(js.prev_key == "old");
   CHECK(js.cipher == store_cipher::aes);
