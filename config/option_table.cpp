@@ -32,7 +32,7 @@ constexpr option_row top[] = {
     {"", "feature_flags", map, "", live, built, "Named switches of the NATS server.", "*",
      &o::feature_flags},
     {"", "reactors", integer, "one per core", restart, built,
-     "Troupe only: units of ownership, each with its own event loop.", "", &o::reactors, 0, 64},
+     "Troupe only: units of ownership, each with its own event loop; at most 62 are used.", "", &o::reactors, 0, 64},
 
     {"", "debug", boolean, "false", live, built, "Log at debug level.", "", &o::debug},
     {"", "trace", boolean, "false", live, built, "Log every protocol line.", "", &o::trace},

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "actors/node/link_services.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/session/client_hub.hpp"
 
@@ -13,7 +14,8 @@ links::link_directory_ptr open_links(reactor& home, node_context& node,
                                      const std::vector<hub_handle>& hubs,
                                      std::string gateway_name) {
   const node_policy_ptr policy = node.policy();
-  if (const routing::account_ptr system = node.accounts->find(policy->system_account))
+  const routing::account_ptr system = node.accounts->find(policy->system_account);
+  if (system && has_links(*policy->options))
     for (size_t r = 0; r < hubs.size(); ++r)
       node.accounts->exchange_of(static_cast<reactor_index>(r))->join_cluster(system);
   const hub_handle& handle = hubs[home.index()];
