@@ -99,7 +99,8 @@ set_source_files_properties(protocol/s2_test.cpp PROPERTIES COMPILE_DEFINITIONS
 set_source_files_properties(protocol/jetstream/api_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
   TROUPE_JETSTREAM_RECORDS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/jetstream/golden/api.records")
 troupe_unit_tests(sim LINKS ${TROUPE_FIXTURES} troupe_actors)
-set(simulation sim/cluster_simulation.cpp sim/scenario.cpp sim/simulated_clients.cpp sim/simulated_reactors.cpp)
+set(simulation sim/cluster_simulation.cpp sim/cluster_tree.cpp sim/scenario.cpp sim/simulated_clients.cpp
+    sim/simulated_link.cpp sim/simulated_reactors.cpp)
 target_sources(test_sim PRIVATE ${simulation})
 set_source_files_properties(${simulation} PROPERTIES COMPILE_OPTIONS -O1)
 set_target_properties(test_sim PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

@@ -26,6 +26,13 @@ peer_connect login_of(const peer_info& self, const cluster::route_address& to) {
 
 } // namespace
 
+std::string bytes_of(const peer_message& line, std::string_view payload) {
+  std::string bytes(peer_message_bound(line), '\0');
+  bytes.resize(write_peer_message_line(bytes.data(), line));
+  bytes.append(payload).append("\r\n");
+  return bytes;
+}
+
 simulated_end::simulated_end(simulated_server& s, link_id link)
     : world(s.world), server(s), id_(link), core_(*this, simulated_route) {}
 
@@ -41,9 +48,7 @@ void simulated_end::send(std::string_view bytes) {
 
 bool simulated_end::send_message(const peer_message& line, std::string_view payload,
                                  const routing::producer_ref&) {
-  std::string bytes(peer_message_bound(line), '\0');
-  bytes.resize(write_peer_message_line(bytes.data(), line));
-  bytes.append(payload).append("\r\n");
+  const std::string bytes = bytes_of(line, payload);
   const size_t split = world.below(bytes.size());
   send(bytes.substr(0, split));
   send(bytes.substr(split));
@@ -112,7 +117,7 @@ void simulated_end::read() {
 
 simulated_server::simulated_server(cluster_simulation& w, size_t n, cluster::topology_settings s)
     : world(w), node(n), core(*this, std::move(s)),
-      reactors(w, w.system, core.self().server_id, core.self().gateway) {}
+      reactors(w, w.system, core.self().server_id, w.gateway_names[n]) {}
 
 bool simulated_server::is_up() const { return world.servers[node].get() == this; }
 
@@ -154,7 +159,8 @@ void simulated_server::tell(link_id link, const peer_info& info) {
 
 // -- the world ------------------------------------------------------------------------------------
 
-size_t cluster_simulation::add(cluster::topology_settings s) {
+size_t cluster_simulation::add(cluster::topology_settings s, std::string gateway_name) {
+  gateway_names.push_back(std::move(gateway_name));
   settings.push_back(std::move(s));
   servers.emplace_back();
   is_stubborn.push_back(below(4) == 0);

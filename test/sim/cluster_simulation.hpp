@@ -24,6 +24,9 @@ using cluster::route_slot;
 class cluster_simulation;
 class simulated_server;
 
+/// A whole message as it is on the wire.
+std::string bytes_of(const peer_message& line, std::string_view payload);
+
 /// One end of a connection.
 class simulated_end final : public links::server_link, public cluster::route_port {
 public:
@@ -101,7 +104,7 @@ public:
       : event_queue(seed), system(actors) {}
 
   /// `settings` without identity: node n is "node<n>", reached at "node<n>:6222".
-  size_t add(cluster::topology_settings settings);
+  size_t add(cluster::topology_settings settings, std::string gateway_name = {});
   void start(size_t node);
   void stop(size_t node);
   /// Stops all servers and lets their reactors finish. Has to come before the destructor.
@@ -125,6 +128,7 @@ public:
   std::function<void(simulated_server&)> on_started;
   std::function<void(size_t node, size_t peer)> on_admitted;
   std::vector<cluster::topology_settings> settings;
+  std::vector<std::string> gateway_names;
   std::vector<std::unique_ptr<simulated_server>> servers; // nullptr: it is down
   std::vector<std::unique_ptr<simulated_server>> gone;
   std::vector<std::unique_ptr<simulated_end>> ends; // the two of a connection behind each other

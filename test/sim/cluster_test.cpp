@@ -24,17 +24,13 @@ operations kept_operations(uint64_t seed) {
   return ops;
 }
 
-} // namespace
-
-TEST_CASE("simulated cluster: routes, interest and messages hold under any faults", "[cluster]") {
+void try_seeds(decltype(run_scenario)& run) {
   actor_fixture actors;
   const uint64_t one = number_from_environment("CLUSTER_SEED", 0);
   const uint64_t last = one != 0 ? one : number_from_environment("CLUSTER_SEEDS", TROUPE_SIM_SEEDS);
   for (uint64_t seed = std::max<uint64_t>(one, 1); seed <= last; ++seed) {
     INFO("CLUSTER_SEED=" << seed);
-    const auto fails = [&](const operations& ops) {
-      return !run_scenario(actors.sys, seed, ops).empty();
-    };
+    const auto fails = [&](const operations& ops) { return !run(actors.sys, seed, ops).empty(); };
     if (!fails(kept_operations(seed))) continue;
     const operations fewest = shrink(kept_operations(seed), fails);
     std::string numbers, lines;
@@ -42,11 +38,21 @@ TEST_CASE("simulated cluster: routes, interest and messages hold under any fault
       numbers += (numbers.empty() ? "" : ",") + std::to_string(op.number);
       lines += describe(op) + '\n';
     }
-    FAIL(run_scenario(actors.sys, seed, fewest)
+    FAIL(run(actors.sys, seed, fewest)
          << '\n'
          << lines << "CLUSTER_SEED=" << seed << " CLUSTER_KEEP=" << numbers << " test_sim");
   }
   SUCCEED();
+}
+
+} // namespace
+
+TEST_CASE("simulated cluster: routes, interest and messages hold under any faults", "[cluster]") {
+  try_seeds(run_scenario);
+}
+
+TEST_CASE("simulated cluster: the same holds in trees of gateways and leaf nodes", "[cluster]") {
+  try_seeds(run_tree_scenario);
 }
 
 TEST_CASE("simulated cluster: shrinking keeps the operations that a failure needs", "[cluster]") {

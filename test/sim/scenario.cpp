@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "test/sim/cluster_tree.hpp"
 #include "test/sim/simulated_clients.hpp"
 
 using namespace std::chrono_literals;
@@ -125,6 +126,15 @@ void expect_exact_everywhere(cluster_simulation& world, simulated_clients& clien
   world.run_until(world.now + 2s);
 }
 
+void run_calm(cluster_simulation& world, simulated_clients& clients) {
+  world.run_until(calm_begins - 5s);
+  expect_exact_everywhere(world, clients);
+  world.run_until(calm_ends);
+  clients.unsubscribe_all();
+  expect_exact_everywhere(world, clients);
+  world.shut_down();
+}
+
 } // namespace
 
 /// Operations come in bursts of 30 ms, so that they meet messages and interest in flight.
@@ -157,7 +167,7 @@ std::string describe(const operation& op) {
 
 std::string run_scenario(caf::actor_system& system, uint64_t seed, const operations& ops) {
   cluster_simulation world(system, seed);
-  simulated_clients clients(world);
+  simulated_clients clients(world, true);
   add_services(world, clients);
   add_servers(world, size_of(seed));
   for (const operation& op : ops)
@@ -170,12 +180,28 @@ std::string run_scenario(caf::actor_system& system, uint64_t seed, const operati
     clients.subscribe({world.servers[0].get(), 1, account}, "a.>", queues.back());
   world.run_until(calm_begins - 5s);
   const std::string topology_fault = world.find_fault();
-  expect_exact_everywhere(world, clients);
-  world.run_until(calm_ends);
-  clients.unsubscribe_all();
-  expect_exact_everywhere(world, clients);
-  world.shut_down();
+  run_calm(world, clients);
   return topology_fault.empty() ? clients.fault() : topology_fault;
+}
+
+std::string run_tree_scenario(caf::actor_system& system, uint64_t seed, const operations& ops) {
+  cluster_simulation world(system, seed);
+  simulated_clients clients(world, false);
+  add_services(world, clients);
+  world.on_admitted = [](size_t, size_t) {};
+  cluster_tree tree(world);
+  for (operation op : ops) {
+    op.node = take(op.choice, world.servers.size());
+    op.other = take(op.choice, world.servers.size());
+    if (op.what < operation::kind::subscribe) world.after(op.at, [&, op] { tree.redial(op.node); });
+    else if (op.what != operation::kind::request || op.at >= calm_begins)
+      world.after(op.at, [&, op] { perform(world, clients, op); });
+  }
+  simulated_server* const steady = world.servers[world.below(world.servers.size())].get();
+  for (size_t account = 0; account < simulated_accounts.size(); ++account)
+    clients.subscribe({steady, 1, account}, "a.>", queues.back());
+  run_calm(world, clients);
+  return tree.has_failed_link() ? "a link saw a loop or a malformed line" : clients.fault();
 }
 
 operations shrink(operations ops, const std::function<bool(const operations&)>& fails) {

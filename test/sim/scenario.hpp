@@ -28,6 +28,8 @@ operations operations_of(uint64_t seed);
 std::string describe(const operation& op);
 /// Empty, or the first violation.
 std::string run_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
+/// The same in a tree of clusters, where each fault makes a server dial its links anew.
+std::string run_tree_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
 /// Leaves out operations for as long as `fails` holds, until each one that remains is needed.
 operations shrink(operations ops, const std::function<bool(const operations&)>& fails);
 

@@ -120,8 +120,10 @@ void simulated_clients::expect_exact(const client_place& at, const std::string& 
     }
   }
   const auto known = at.server->reactors.shard(at.reactor, at.account).core().num_interest(subject);
-  require((known.first == 0) == receivers.empty() && known.second == members, message,
-          "the shard's interest differs from the subscriptions");
+  require(
+      (known.first == 0) == receivers.empty()
+          && (has_exact_weights_ ? known.second == members : (known.second == 0) == (members == 0)),
+      message, "the shard's interest differs from the subscriptions");
   world_.after(1s, [this, message, receivers] {
     require(messages_[message].receivers == receivers, message, "a subscription lost a message");
   });

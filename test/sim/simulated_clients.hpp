@@ -22,7 +22,9 @@ struct client_place {
 
 class simulated_clients final : public routing::subscriber {
 public:
-  explicit simulated_clients(cluster_simulation& world) : world_(world) {}
+  /// `has_exact_weights`: false with gateways, which announce each queue group with a weight of 1.
+  simulated_clients(cluster_simulation& world, bool has_exact_weights)
+      : world_(world), has_exact_weights_(has_exact_weights) {}
 
   /// Returns the subscription's number. Each subscription answers the requests that it gets.
   size_t subscribe(const client_place& at, const std::string& filter, const std::string& queue);
@@ -64,6 +66,7 @@ private:
   void require(bool holds, size_t message, const char* violation);
 
   cluster_simulation& world_;
+  const bool has_exact_weights_;
   std::deque<subscribed> subscriptions_;
   std::deque<published> messages_;
   std::string fault_;
