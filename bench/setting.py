@@ -25,6 +25,18 @@ def make_certificate(directory, key):
                    check=True, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
+def link_blocks(kind: str, port: int) -> tuple[str, str]:
+    """For a server that listens on `port` for that kind of link, and for one that dials it."""
+    at, url = f"listen: 127.0.0.1:{port}", f'"nats://127.0.0.1:{port}"'
+    return {
+        "route": (f"cluster {{ name: bench, {at} }}\n",
+                  f"cluster {{ name: bench, listen: 127.0.0.1:-1, routes: [{url}] }}\n"),
+        "leaf": (f"leafnodes {{ {at} }}\n", f"leafnodes {{ remotes: [{{ url: {url} }}] }}\n"),
+        "gateway": (f"gateway {{ name: near, {at} }}\n",
+                    f"gateway {{ name: far, listen: 127.0.0.1:-1, gateways: [{{ name: near, url: {url} }}] }}\n"),
+    }[kind]
+
+
 class Setting:
     """The configuration of a server and how troupe-load speaks to it."""
 
