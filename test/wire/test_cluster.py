@@ -197,7 +197,8 @@ class Own(Behaviour, ClusterCase):
         page = (pathlib.Path(__file__).parents[2] / "docs" / "clusters.md").read_text(encoding="utf-8")
         places = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         page = re.sub(r"10\.0\.0\.(\d):6222", lambda found: places[int(found[1]) - 1], page)
-        config, exports = re.findall(r"```\w*\n(.*?)```", page, re.S)[:2]
+        config, session = re.findall(r"```\w*\n(.*?)```", page, re.S)[:2]
+        exports = "".join(re.findall(r"^\$ (export .*\n)", session, re.M))
         env = dict(line.split("=", 1) for line in subprocess.check_output(["sh", "-c", exports + "env | grep ^ROUTE_"], text=True).split())
         self.joined(*(self.start("-n", name, config=config.replace("0.0.0.0:6222", place), env=env)
                       for name, place in zip("abc", places, strict=True)))
