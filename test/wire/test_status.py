@@ -91,7 +91,10 @@ class Problems(StatusCase):
 
 class Peers(StatusCase):
     def peer(self, server: Server, status: str) -> dict:
-        return wait_until(lambda: [p for p in server.json("/statusz?peers=1")["peers"] if p["status"] == status], f"a peer: {status}")[0]
+        try:
+            return wait_until(lambda: [p for p in server.json("/statusz?peers=1")["peers"] if p["status"] == status], f"a peer: {status}")[0]
+        except AssertionError as e:
+            raise AssertionError(f"{e}: {server.json('/statusz?peers=1')['peers']}\n{server.log()[-1500:]}") from None
 
     def test_only_numbers_of_a_peer_pass(self) -> None:
         far = self.node(more=USERS, name="far")
