@@ -10,3 +10,7 @@ target_precompile_headers(troupe_actors PRIVATE caf_pch.hpp)
 set_source_files_properties(reactor/mailbox_depth.cpp PROPERTIES
   COMPILE_OPTIONS -fno-sanitize=vptr SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(reactor/tls_files.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  # g++ clears a routing::message by `rep stos`, which is slow to start, for each message.
+  target_compile_options(troupe_actors PRIVATE -mmemset-strategy=vector_loop:256:noalign,libcall:-1:noalign)
+endif()

@@ -63,18 +63,23 @@ inline delivery_target& delivery_core::target_of(const interest_source& source, 
   return added;
 }
 
-std::span<const delivery_target> delivery_core::plan(std::string_view subject, const reach& how) {
+/// Returns whether the same question will have the same answer.
+bool delivery_core::make_plan(const routing::match_result& found, std::string_view subject,
+                              const reach& how) {
   used_ = 0;
-  const routing::match_result& found = interest_.match(subject);
+  bool holds = found.queues.empty();
   if (how.plain && how.hops == 0)
     for (const routing::subscription* indexed : found.plain)
-      for (const claim& c : interest_.filter_of(*indexed).claims)
-        if (is_within(how, *c.by) && is_usable(*c.by, subject, {}))
-          target_of(*c.by, 0).plain = true;
+      for (const claim& c : interest_.filter_of(*indexed).claims) {
+        if (!is_within(how, *c.by)) continue;
+        const server_link* const link = c.by->owner != nullptr ? c.by->owner->link : nullptr;
+        if (link != nullptr && link->is_restricted()) holds = false;
+        if (is_usable(*c.by, subject, {})) target_of(*c.by, 0).plain = true;
+      }
   for (const routing::queue_match& group : found.queues)
     if (how.all_queues || std::ranges::find(how.queues, group.name) != how.queues.end())
       pick(group, found, subject, how);
-  return {targets_.data(), used_};
+  return holds;
 }
 
 /// nats-server knows no hop marker, and would give the message to its plain subscriptions again.

@@ -45,9 +45,28 @@ public:
       : interest_(interest), account_(std::move(account)), random_(static_cast<uint32_t>(seed)) {}
 
   /// Valid until the next call, or until interest ends.
-  std::span<const delivery_target> plan(std::string_view subject, const reach& how);
+  std::span<const delivery_target> plan(std::string_view subject, const reach& how) {
+    const routing::match_result& found = interest_.match(subject);
+    const question asked{&found, interest_.version(), how.origin,
+                         how.plain && how.hops == 0 ? how.receivers : 0};
+    if (asked != answered_) {
+      answered_ = {};
+      if (make_plan(found, subject, how)) answered_ = asked;
+    }
+    return {targets_.data(), used_};
+  }
 
 private:
+  /// All that a plan depends on, unless queue groups or permissions have a say.
+  struct question {
+    const routing::match_result* found = nullptr;
+    uint64_t version = 0;
+    const leaf_origin* origin = nullptr;
+    source_kinds receivers = 0;
+    bool operator==(const question&) const = default;
+  };
+
+  bool make_plan(const routing::match_result& found, std::string_view subject, const reach& how);
   bool is_usable(const interest_source& source, std::string_view subject,
                  std::string_view queue) const;
   bool takes_passed_on(const interest_source& source, const routing::match_result& found,
@@ -61,6 +80,7 @@ private:
   std::minstd_rand random_;
   std::vector<delivery_target> targets_; // keeps the memory of earlier plans
   uint32_t used_ = 0;
+  question answered_;                                    // by `targets_`
   std::array<uint32_t, max_reactors> reactor_targets_{}; // hints, as member::target
 };
 

@@ -48,6 +48,7 @@ member& interest_core::join(const link_role& role) {
 }
 
 void interest_core::attach(member& who, server_link* link) {
+  ++changes_;
   who.link = link;
   if (link == nullptr || who.kind == link_kind::outbound_gateway) return;
   for_each_filter([&](const wanted_filter& filter) {
@@ -56,6 +57,7 @@ void interest_core::attach(member& who, server_link* link) {
 }
 
 void interest_core::retire(member& who) {
+  ++changes_;
   for (auto& [origin, source] : std::exchange(who.sources, {})) {
     source->owner = nullptr;
     retired_.push_back(std::move(source));
@@ -158,6 +160,7 @@ void interest_core::set(interest_source& by, std::string_view subject, std::stri
 }
 
 void interest_core::set_claim(interest_source& by, uint32_t id, uint32_t weight) {
+  ++changes_;
   wanted_filter& filter = filters_[id];
   auto own = std::ranges::find(filter.claims, &by, &claim::by);
   if (own == filter.claims.end()) {

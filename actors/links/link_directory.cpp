@@ -217,6 +217,7 @@ void link_directory::restrict(server_link& link, const std::function<void()>& ch
     if (passes != *before++) shard.interest().tell(who, filter, passes);
   });
   for_each_shard(server, [&](link_shard& shard) {
+    shard.interest().on_permissions_changed();
     const member* const who = shard.find_member(server);
     if (who == nullptr || who->told_by != &link) return;
     for (const auto& [origin, source] : who->sources)

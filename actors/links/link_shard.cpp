@@ -118,7 +118,7 @@ void link_shard::detach(const remote_server& server, const server_link& link, bo
   std::erase(contributors_, &link);
   member* const who = find_member(server);
   if (who == nullptr) return;
-  if (who->link == &link) who->link = nullptr;
+  if (who->link == &link) interest_.attach(*who, nullptr);
   if (who->told_by == &link) interest_.retire(*who);
   if (was_last) {
     members_.erase(&server);
@@ -181,7 +181,11 @@ void link_shard::send_news(shard_news news, std::span<const routing::shard_handl
 
 void link_shard::take_batch(const routing::delivery_batch& batch) {
   batch.for_each([this](const routing::message& m, const routing::remote_delivery& how) {
-    passage p{m, {.receivers = other_servers, .queues = how.queues, .hops = how.hops}};
+    passage p;
+    p.m = m;
+    p.how.receivers = other_servers;
+    p.how.queues = how.queues;
+    p.how.hops = how.hops;
     // What reaches a link counts as taken, as in nats-server.
     const bool taken = m.is_diverted ? take_diverted(p) : route(p);
     if (routing::remote_latency::is_tracked(m.subject) && latency_ != nullptr) [[unlikely]]
@@ -237,7 +241,9 @@ void link_shard::read_queues(const server_link& by, const peer_op& op, reach& ho
 }
 
 void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
-  passage p{{}, {.receivers = receivers_behind(from.kind, op.subject), .sender = &from}};
+  passage p; // with braces g++ clears all of it first, by a slow string instruction
+  p.how.receivers = receivers_behind(from.kind, op.subject);
+  p.how.sender = &from;
   p.m.subject = op.subject;
   p.m.reply = op.reply;
   p.m.payload = op.payload;

@@ -258,10 +258,8 @@ bool link_socket::send_message(const peer_message& line, std::string_view payloa
   traffic_.out_bytes += payload.size();
   home_.flush_later(*this);
   const auto pending = static_cast<int64_t>(outbox_.pending());
-  if (!pacing_.is_idle(pending)) {
-    pacing_.on_sent(from, line.subject, pending, home_.now());
-    arm();
-  }
+  // The flush of this turn arms the timer.
+  if (!pacing_.is_idle(pending)) pacing_.on_sent(from, line.subject, pending, home_.now());
   return true;
 }
 
