@@ -71,8 +71,8 @@ result<observe::actor_snapshot> node::actors(bool with_connections) {
   if (!connections) return connections.error();
   for (observe::actor_snapshot& reactor : tree->children)
     for (observe::actor_snapshot& child : reactor.children)
-      for (reactor_index r = 0; r < connections->size(); ++r)
-        if (child.kind == "clients" && child.name == clients_of(r))
+      for (size_t r = 0; r < connections->size(); ++r)
+        if (child.kind == "clients" && child.name == clients_of(static_cast<reactor_index>(r)))
           std::move((*connections)[r].begin(), (*connections)[r].end(),
                     std::back_inserter(child.children));
   return tree;

@@ -216,7 +216,7 @@ refusal check_prefixes(const origins& from) {
       return make_api_error(api_errc::stream_invalid_external_delivery_subj, prefix);
     }
     for (const std::string& subject : from.wildcards) {
-      if (subjects_collide(subject, prefix + '.' + subject)) {
+      if (subjects_collide(subject, (prefix + '.').append(subject))) {
         return make_api_error(api_errc::stream_external_del_prefix_overlaps, {prefix, subject});
       }
     }

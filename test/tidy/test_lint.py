@@ -115,10 +115,12 @@ class Lint(Rules):
                        "--select=E,F,W,B,ANN", "--ignore=E501,ANN401", *python())
 
     def test_mypy(self) -> None:
+        cache = self.enterContext(tempfile.TemporaryDirectory())  # most of a run's time is the standard library
         for path in python():
             if not path.startswith("test/"):
-                self.judge(packaged("mypy"), "--strict", "--follow-imports=silent", "--ignore-missing-imports",
-                           "--cache-dir=" + os.devnull, path)
+                with self.subTest(path):
+                    self.judge(packaged("mypy"), "--strict", "--follow-imports=silent", "--ignore-missing-imports",
+                               "--cache-dir=" + cache, path)
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ std::string consumer_set::unused_name() {
   }
 }
 
-consumer_core& consumer_set::add(consumer_config config, const storage::stored_consumer& from) {
+consumer_core& consumer_set::add(consumer_config&& config, const storage::stored_consumer& from) {
   storage::consumer_log* log = from.number == storage::consumer_number{} ? nullptr : log_;
   consumer_core& added =
       consumers_.try_emplace(from.name, host_, log, std::move(config), from, now_).first->second;

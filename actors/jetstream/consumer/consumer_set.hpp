@@ -44,7 +44,7 @@ public:
   /// `log` is nullptr for a stream in memory.
   consumer_set(stream_core& stream, storage::consumer_log* log, consumer_settings settings,
                stream_port& port, consumer_listener& listener);
-  ~consumer_set();
+  ~consumer_set() override;
   consumer_set(const consumer_set&) = delete;
   consumer_set& operator=(const consumer_set&) = delete;
 
@@ -86,7 +86,7 @@ public:
   request_step clean();
 
 private:
-  consumer_core& add(consumer_config config, const storage::stored_consumer& from);
+  consumer_core& add(consumer_config&& config, const storage::stored_consumer& from);
   void erase(consumer_core& consumer);
   void release(stream_seq seq);
   /// False if the message has to be read first.
