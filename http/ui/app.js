@@ -10,7 +10,7 @@ import { problemCount } from "./problems.js";
 
 /** @type {{id: string, load: lists.Load, title?: string, search?: string, tab?: string}[]} */
 const views = [
-  { id: "overview", title: "Overview", load: async (place) => ({ nodes: overview(place) }) },
+  { id: "overview", title: "Overview", load: overview },
   { id: "connections", title: "Connections", search: "name, IP address, user or account", load: lists.connections },
   { id: "subjects", title: "Subjects", search: "subject, queue group or account", load: lists.subjects },
   { id: "accounts", title: "Accounts", search: "name or key", load: lists.accounts },
@@ -87,20 +87,22 @@ async function refresh() {
     status = await api.status();
     if (mine !== round) return;
     record(status);
-    showHeader(status);
     if (!document.hidden && performance.now() >= viewDue) {
       const { view, params } = current();
-      const { nodes, pauseMs = 0 } = await view.load({ view: view.id, params, status });
+      const { nodes, footnote = "", pauseMs = 0 } = await view.load({ view: view.id, params, status });
       if (mine !== round) return;
       viewDue = performance.now() + pauseMs;
       update(byId("view"), [...nodes, pauseMs > 5000
         && note(`As of ${clock(status.now)}. On a server of this size the view refreshes every ${Math.round(pauseMs / 1000)} s.`)]);
+      update(byId("note"), [footnote]);
     }
+    showHeader(status);
     showTrouble("");
   } catch (error) {
     if (mine !== round) return;
     const why = error instanceof Error ? error.message : error;
-    if (!status) showHealth("no answer", "critical");
+    if (status) showHeader(status);
+    else showHealth("no answer", "critical");
     showTrouble(status ? `This view cannot be loaded (${why}).` : `The server does not answer (${why}). What is shown is old; trying again.`);
   }
   if (interval.value !== "0") timer = setTimeout(refresh, document.hidden ? hiddenIntervalMs : Number(interval.value));
@@ -112,7 +114,8 @@ function navigate() {
   if (search.value.trim() !== (params.q ?? "")) search.value = params.q ?? "";
   if (view.id !== shownView) {
     if (byId("view").contains(document.activeElement)) byId("view").focus();
-    byId("view").replaceChildren(note("Loading\u2026"));
+    byId("view").replaceChildren(note("Loading\u2026"), el("table", { id: "table" }, el("tbody", {})));
+    update(byId("note"), []);
     byId("tab-" + (view.tab ?? view.id)).scrollIntoView({ block: "end", inline: "nearest" });
   }
   shownView = view.id;

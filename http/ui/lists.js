@@ -8,6 +8,7 @@ import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.j
 /**
  * @typedef {object} Content
  * @property {import("./dom.js").Child[]} nodes
+ * @property {string} [footnote]
  * @property {number} [pauseMs] The least time before the next refresh. It grows with the rows that the server has to collect.
  * @typedef {(place: import("./table.js").Place) => Promise<Content>} Load
  */
@@ -39,7 +40,8 @@ export async function slow(place) {
   const rows = [...open.rows.filter((c) => c.pending_bytes > 0 || c.stalls),
     ...closed.flatMap((page) => page.rows).filter((c) => /^(Slow|Stale) /.test(c.reason ?? ""))];
   return {
-    nodes: [...listing(columns.closedConnections, rows, place), note("Connections that lag behind, and those closed for it.")],
+    nodes: listing(columns.closedConnections, rows, place),
+    footnote: "Connections that lag behind, and those closed for it.",
     pauseMs: 2 * open.total,
   };
 }
@@ -85,7 +87,7 @@ export async function consumers(place) {
 /** @type {Load} */
 export async function links(place) {
   const rows = await api.links();
-  return { nodes: [...listing(columns.links, rows, place), note("Routes, leaf nodes and gateways, as this server sees them.")], pauseMs: 5 * rows.length };
+  return { nodes: listing(columns.links, rows, place), footnote: "Routes, leaf nodes and gateways, as this server sees them.", pauseMs: 5 * rows.length };
 }
 
 /** @param {api.Actor} actor @returns {api.Actor[]} */

@@ -1,9 +1,10 @@
-// The first view: problems, figures, the cluster and charts, all from /statusz.
+// The first view: problems, figures, the cluster and charts from /statusz, then the connections.
 import { chart } from "./chart.js";
 import * as columns from "./columns.js";
 import { chip, copyable, el, facts, note } from "./dom.js";
 import { bytes, count, moment, percent, whole } from "./format.js";
 import { samples } from "./history.js";
+import { connections } from "./lists.js";
 import { allProblems } from "./problems.js";
 import { table } from "./table.js";
 
@@ -57,7 +58,7 @@ function charts(status, wanted) {
 }
 
 /** @param {import("./table.js").Place} place */
-export const overview = ({ status, params }) => [
+const summary = ({ status, params }) => [
   allProblems(status),
   status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
   tiles(status),
@@ -68,3 +69,14 @@ export const overview = ({ status, params }) => [
     ["Started", `${moment(status.start)} (${status.uptime})`],
     ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`]]),
 ];
+
+/** With more, a list at each refresh would cost the server too much: they have their own view. */
+const mostListed = 1000;
+
+/** @type {import("./lists.js").Load} */
+export async function overview(place) {
+  if (place.status.connections > mostListed) return { nodes: summary(place) };
+  const { nodes } = await connections({ ...place, view: "connections", params: {} })
+    .catch((error) => ({ nodes: [note(`They cannot be listed (${error}).`)] })); // the problems still show
+  return { nodes: [...summary(place), el("h2", {}, "Connections"), ...nodes] };
+}
