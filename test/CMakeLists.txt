@@ -54,7 +54,7 @@ endfunction()
 # which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
 function(troupe_sanitized_wire_tests)
   file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_*.py)
-  list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory)\\.py$")
+  list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd)\\.py$")
   foreach(path IN LISTS modules)
     get_filename_component(module ${path} NAME_WE)
     string(REPLACE "test_" "wire." name ${module})

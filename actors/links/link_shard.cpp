@@ -130,6 +130,7 @@ void link_shard::detach(const remote_server& server, const server_link& link, bo
 /// Leaf nodes have no copy of the account's imports and mappings: this server asks for what those
 /// take, and applies them.
 void link_shard::follow_account() {
+  if (!local_.links()) return;
   std::set<std::string, std::less<>> offered{loop_subject_};
   if (!reply_prefix_.empty()) offered.emplace(routed_reply_filter);
   const routing::account_links& rules = *local_.links();
@@ -295,7 +296,9 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
   route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);
-  if (local_.links()->imports.may_serve(p.m.subject) && local_.serve(p.m, &by, nullptr))
+  // A shard that has ended has no imports: the node stops, and links close last.
+  if (local_.links() && local_.links()->imports.may_serve(p.m.subject)
+      && local_.serve(p.m, &by, nullptr))
     expect_reply(p);
 }
 

@@ -85,9 +85,16 @@ result<observe::node_snapshot> monitor_bridge::node(const http::accounts_request
   s.start = start_;
   s.config_load_time = policy->loaded;
   s.options = policy->options;
-  if (policy->tls) s.tls_cert_not_after = policy->tls->not_after();
+  // A certificate may outlast the clock's nanoseconds, which end in the year 2262.
+  const auto end_of = [](const tls_context& tls) {
+    constexpr auto last = std::chrono::floor<std::chrono::seconds>(observe::wall_time::max());
+    auto end = tls.not_after();
+    if (end) end = std::clamp(*end, std::chrono::sys_seconds{}, last);
+    return end;
+  };
+  if (policy->tls) s.tls_cert_not_after = end_of(*policy->tls);
   if (policy->websocket && policy->websocket->tls)
-    s.websocket_cert_not_after = policy->websocket->tls->not_after();
+    s.websocket_cert_not_after = end_of(*policy->websocket->tls);
   // In operator mode there is one when it is named.
   if (!options.operators.enabled() || !options.system_account.empty())
     s.system_account = policy->system_account;

@@ -25,9 +25,6 @@ class Crowd(LeafCase):
     def test_memory_and_return(self) -> None:
         port, block = free_port(), "isolate: true, authorization { timeout: 30 }"
         hub = self.hub(block, port=port)
-        with open(f"/proc/{hub.pid}/maps", encoding="utf-8") as maps:
-            if "san.so" in maps.read():
-                self.skipTest("a sanitizer changes both figures")
         empty = hub.own_memory_kib()
         remotes = ",".join(remote(port, f"account: E{i}") for i in range(COUNT))
         self.start(config=f"accounts {{ {', '.join(f'E{i} {{}}' for i in range(COUNT))} }}\nleafnodes {{ remotes: [{remotes}] }}")
