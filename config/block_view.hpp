@@ -79,7 +79,8 @@ public:
   nanoseconds seconds(std::string_view option) const {
     const value* v = at(option);
     const auto s = v != nullptr ? read_seconds(*v) : result<double>(0.0);
-    return s ? nanoseconds{static_cast<int64_t>(*s * 1e9)} : nanoseconds{};
+    constexpr double longest = 1e9; // 31 years: sums of such times still fit
+    return s ? nanoseconds{static_cast<int64_t>(std::clamp(*s, -longest, longest) * 1e9)} : nanoseconds{};
   }
   compression_wish compression() const {
     compression_wish out;
