@@ -1,6 +1,6 @@
 // Who wants what in one account, here and at other servers, and who is told of it.
 //
-// Each filter has the claims of its sources. What a listener knows is a sum over the sources that
+// Each filter has the claims of its sources. A listener is told the sum over the sources that
 // it may hear, so a change needs no memory of what each link was told: a hub with a thousand leaf
 // nodes stores each filter once.
 //
