@@ -7,7 +7,6 @@ option(TROUPE_WERROR "Warnings are errors (CI)" OFF)
 option(TROUPE_TESTS "Build the tests" ON)
 option(TROUPE_BENCH "Build the load generator and the micro benchmarks" ON)
 option(TROUPE_FUZZ "Build the libFuzzer targets (clang)" OFF)
-set(TROUPE_UNIT_SIZE 8 CACHE STRING "How many files of a folder are compiled as one unit; 0: each alone")
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -19,6 +18,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 include(cmake/toolchain.cmake)
+include(cmake/units.cmake)
 
 add_subdirectory(protocol)
 add_subdirectory(storage)

@@ -8,4 +8,4 @@ add_custom_command(OUTPUT ${ui_files}
   COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR}/ui -DOUT=${ui_files}
     -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
   DEPENDS ${ui_parts} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
-target_sources(troupe_http PRIVATE ${ui_files})
+troupe_generated(troupe_http ${ui_files})

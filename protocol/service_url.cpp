@@ -83,22 +83,22 @@ bool is_host_char(char c) {
   return !is_ascii(c) || is_letter(c) || is_digit(c) || others.find(c) != std::string_view::npos;
 }
 
-enum class part : uint8_t { host, zone, other };
+enum class url_part : uint8_t { host, zone, other };
 
 /// What stands for bytes that cannot stand there themselves.
-fault escapes_fault(std::string_view text, part where) {
+fault escapes_fault(std::string_view text, url_part where) {
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '%') {
-      if (where == part::other || is_host_char(text[i])) continue;
+      if (where == url_part::other || is_host_char(text[i])) continue;
       return url_fault{"invalid character ", text.substr(i, 1), " in host name"};
     }
     const std::string_view escape = text.substr(i, 3);
     const bool whole = escape.size() == 3 && is_hex(escape[1]) && is_hex(escape[2]);
     // In a host only for what is no ASCII, in a zone for what may stand there anyway, or a blank.
     const bool allowed = whole
-                         && (where == part::other || escape == "%25"
-                             || (where == part::host && value_of(escape) >= 0x80)
-                             || (where == part::zone && (escape == "%20" || is_host_char(static_cast<char>(value_of(escape))))));
+                         && (where == url_part::other || escape == "%25"
+                             || (where == url_part::host && value_of(escape) >= 0x80)
+                             || (where == url_part::zone && (escape == "%20" || is_host_char(static_cast<char>(value_of(escape))))));
     if (!allowed) return url_fault{"invalid URL escape ", escape};
     i += 2;
   }
@@ -118,8 +118,8 @@ fault literal_fault(std::string_view host) {
     return url_fault{"invalid port ", port, " after host"};
   const std::string_view inside = host.substr(1, end - 1);
   const size_t zone = std::min(inside.find("%25"), inside.size());
-  if (auto bad = escapes_fault(inside.substr(0, zone), part::host)) return bad;
-  if (auto bad = escapes_fault(inside.substr(zone), part::zone)) return bad;
+  if (auto bad = escapes_fault(inside.substr(0, zone), url_part::host)) return bad;
+  if (auto bad = escapes_fault(inside.substr(zone), url_part::zone)) return bad;
   const std::string address(inside.substr(0, zone));
   in6_addr unused{};
   if (::inet_pton(AF_INET6, address.c_str(), &unused) == 1 && inside.size() != zone + 3) return {};
@@ -138,7 +138,7 @@ fault host_fault(std::string_view host, const std::string& scheme) {
   const size_t colon = strict ? host.find(':') : host.rfind(':');
   if (colon != std::string_view::npos && !is_port(host.substr(colon)))
     return url_fault{"invalid port ", host.substr(colon), " after host"};
-  return escapes_fault(host, part::host);
+  return escapes_fault(host, url_part::host);
 }
 
 fault user_fault(std::string_view user) {
@@ -147,7 +147,7 @@ fault user_fault(std::string_view user) {
     return is_letter(c) || is_digit(c) || others.find(c) != std::string_view::npos;
   });
   if (!good) return url_fault{"net/url: invalid userinfo"};
-  return escapes_fault(user, part::other);
+  return escapes_fault(user, url_part::other);
 }
 
 } // namespace
@@ -161,7 +161,7 @@ std::optional<url_fault> find_url_fault(std::string_view text) {
     return url_fault{"net/url: invalid control character in URL"};
   if (text.starts_with(':')) return url_fault{"missing protocol scheme"};
   const url_parts parts = parts_of(text);
-  if (auto bad = escapes_fault(parts.fragment, part::other)) return bad;
+  if (auto bad = escapes_fault(parts.fragment, url_part::other)) return bad;
   if (!parts.path.starts_with('/') && !parts.has_authority) {
     if (!parts.scheme.empty()) return {}; // opaque
     if (parts.path.substr(0, parts.path.find('/')).find(':') != std::string_view::npos)
@@ -171,7 +171,7 @@ std::optional<url_fault> find_url_fault(std::string_view text) {
     if (auto bad = host_fault(parts.host, url_scheme(text))) return bad;
     if (auto bad = user_fault(parts.user)) return bad;
   }
-  return escapes_fault(parts.path, part::other);
+  return escapes_fault(parts.path, url_part::other);
 }
 
 bool is_service_url(std::string_view text) { return !find_url_fault(trimmed(text)); }

@@ -41,7 +41,7 @@ struct counts {
   }
 };
 
-std::optional<counts> read_header(bytes& in) {
+std::optional<counts> read_zone_header(bytes& in) {
   if (!in.has(zone_header_bytes) || !in.rest().starts_with("TZif")) return {};
   counts c;
   c.version = in.rest()[4];
@@ -208,14 +208,14 @@ int64_t time_zone::by_rule(const rule& r, int64_t unix_s) {
 
 result<time_zone> time_zone::parse(std::string_view file) {
   bytes in(file);
-  auto c = read_header(in);
+  auto c = read_zone_header(in);
   if (!c) return not_a_zone();
   size_t width = 4;
   if (c->version >= '2') {
     // The first part is for readers of 32 bits; the same follows in 64.
     if (!in.has(c->size(width))) return not_a_zone();
     in.skip(c->size(width));
-    c = read_header(in);
+    c = read_zone_header(in);
     width = 8;
   }
   if (!c || c->types == 0 || !in.has(c->size(width))) return not_a_zone();

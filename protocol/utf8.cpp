@@ -17,8 +17,6 @@ lead_byte classify(unsigned char lead) {
   return {0, 0, 0};
 }
 
-bool is_high_surrogate(char32_t unit) { return unit >= 0xD800 && unit <= 0xDBFF; }
-bool is_low_surrogate(char32_t unit) { return unit >= 0xDC00 && unit <= 0xDFFF; }
 
 result<std::string> utf8_of_utf16(std::string_view bytes, bool big_endian) {
   const auto broken = [](size_t at) {

@@ -15,6 +15,10 @@ namespace troupe {
 inline constexpr char32_t replacement_rune = 0xFFFD;
 inline constexpr std::string_view replacement_utf8 = "\xEF\xBF\xBD";
 
+/// The halves of a pair in UTF-16.
+constexpr bool is_high_surrogate(char32_t unit) { return unit >= 0xD800 && unit <= 0xDBFF; }
+constexpr bool is_low_surrogate(char32_t unit) { return unit >= 0xDC00 && unit <= 0xDFFF; }
+
 /// One decoded code point. An invalid byte gives `bytes` == 1 and `valid` == false.
 struct decoded_rune {
   char32_t rune = replacement_rune;

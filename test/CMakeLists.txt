@@ -15,36 +15,41 @@ if(TROUPE_SANITIZE)
 endif()
 
 function(troupe_unit_tests folder)
-  cmake_parse_arguments(arg "" "" "LINKS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LINKS;WITH" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
   if(NOT sources)
     return()
   endif()
   set(name test_${folder})
-  add_executable(${name} ${sources})
+  add_executable(${name})
   # The entry point comes last: what it shares with the libraries is taken from them, as instrumented.
   target_link_libraries(${name} PRIVATE ${arg_LINKS} troupe_test_main)
   # Compiled in half the time; what is tested has its optimization. Long searches need theirs.
-  target_compile_options(${name} PRIVATE -O0)
-  list(FILTER sources INCLUDE REGEX "model_test|index_test|scarcity/")
-  set_source_files_properties(${sources} PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
-  target_precompile_headers(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/catch.hpp)
-  catch_discover_tests(${name}
-    TEST_PREFIX "${TROUPE_TEST_PREFIX}"
-    EXTRA_ARGS ${TROUPE_CATCH_ARGS}
-    PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  set(searches ${sources})
+  list(FILTER searches INCLUDE REGEX "model_test|index_test|s2_[a-z_]*test|scarcity/|sim/")
+  list(REMOVE_ITEM sources ${searches})
+  troupe_units(${name} ${folder} APART FILES ${sources} OPTIONS -O0)
+  troupe_units(${name} ${folder}_searches APART FILES ${arg_WITH} ${searches} OPTIONS -O1)
+  set(discovery TEST_PREFIX "${TROUPE_TEST_PREFIX}" EXTRA_ARGS ${TROUPE_CATCH_ARGS}
+      PROPERTIES LABELS unit TIMEOUT 300)
+  catch_discover_tests(${name} TEST_SPEC "~[live],~[drivers]" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  if(folder STREQUAL actors)
+    # These have to saturate a core, which takes long beside others.
+    catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON
+                         ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  endif()
 endfunction()
 
-# Builds nats-server before the tests that have it as a peer, so that the build does not count
-# against their time limits.
+# Builds the Go programs before the tests that use them: once, and outside of their time limits.
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
-         COMMAND python3 -B -c "from harness.peer import recent_go_server; exit(0 if recent_go_server() else 77)"
+         COMMAND ${Python3_EXECUTABLE} -B -c "from harness.peer import build_all; exit(0 if build_all() else 77)"
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/wire)
 set_tests_properties(${TROUPE_TEST_PREFIX}wire.go_server_build PROPERTIES
                      LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77)
 
 function(troupe_after_go_server test source)
-  file(STRINGS ${source} uses REGEX "go_server")
+  file(STRINGS ${source} uses REGEX "go_server|go_program|nats_tool")
   if(uses)
     set_tests_properties(${test} PROPERTIES DEPENDS ${TROUPE_TEST_PREFIX}wire.go_server_build)
   endif()
@@ -55,12 +60,16 @@ endfunction()
 function(troupe_sanitized_wire_tests)
   file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_*.py)
   list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd)\\.py$")
+  if(TROUPE_SANITIZE MATCHES "thread")
+    # Many inputs to code that one thread runs; other modules have the threads around it.
+    list(FILTER modules EXCLUDE REGEX "/test_(parser|config_files|config_parts|tls_config|tls_map|differential)\\.py$")
+  endif()
   foreach(path IN LISTS modules)
     get_filename_component(module ${path} NAME_WE)
     string(REPLACE "test_" "wire." name ${module})
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
+             COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
     set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 600 SKIP_RETURN_CODE 77
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
@@ -78,32 +87,19 @@ target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(troupe_test_main PRIVATE -O0)
 
-file(GLOB_RECURSE fixtures CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fixtures/*.cpp)
-if(fixtures)
-  add_library(troupe_fixtures STATIC ${fixtures})
-  target_link_libraries(troupe_fixtures PUBLIC troupe_actors)
-  set(TROUPE_FIXTURES troupe_fixtures)
-endif()
-
-troupe_unit_tests(actors LINKS ${TROUPE_FIXTURES} troupe_actors)
+troupe_unit_tests(actors LINKS troupe_actors)
 troupe_unit_tests(http LINKS troupe_http)
 if(TROUPE_SANITIZE MATCHES "thread")
   troupe_sanitized_wire_tests()
   return()
 endif()
 troupe_unit_tests(protocol LINKS troupe_protocol)
-set_source_files_properties(protocol/peer_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  TROUPE_PEER_TRANSCRIPT="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/routes.txt")
-set_source_files_properties(protocol/s2_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  TROUPE_S2_STREAMS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/s2")
-set_source_files_properties(protocol/jetstream/api_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
+target_compile_definitions(test_protocol PRIVATE
+  TROUPE_PEER_TRANSCRIPT="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/routes.txt" TROUPE_S2_STREAMS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/s2"
   TROUPE_JETSTREAM_RECORDS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/jetstream/golden/api.records")
-troupe_unit_tests(sim LINKS ${TROUPE_FIXTURES} troupe_actors)
-set(simulation sim/cluster_simulation.cpp sim/cluster_tree.cpp sim/scenario.cpp sim/simulated_clients.cpp
-    sim/simulated_link.cpp sim/simulated_reactors.cpp)
-target_sources(test_sim PRIVATE ${simulation})
-set_source_files_properties(${simulation} PROPERTIES COMPILE_OPTIONS -O1)
-set_target_properties(test_sim PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+file(GLOB simulation CONFIGURE_DEPENDS sim/*.cpp)
+list(FILTER simulation EXCLUDE REGEX "_test.cpp$")
+troupe_unit_tests(sim WITH ${simulation} LINKS troupe_actors)
 set(seeds 1000)
 if(TROUPE_SANITIZE)
   set(seeds 40)

@@ -24,7 +24,7 @@ constexpr std::string_view deleted_extension = ".deleted";
 constexpr size_t cache_limit = 1000;
 constexpr mode_t file_mode = 0640;
 
-error failed(const std::string& what, const std::string& path) {
+error file_failed(const std::string& what, const std::string& path) {
   return {errc::io_failed, what + " " + path + ": " + std::strerror(errno)};
 }
 
@@ -36,14 +36,14 @@ int64_t steady_s() {
 result<std::string> read_file(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
   if (fd < 0 && errno == ENOENT) return error{errc::not_found, "account missing"};
-  if (fd < 0) return failed("open", path);
+  if (fd < 0) return file_failed("open", path);
   std::string text(max_jwt_bytes + 1, '\0');
   size_t n = 0;
   ssize_t got = 0;
   while (n < text.size() && (got = ::read(fd, text.data() + n, text.size() - n)) > 0)
     n += static_cast<size_t>(got);
   ::close(fd);
-  if (got < 0) return failed("read", path);
+  if (got < 0) return file_failed("read", path);
   if (n > max_jwt_bytes) return error{errc::limit_exceeded, path + " is too large for a JWT"};
   text.resize(n);
   text.shrink_to_fit();
@@ -55,7 +55,7 @@ result<void> write_file(const std::string& path, const std::string& text) {
   const std::string draft = path + ".new";
   const int fd =
     ::open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, file_mode);
-  if (fd < 0) return failed("open", draft);
+  if (fd < 0) return file_failed("open", draft);
   size_t n = 0;
   ssize_t put = 0;
   while (n < text.size() && (put = ::write(fd, text.data() + n, text.size() - n)) > 0)
@@ -63,14 +63,14 @@ result<void> write_file(const std::string& path, const std::string& text) {
   const bool whole = n == text.size() && ::fsync(fd) == 0;
   ::close(fd);
   if (!whole || ::rename(draft.c_str(), path.c_str()) != 0) {
-    error e = failed("write", path);
+    error e = file_failed("write", path);
     ::unlink(draft.c_str());
     return e;
   }
   return {};
 }
 
-directory_source::hash hash_of(const std::string& text) {
+directory_source::hash jwt_hash(const std::string& text) {
   directory_source::hash h{};
   crypto_hash_sha256(h.data(), reinterpret_cast<const unsigned char*>(text.data()), text.size());
   return h;
@@ -168,12 +168,12 @@ result<bool> directory_source::save(const std::string& key, const std::string& j
     if (!is_cache()) return error{errc::limit_exceeded, "jwt store is full"};
     const std::string oldest = used_.front();
     if (::unlink(path_of(oldest).c_str()) != 0 && errno != ENOENT)
-      return failed("remove", path_of(oldest));
+      return file_failed("remove", path_of(oldest));
     forget(oldest);
   }
   if (auto ok = write_file(path_of(key), jwt); !ok) return ok.error();
   touch(key);
-  entries_[key].contents = hash_of(jwt);
+  entries_[key].contents = jwt_hash(jwt);
   return true;
 }
 
@@ -186,7 +186,7 @@ result<void> directory_source::remove(const std::string& key) {
   const bool keep = !is_cache() && !options_.hard_delete;
   const int done = keep ? ::rename(path.c_str(), (path + std::string(deleted_extension)).c_str())
                         : ::unlink(path.c_str());
-  if (done != 0 && errno != ENOENT) return failed("remove", path);
+  if (done != 0 && errno != ENOENT) return file_failed("remove", path);
   forget(key);
   return {};
 }
@@ -206,7 +206,7 @@ directory_source::hash directory_source::contents_hash() {
     if (!e.contents) {
       auto text = read_file(path_of(key));
       if (!text || text->empty()) continue;
-      e.contents = hash_of(*text);
+      e.contents = jwt_hash(*text);
     }
     for (size_t i = 0; i < all.size(); ++i) all[i] ^= (*e.contents)[i];
   }

@@ -11,7 +11,7 @@ namespace troupe {
 
 namespace {
 
-error bad(std::string text) {
+error bad_key_pair(std::string text) {
   ERR_clear_error();
   return {errc::malformed, std::move(text)};
 }
@@ -19,13 +19,13 @@ error bad(std::string text) {
 /// The first pair of the block is what we show to who asks for a certificate.
 result<void> show_own(SSL_CTX* ctx, const config::cert_pair& pair) {
   auto chain = load_certificate_chain(pair.cert_file, pair.key_file);
-  if (!chain) return bad("error parsing X509 certificate/key pair: " + chain.error().context);
+  if (!chain) return bad_key_pair("error parsing X509 certificate/key pair: " + chain.error().context);
   if (SSL_CTX_use_certificate(ctx, chain->certs[0].get()) != 1
       || SSL_CTX_use_PrivateKey(ctx, chain->key.get()) != 1)
-    return bad("error parsing X509 certificate/key pair: they cannot be used");
+    return bad_key_pair("error parsing X509 certificate/key pair: they cannot be used");
   for (size_t i = 1; i < chain->certs.size(); ++i)
     if (SSL_CTX_add1_chain_cert(ctx, chain->certs[i].get()) != 1)
-      return bad("error parsing X509 certificate/key pair: its chain cannot be used");
+      return bad_key_pair("error parsing X509 certificate/key pair: its chain cannot be used");
   return {};
 }
 

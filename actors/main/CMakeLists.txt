@@ -1,5 +1,5 @@
 # The composition root: the only place that sees every folder.
-file(GLOB main_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+file(GLOB main_sources CONFIGURE_DEPENDS *.cpp)
 set(TROUPE_COMMIT "" CACHE STRING "The commit that is built, where that cannot be seen from the tree")
 set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/build_commit.cpp)
 # Looked at in every build; the file changes with the commit alone.
@@ -7,13 +7,13 @@ add_custom_target(troupe_commit
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DOUT=${commit_source} -DCOMMIT=${TROUPE_COMMIT}
           -P ${PROJECT_SOURCE_DIR}/cmake/commit.cmake
   BYPRODUCTS ${commit_source} VERBATIM)
-add_executable(troupe ../main.cpp ${main_sources} ${commit_source})
-troupe_units(troupe ${main_sources})
+add_executable(troupe ${commit_source})
+troupe_units(troupe unit FILES ${main_sources} ${PROJECT_SOURCE_DIR}/actors/main.cpp)
 add_dependencies(troupe troupe_commit)
 # Who waits for a lock: lock_hooks.cpp. A sanitizer has hooks of its own there.
 if(NOT TROUPE_SANITIZE)
   target_link_options(troupe PRIVATE -Wl,--wrap=pthread_mutex_lock)
-  set_source_files_properties(lock_hooks.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_WRAPS_LOCKS)
+  target_compile_definitions(troupe PRIVATE TROUPE_WRAPS_LOCKS)
 endif()
 target_link_libraries(troupe PRIVATE troupe_actors troupe_http)
 set_target_properties(troupe PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

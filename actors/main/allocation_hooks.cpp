@@ -24,21 +24,21 @@ void* __libc_calloc(size_t count, size_t bytes);  // NOLINT
 void* __libc_realloc(void* memory, size_t bytes); // NOLINT
 void __libc_free(void* memory);                   // NOLINT
 
-void* malloc(size_t bytes) {
+void* malloc(size_t bytes) noexcept {
   void* memory = __libc_malloc(bytes);
   if (heap_is_sampled()) [[unlikely]]
     note_allocation(memory, bytes);
   return memory;
 }
 
-void* calloc(size_t count, size_t bytes) {
+void* calloc(size_t count, size_t bytes) noexcept {
   void* memory = __libc_calloc(count, bytes);
   if (heap_is_sampled()) [[unlikely]]
     note_allocation(memory, count * bytes);
   return memory;
 }
 
-void* realloc(void* memory, size_t bytes) {
+void* realloc(void* memory, size_t bytes) noexcept {
   if (!heap_is_sampled()) [[likely]]
     return __libc_realloc(memory, bytes);
   note_release(memory);
@@ -47,7 +47,7 @@ void* realloc(void* memory, size_t bytes) {
   return moved;
 }
 
-void free(void* memory) {
+void free(void* memory) noexcept {
   if (heap_is_sampled()) [[unlikely]]
     note_release(memory);
   __libc_free(memory);

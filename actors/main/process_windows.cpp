@@ -24,7 +24,7 @@ result<void> check_monitor(const config::server_options& o) {
   return {};
 }
 
-bool same_address(const http::monitor_config& a, const http::monitor_config& b) {
+bool listen_alike(const http::monitor_config& a, const http::monitor_config& b) {
   return a.host == b.host && a.port == b.port && static_cast<bool>(a.tls) == static_cast<bool>(b.tls);
 }
 
@@ -133,7 +133,7 @@ result<std::function<void()>> process_windows::prepare(const reload_plan& plan) 
   std::lock_guard lock(mutex_);
   if (auto ok = check_monitor(plan.options); !ok) return ok.error();
   const http::monitor_config config = monitor_config_of(plan.options);
-  const bool moved = !same_address(config, config_);
+  const bool moved = !listen_alike(config, config_);
   const bool replace = moved || config.base_path != config_.base_path;
   auto fresh = std::make_shared<monitor_ptr>();
   // It says the same whatever becomes of the reload.

@@ -24,7 +24,7 @@ namespace {
 
 constexpr int accepts_per_event = 64;
 
-bool is_loopback(const sockaddr_storage& a) {
+bool is_on_loopback(const sockaddr_storage& a) {
   if (a.ss_family == AF_INET)
     return ntohl(reinterpret_cast<const sockaddr_in&>(a).sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
   auto& v6 = reinterpret_cast<const sockaddr_in6&>(a).sin6_addr;
@@ -42,7 +42,7 @@ bool same_address(const sockaddr_storage& a, const sockaddr_storage& b) {
 
 /// Whoever reaches the machine by one of its own addresses has that address too.
 bool is_local(int fd, const sockaddr_storage& from) {
-  if (is_loopback(from)) return true;
+  if (is_on_loopback(from)) return true;
   sockaddr_storage own{};
   socklen_t bytes = sizeof own;
   return ::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &bytes) == 0 && same_address(own, from);

@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t max_base64 = 128 * 1024;
 
-ocsp_status status_of(std::string_view text) {
+ocsp_status status_named(std::string_view text) {
   return text == "good" ? ocsp_status::good
          : text == "revoked" ? ocsp_status::revoked
                              : ocsp_status::unknown;
@@ -120,7 +120,7 @@ result<void> answer_cache::from_json(std::string_view json) {
     if (!der || der->empty()) continue;
     kept_answer kept;
     kept.subject = std::string(member(fields, "subject").substr(0, 4096));
-    kept.said.status = status_of(member(fields, "resp_status"));
+    kept.said.status = status_named(member(fields, "resp_status"));
     kept.der = std::move(*der);
     if (auto [it, fresh] = answers_.emplace(std::string(fingerprint), std::move(kept)); fresh)
       count(it->second, 1);

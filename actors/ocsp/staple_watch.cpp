@@ -24,7 +24,6 @@ namespace troupe {
 namespace {
 
 using namespace std::chrono_literals;
-error bad(std::string text) { return {errc::malformed, std::move(text)}; }
 staple_moment moment_of_now() { return {std::chrono::system_clock::now(), std::chrono::steady_clock::now().time_since_epoch()}; }
 wall_seconds whole_seconds(wall_moment t) { return std::chrono::floor<std::chrono::seconds>(t); }
 
@@ -61,14 +60,14 @@ result<x509_ptr> issuer_of(const certificate_chain& chain, const std::string& ca
     std::vector<x509_ptr> trusted;
     if (!ca_file.empty()) {
       auto authorities = load_authorities(ca_file);
-      if (!authorities) return bad("failed to parse ca_file: " + authorities.error().context);
+      if (!authorities) return error{errc::malformed, "failed to parse ca_file: " + authorities.error().context};
       trusted = std::move(*authorities);
     }
     issuer = issuer_by_chain(cert, trusted);
   }
-  if (!issuer) return bad("no issuers found");
+  if (!issuer) return error{errc::malformed, "no issuers found"};
   if (X509_check_ca(issuer.get()) != 1)
-    return bad(subject_text(issuer.get()) + " invalid ca basic constraints: is not ca");
+    return error{errc::malformed, subject_text(issuer.get()) + " invalid ca basic constraints: is not ca"};
   return issuer;
 }
 

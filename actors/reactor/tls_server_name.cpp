@@ -15,7 +15,7 @@
 namespace troupe {
 namespace {
 
-using name_list = std::vector<std::string>;
+using server_names = std::vector<std::string>;
 
 /// A certificate may have thousands, and a line of the log is to be read.
 constexpr int names_shown_max = 8;
@@ -25,12 +25,12 @@ int names_index() {
   return index;
 }
 
-const name_list& names_of(const SSL* ssl) {
-  return *static_cast<const name_list*>(SSL_get_ex_data(ssl, names_index()));
+const server_names& names_of(const SSL* ssl) {
+  return *static_cast<const server_names*>(SSL_get_ex_data(ssl, names_index()));
 }
 
 /// As Go: a certificate's subject is no name of a server.
-bool speaks_for(X509* cert, const std::string& name) {
+bool is_valid_for(X509* cert, const std::string& name) {
   constexpr unsigned rules =
       X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
   if (is_ip_address(name)) return X509_check_ip_asc(cert, name.c_str(), 0) == 1;
@@ -42,13 +42,14 @@ int check_name(int good, X509_STORE_CTX* store) {
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   X509* const cert = X509_STORE_CTX_get_current_cert(store);
-  if (std::ranges::any_of(names_of(ssl), [&](const auto& name) { return speaks_for(cert, name); }))
+  if (std::ranges::any_of(names_of(ssl),
+                          [&](const auto& name) { return is_valid_for(cert, name); }))
     return 1;
   X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
   return 0;
 }
 
-std::string text_of(const GENERAL_NAME& name) {
+std::string name_text(const GENERAL_NAME& name) {
   if (name.type != GEN_DNS && name.type != GEN_IPADD) return {};
   const ASN1_STRING* const value = name.type == GEN_DNS ? name.d.dNSName : name.d.iPAddress;
   const unsigned char* const bytes = ASN1_STRING_get0_data(value);
@@ -69,7 +70,7 @@ std::string names_in(X509* cert) {
   std::string out;
   const int count = all ? sk_GENERAL_NAME_num(all.get()) : 0;
   for (int i = 0; i < std::min(count, names_shown_max); ++i) {
-    const std::string one = text_of(*sk_GENERAL_NAME_value(all.get(), i));
+    const std::string one = name_text(*sk_GENERAL_NAME_value(all.get(), i));
     if (!one.empty()) out += (out.empty() ? "" : ", ") + one;
   }
   return count > names_shown_max ? out + ", ..." : out;
@@ -77,9 +78,9 @@ std::string names_in(X509* cert) {
 
 } // namespace
 
-void expect_server(SSL* ssl, const name_list& names, bool insecure) {
+void expect_server(SSL* ssl, const server_names& names, bool insecure) {
   SSL_set_connect_state(ssl);
-  SSL_set_ex_data(ssl, names_index(), const_cast<name_list*>(&names));
+  SSL_set_ex_data(ssl, names_index(), const_cast<server_names*>(&names));
   SSL_set_verify(ssl, insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                  insecure ? nullptr : check_name);
   const auto host = std::ranges::find_if_not(names, is_ip_address);

@@ -10,11 +10,9 @@
 
 namespace troupe {
 
-using namespace routing;
-
 bool client_connection::begin_trace(const op& pub) {
   const auto header_bytes = static_cast<size_t>(pub.header_bytes);
-  trace_request asked = read_trace_request(pub.payload.substr(0, header_bytes));
+  routing::trace_request asked = routing::read_trace_request(pub.payload.substr(0, header_bytes));
   if (!asked.wanted) return true;
   if (!asked.origin.empty()) {
     log_error("Message tracing disabled because of header \"Nats-Trace-Origin-Account\" with value="
@@ -23,7 +21,7 @@ bool client_connection::begin_trace(const op& pub) {
     return !asked.only;
   }
   if (asked.external) {
-    const account::rules_ptr rules = account_->rules();
+    const routing::account::rules_ptr rules = account_->rules();
     if (rules->trace_dest.empty()) return true;
     const int sampling = rules->trace_sampling;
     if (sampling > 0 && sampling < 100 && randombytes_uniform(100) >= static_cast<uint32_t>(sampling)) {
@@ -37,19 +35,19 @@ bool client_connection::begin_trace(const op& pub) {
     log_error("Destination " + go_quote(to) + " is not valid, won't be able to trace events");
     return !asked.only;
   }
-  if (is_reserved_destination(to, account_->is_system()) || (profile_ && profile_->permissions && !may_publish(to))) {
+  if (routing::is_reserved_destination(to, account_->is_system()) || (profile_ && profile_->permissions && !may_publish(to))) {
     log_violation(to, "Publish Violation - Subject " + go_quote(to));
     send(err_line(err_text::publish_denied(to)));
     return false;
   }
-  message_trace::origin from;
+  routing::message_trace::origin from;
   from.id = value(id_);
   if (profile_) from.name = profile_->name;
   from.account = account_->name();
   from.in = account_;
   from.subject = pub.subject;
   from.message_bytes = pub.payload.size();
-  trace_ = std::make_shared<message_trace>(std::move(from), std::move(asked));
+  trace_ = std::make_shared<routing::message_trace>(std::move(from), std::move(asked));
   return true;
 }
 
@@ -62,8 +60,8 @@ void client_connection::trace_refused(std::string_view err) {
 }
 
 /// Other servers would trace it: tells them not to.
-void client_connection::hide_trace(message& m, std::string& payload) {
-  payload = set_header(m.headers(), trace_destination_header, tracing_is_off);
+void client_connection::hide_trace(routing::message& m, std::string& payload) {
+  payload = set_header(m.headers(), routing::trace_destination_header, routing::tracing_is_off);
   const auto header_bytes = static_cast<int32_t>(payload.size());
   m.payload = payload.append(m.payload.substr(m.headers().size()));
   m.header_bytes = header_bytes;
@@ -77,31 +75,31 @@ void client_connection::end_trace() {
   trace_.reset();
 }
 
-void client_connection::trace_egress(const subscription& sub, const message& m,
+void client_connection::trace_egress(const routing::subscription& sub, const routing::message& m,
                                       std::string_view why) {
   std::string filter;
   if (m.traced_filter) filter = *m.traced_filter;
   else shard_->core().subject_of(sub, filter);
-  trace_target target{value(id_), profile_ ? std::string_view(profile_->name) : std::string_view{},
+  routing::trace_target target{value(id_), profile_ ? std::string_view(profile_->name) : std::string_view{},
                       account_->name(), filter, shard_->core().queue_of(sub)};
   m.trace->delivered(target, why);
 }
 
-bool client_connection::deliver_traced(subscription& sub, const message& m) {
+bool client_connection::deliver_traced(routing::subscription& sub, const routing::message& m) {
   const auto fail = [&](std::string_view why) {
     trace_egress(sub, m, why);
     return false;
   };
-  if (state_ != state::open) return fail(trace_text::closed);
-  if (m.origin == this && !core_.echo()) return fail(trace_text::no_echo);
+  if (state_ != state::open) return fail(routing::trace_text::closed);
+  if (m.origin == this && !core_.echo()) return fail(routing::trace_text::no_echo);
   if (static_cast<int64_t>(out_.pending()) > gate_.quick_limit() && drops_instead(m))
-    return fail(trace_text::slow);
+    return fail(routing::trace_text::slow);
   if (guard_ && filters_ && !guard_->may_deliver(m.subject, shard_->core().queue_of(sub)))
-    return fail(trace_text::denied);
+    return fail(routing::trace_text::denied);
   if (!m.trace->only()) {
-    message untraced = m;
+    routing::message untraced = m;
     untraced.trace = nullptr;
-    if (!deliver(sub, untraced)) return fail(trace_text::closed);
+    if (!deliver(sub, untraced)) return fail(routing::trace_text::closed);
   }
   trace_egress(sub, m, {});
   return true;

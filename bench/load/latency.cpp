@@ -22,7 +22,7 @@ namespace troupe::bench {
 namespace {
 
 constexpr std::string_view service = "svc.echo";
-constexpr size_t receive_bytes = 64 * 1024;
+constexpr size_t reply_bytes = 64 * 1024;
 
 // _INBOX.<requester>.<slot>, all of one width.
 std::string inbox(unsigned requester, unsigned slot) {
@@ -37,7 +37,7 @@ constexpr size_t inbox_slot_at = 11;
 class message_reader {
 public:
   message_reader(channel& wire, size_t message_bytes) : wire_(wire), length_(message_bytes) {
-    buffer_.resize(receive_bytes + 2 * message_bytes);
+    buffer_.resize(reply_bytes + 2 * message_bytes);
   }
 
   /// Waits for bytes.

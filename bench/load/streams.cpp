@@ -15,7 +15,7 @@ namespace troupe::bench {
 namespace {
 
 constexpr int patience_ms = 30'000;
-constexpr size_t receive_bytes = 256 << 10;
+constexpr size_t answer_bytes = 256 << 10;
 
 struct arrival {
   std::string_view reply, payload;
@@ -86,7 +86,7 @@ report drive(const options& opt, uint64_t& now, Refill refill, OnArrival on_arri
   for (unsigned i = 0; i < std::max(opt.connections, 1U); ++i)
     clients.emplace_back(opt, i);
   std::vector<pollfd> watched(clients.size());
-  std::vector<char> buffer(receive_bytes);
+  std::vector<char> buffer(answer_bytes);
   const server_probe server(opt.pid);
   const uint64_t began = now_ns(), cpu = server.cpu_ns();
   for (;;) {

@@ -13,9 +13,8 @@ die() {
 
 source "$root/deploy/lib/packages.sh"
 
-# Objects are shared between build folders and clones; a precompiled header needs the sloppiness.
-export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
-export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+# Objects are shared between build folders and clones.
+export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 
 jobs=${TROUPE_JOBS:-$(nproc)}
 
@@ -36,6 +35,7 @@ configure() {
 build() {
   local preset=$1
   shift
-  ninja -C "$root/build/$preset" -j "$jobs" "$@" | sed -u '/no work to do/d' >&2 ||
+  # Huge pages for the compilers' heaps.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C "$root/build/$preset" -j "$jobs" "$@" | sed -u '/no work to do/d' >&2 ||
     die "building preset $preset failed"
 }

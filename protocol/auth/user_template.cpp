@@ -13,7 +13,7 @@ constexpr std::string_view open_braces = "{{", close_braces = "}}";
 /// Stands for a tag that the user does not have: never part of a subject.
 constexpr std::string_view undefined_tag = " ";
 
-error refuse(std::string why) { return {errc::unauthorized, std::move(why)}; }
+error bad_template(std::string why) { return {errc::unauthorized, std::move(why)}; }
 
 /// A rule as text between placeholders; the same placeholder always has the same value.
 struct rule_template {
@@ -104,12 +104,12 @@ private:
     auto tag = argument_of(op, "tag");
     const auto account_tag = argument_of(op, "account-tag");
     if (!tag && !account_tag)
-      return refuse("template operation in \"" + rule + "\": \"" + std::string(op)
+      return bad_template("template operation in \"" + rule + "\": \"" + std::string(op)
                     + "\" is not defined");
     claim_strings values = tag ? tag_values(user_.tags, *tag)
                                : tag_values(account_.tags, *account_tag);
     if (values.empty() && denies)
-      return refuse("generated invalid subject \"" + rule + "\": \"" + (tag ? *tag : *account_tag)
+      return bad_template("generated invalid subject \"" + rule + "\": \"" + (tag ? *tag : *account_tag)
                     + "\" is not defined");
     if (values.empty()) values.emplace_back(undefined_tag);
     return values;
@@ -123,20 +123,20 @@ private:
       auto of_one = values_of(placeholder, rule, denies);
       if (!of_one) return of_one.error();
       if (combinations > max_template_expansions / of_one->size())
-        return refuse("permissions template expands to more than "
+        return bad_template("permissions template expands to more than "
                       + std::to_string(max_template_expansions) + " subjects");
       combinations *= of_one->size();
       values.push_back(std::move(*of_one));
     }
     if (out.size() > max_template_expansions - combinations)
-      return refuse("permissions template expands to more than "
+      return bad_template("permissions template expands to more than "
                     + std::to_string(max_template_expansions) + " subjects");
     for (size_t n = 0; n < combinations; ++n) {
       std::string subject = combine(t, values, n);
       if (is_valid_subject(subject))
         out.push_back(std::move(subject));
       else if (denies)
-        return refuse("generated invalid subject");
+        return bad_template("generated invalid subject");
     }
     return {};
   }

@@ -5,7 +5,7 @@
 namespace troupe {
 namespace {
 
-void write_members(json_writer& w, const account_usage& usage) {
+void write_usage(json_writer& w, const account_usage& usage) {
   w.member("memory", usage.memory);
   w.member("storage", usage.storage);
   w.member("reserved_memory", usage.reserved_memory);
@@ -23,7 +23,7 @@ std::string account_info_response(const jetstream_account_info& info) {
   json_writer w{out};
   w.begin_object();
   w.member("type", response_type(api_call::account_info));
-  write_members(w, info.usage);
+  write_usage(w, info.usage);
   w.member_if("domain", info.domain);
   w.key("api");
   w.begin_object();
@@ -38,7 +38,7 @@ std::string account_info_response(const jetstream_account_info& info) {
     for (const auto& [name, usage] : info.tiers) {
       w.key(name);
       w.begin_object();
-      write_members(w, usage);
+      write_usage(w, usage);
       w.end_object();
     }
     w.end_object();

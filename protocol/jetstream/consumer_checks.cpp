@@ -105,8 +105,8 @@ refusal check_pull(const consumer_config& c, const stream_config& stream,
   return std::nullopt;
 }
 
-refusal check_limits(const consumer_config& c, const stream_config& stream,
-                     const consumer_rules_context& context) {
+refusal check_against_limits(const consumer_config& c, const stream_config& stream,
+                             const consumer_rules_context& context) {
   for (const int64_t limit : {context.server.max_ack_pending, context.account.max_ack_pending,
                               stream.consumer_limits.max_ack_pending}) {
     if (limit > 0 && c.max_ack_pending > limit) {
@@ -265,7 +265,7 @@ refusal check_consumer_fields(const consumer_config& config, const stream_config
   if (refusal e = config.is_push() ? check_push(config, stream)
                                    : check_pull(config, stream, context.server))
     return e;
-  if (refusal e = check_limits(config, stream, context)) return e;
+  if (refusal e = check_against_limits(config, stream, context)) return e;
   if (refusal e = check_filters(config)) return e;
   if (refusal e = check_start(config)) return e;
   if (refusal e = check_sampling(config.sample_freq)) return e;

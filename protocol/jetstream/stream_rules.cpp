@@ -275,7 +275,7 @@ refusal check_fixed_fields(const stream_config& old, const stream_config& config
   return std::nullopt;
 }
 
-void seal(stream_config& config) {
+void apply_seal(stream_config& config) {
   config.max_age = 0ns;
   config.discard = discard_policy::new_messages;
   config.deny_delete = true;
@@ -336,7 +336,7 @@ refusal check_stream_update(std::string_view name, stream_config& config,
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);
   if (refusal e = check_fixed_fields(*existing, config)) return e;
-  if (config.sealed) seal(config);
+  if (config.sealed) apply_seal(config);
   return check_storage(config, context, existing);
 }
 

@@ -25,7 +25,7 @@ refusal check_reserved(std::string_view subject) {
   return std::nullopt;
 }
 
-refusal check_subject(std::string_view subject, const stream_config& config) {
+refusal check_stream_subject(std::string_view subject, const stream_config& config) {
   if (!is_valid_subject(subject)) return invalid_config("invalid subject");
   if (subject == any_tail && !config.no_ack) {
     return invalid_config("capturing all subjects requires no-ack to be true");
@@ -49,7 +49,7 @@ refusal check_stream_subjects(stream_config& config) {
   }
   for (size_t i = 0; i < config.subjects.size(); ++i) {
     const std::string& subject = config.subjects[i];
-    if (refusal e = check_subject(subject, config)) return e;
+    if (refusal e = check_stream_subject(subject, config)) return e;
     const size_t other = others.find(subject, i + 1);
     if (other < config.subjects.size()) {
       return invalid_config("subject " + quoted_excerpt(subject) + " overlaps with "

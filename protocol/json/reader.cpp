@@ -21,8 +21,6 @@ int code_unit(std::string_view json, size_t at) {
   return failed == std::errc() && stop == end ? unit : -1;
 }
 
-bool is_high_surrogate(int unit) { return unit >= 0xD800 && unit < 0xDC00; }
-bool is_low_surrogate(int unit) { return unit >= 0xDC00 && unit < 0xE000; }
 
 /// With the replacement character in place of escaped surrogates that are no pair.
 std::string replace_lone_surrogates(std::string_view json) {

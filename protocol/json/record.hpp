@@ -220,7 +220,7 @@ void decode(json_decoder& d, E& out) {
 }
 
 template <worded E>
-void write_json(json_writer& w, E value) {
+void write_json(json_writer& w, const E& value) {
   for (const json_word<E>& word : json_words<E>::words) {
     if (word.value == value) return w.value(word.word);
   }

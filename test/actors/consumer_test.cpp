@@ -235,7 +235,7 @@ TEST_CASE("consumer: counts and deliveries agree with a model under random remov
 }
 
 TEST_CASE("pending table: a million messages, acknowledged out of order") {
-  const uint64_t count = test::rounds(1'000'000);
+  const uint64_t count = troupe::test::rounds(1'000'000);
   pending_table table;
   table.set_waits({1s});
   for (uint64_t n = 1; n <= count; ++n)

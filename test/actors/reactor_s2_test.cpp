@@ -11,6 +11,7 @@
 #include "actors/reactor/s2_transport.hpp"
 #include "test/actors/fixtures/fake_wire.hpp"
 #include "test/catch.hpp"
+#include "test/effort.hpp"
 
 using namespace troupe;
 
@@ -81,7 +82,7 @@ std::string some_text(std::mt19937& random, size_t n) {
 
 TEST_CASE("s2 stage: what goes in comes out, whatever the socket takes and gives", "[compress]") {
   std::mt19937 random(5);
-  for (int round = 0; round < 60; ++round) {
+  for (int round = 0; round < troupe::test::rounds(60); ++round) {
     s2_fixture here, there;
     const size_t most = round % 3 == 0 ? 900'000 : 3000;
     std::string sent, got;

@@ -10,6 +10,9 @@ foreach(kind IN ITEMS node python go cli tools browser scenes)
   add_test(NAME clients.${kind}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> ${kind})
   set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77)
+  if(NOT kind MATCHES "node|python|browser")
+    troupe_after_go_server(clients.${kind} run)
+  endif()
 endforeach()
 # These build what they need on the first run.
 set_tests_properties(clients.cli clients.tools clients.scenes PROPERTIES TIMEOUT 900)

@@ -12,6 +12,7 @@
 #include "protocol/compress/s2.hpp"
 #include "protocol/compress/s2_block.hpp"
 #include "test/catch.hpp"
+#include "test/effort.hpp"
 #include "test/protocol/naive_s2.hpp"
 
 using namespace troupe;
@@ -131,7 +132,7 @@ TEST_CASE("s2: streams that nats-server's library wrote are read", "[compress]")
 TEST_CASE("s2: blocks are decoded as their description says", "[compress]") {
   std::mt19937 random(3);
   size_t good = 0;
-  for (int i = 0; i < 200'000; ++i) {
+  for (int i = 0; i < troupe::test::rounds(200'000); ++i) {
     // Elements that are often right, with one byte changed now and then.
     std::string elements;
     size_t size = 0;
@@ -182,7 +183,7 @@ TEST_CASE("s2: blocks are decoded as their description says", "[compress]") {
     REQUIRE(out.substr(0, size) == *expected);
     ++good;
   }
-  CHECK(good > 50'000);
+  CHECK(good > size_t{troupe::test::rounds(50'000)});
 }
 
 TEST_CASE("s2: frames without a meaning are passed over, others refused", "[compress]") {

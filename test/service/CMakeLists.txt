@@ -18,9 +18,10 @@ foreach(path IN LISTS service_modules)
   add_test(NAME service.${name} COMMAND ${Python3_EXECUTABLE} ${path})
   set_tests_properties(service.${name} PROPERTIES TIMEOUT 120 LABELS service
                        ENVIRONMENT "NATS_SERVER_BIN=$<TARGET_FILE:troupe>;TROUPE_TEST_SLACK=${slack}")
+  troupe_after_go_server(service.${name} ${path})
 endforeach()
 
-# Packs everything once, and starts three machines. The clients' tests build the nats tool that it uses.
-set_tests_properties(service.package PROPERTIES TIMEOUT 300 DEPENDS clients.cli)
+# Packs everything once, and starts three machines.
+set_tests_properties(service.package PROPERTIES TIMEOUT 300)
 # Measures time: no neighbours.
 set_tests_properties(service.pages PROPERTIES RUN_SERIAL ON)

@@ -19,8 +19,9 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), 
 sys.path.insert(0, os.path.join(ROOT, "test", "wire"))
 
 from harness import Server, server_binary, wait_until  # noqa: E402
+from harness.peer import nats_tool  # noqa: E402
 
-CLI = os.environ.get("NATS_CLI") or shutil.which("nats")
+CLI = nats_tool()
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"nats (sub|reply) ")
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")

@@ -16,11 +16,11 @@ TREE = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), 
 sys.path.insert(0, os.path.join(TREE, "test", "wire"))
 
 from harness import RawClient, Server, free_port, msg, pub, server_binary, wait_until  # noqa: E402
+from harness.peer import nats_tool  # noqa: E402
 from harness.toolbox import cache, installed  # noqa: E402
 from machine import Machine, why_not  # noqa: E402
 
-# The tests of clients build one.
-NATS = os.environ.get("NATS_CLI") or shutil.which("nats") or next(iter(glob.glob(TREE + "/build/clients/cli-*/nats")), None)
+NATS = nats_tool()
 
 # Publishes and reads, with nothing but a shell.
 TALK = r"""

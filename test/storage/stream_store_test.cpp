@@ -44,7 +44,7 @@ struct counted_store {
     }
   }
 
-  test::faulty_file_system files{1};
+  storage::test::faulty_file_system files{1};
   store_options options;
   std::unique_ptr<stream_store> store;
 };

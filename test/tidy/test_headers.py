@@ -1,65 +1,106 @@
-"""Each header compiles alone. Slow the first time: what has not changed since is not compiled.
+"""Each header compiles alone. What has not changed since it was found good is not compiled.
 
-Environment: TROUPE_BUILD_DIR (compile_commands.json is read there), CXX.
+Headers that include the same things share a precompiled header with exactly those, and so on down a tree: none sees
+anything that it does not include itself. Only clang can put one precompiled header on another.
 """
 
+import collections
 import concurrent.futures
-import json
+import functools
+import itertools
 import os
-import pathlib
-import shlex
+import shutil
 import subprocess
+import tempfile
 import unittest
+from collections.abc import Iterable
 
 import tree
 from rules import Rules
 from stamps import Stamps, closure
 
-BUILD = pathlib.Path(os.environ.get("TROUPE_BUILD_DIR", tree.ROOT / "build" / "release"))
-COMPILER = os.environ.get("CXX", "c++")
+COMMAND = ["clang++", "-std=c++20", "-w", f"-I{tree.ROOT}"]
+_numbers = itertools.count()
 
 
-def folder_flags():
-    """{top folder: its -D, -I and -isystem flags}, as the sources of the folder are compiled."""
-    flags = {}
-    commands = BUILD / "compile_commands.json"
-    for entry in json.loads(commands.read_text()) if commands.is_file() else []:
-        try:
-            folder = pathlib.Path(entry["file"]).resolve().relative_to(tree.ROOT).parts[0]
-        except ValueError:
-            continue
-        words = shlex.split(entry["command"])
-        kept = [w for w in words if w.startswith(("-D", "-I", "-std="))]
-        kept += [f for a, b in zip(words, words[1:]) if a == "-isystem" for f in (a, b)]
-        flags.setdefault(folder, sorted(set(kept)))
-    return flags
+@functools.cache
+def unconditional_includes(path: str) -> frozenset[str]:
+    return frozenset(what for _, what in tree.INCLUDE.findall(tree.read(path).split("\n#if")[0]))
 
 
-def complaint(path, flags, stamps):
-    """The compiler's words about a header, or nothing."""
-    command = [COMPILER, "-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Wno-unused", f"-I{tree.ROOT}", *flags,
-               "-x", "c++", "-"]
-    stamp = stamps.of(command, closure(path))
-    if stamp.exists():
-        return ""
-    # Through a source of one line: a header given as main file warns about its own #pragma once.
-    done = subprocess.run(command, input=f'#include "{path}"\n', capture_output=True, text=True)
-    if done.returncode == 0:
-        stamp.touch()
-        return ""
-    return "\n".join(done.stderr.splitlines()[:6])
+def weight(include: str) -> int:
+    """About how long it takes to compile."""
+    if include.startswith("caf/") or include == "test/catch.hpp":
+        return 100
+    if include in ("string", "functional", "memory", "chrono", "algorithm"):
+        return 10
+    return 1 if "." in include else 3
+
+
+def compile_includes(names: list[str], base: list[str], folder: str, keep: bool) -> tuple[str, list[str]]:
+    """The compiler's complaint, and the options that make this the base of others."""
+    source = f"{folder}/{next(_numbers)}.hpp"
+    with open(source, "w", encoding="utf-8") as f:
+        f.writelines(f"#include <{name}>\n" for name in names)
+    how = ["-xc++-header", "-o", source + ".pch"] if keep else ["-xc++", "-fsyntax-only"]
+    done = subprocess.run([*COMMAND, *base, *how, source], capture_output=True, text=True)
+    words = "\n".join([f"{', '.join(names[:3])}:", *done.stderr.splitlines()[:6]])
+    return words if done.returncode else "", ["-include-pch", source + ".pch"]
+
+
+def split(needs: dict[str, set[str]]) -> list[dict[str, set[str]]]:
+    """Groups of headers that share the most; each of the others alone."""
+    groups = []
+    while shared := [(n * weight(name), name) for name, n in collections.Counter(itertools.chain(*needs.values())).items()
+                     if (n - 1) * weight(name) >= 4]:
+        best = max(shared)[1]
+        groups.append({h: names for h, names in needs.items() if best in names})
+        needs = {h: names for h, names in needs.items() if best not in names}
+    return groups + [{h: names} for h, names in needs.items()]
+
+
+def from_scratch(headers: Iterable[str], folder: str) -> list[str]:
+    """A failure counts only without precompiled headers: clang 14 fails on some chains of them."""
+    return [wrong for h in headers if (wrong := compile_includes([h], [], folder, keep=False)[0])]
+
+
+def complaints(needs: dict[str, set[str]], base: list[str], folder: str) -> list[str]:
+    """`needs`: by header, what it includes beyond the base."""
+    if len(needs) == 1:
+        wrong, _ = compile_includes(list(needs), base, folder, keep=False)
+        return from_scratch(needs, folder) if wrong else []
+    common = set.intersection(*needs.values())
+    wrong, base = compile_includes(sorted(common), base, folder, keep=True)
+    if wrong:
+        return from_scratch(needs, folder)
+    found = [c for group in split({h: names - common for h, names in needs.items()}) for c in complaints(group, base, folder)]
+    os.remove(base[1])
+    return found
 
 
 class Headers(Rules):
+    def setUp(self):
+        if not shutil.which(COMMAND[0]):
+            print("skipped: no clang++", flush=True)
+            self.skipTest("no clang++")
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+
     def test_each_header_compiles_alone(self):
         stamps = Stamps("headers")
-        flags = folder_flags()
-        headers = [h for h in tree.sources(".hpp") if not h.startswith("test/fixtures/")]
+        due = {h: stamp for h in tree.sources(".hpp") if not (stamp := stamps.of(COMMAND, closure(h))).exists()}
+        needs = {h: set().union(*map(unconditional_includes, closure(h))) for h in due}
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-            words = pool.map(
-                lambda h: complaint(h, flags.get(h.split("/")[0], flags.get("actors", [])), stamps), headers)
-            wrong = [f"{h}:\n{w}" for h, w in zip(headers, words) if w]
+            wrong = sum(pool.map(lambda group: complaints(group, [], self.folder), split(needs)), [])
         self.none(wrong, "include what you use")
+        for stamp in due.values():
+            stamp.touch()
+
+    def test_what_a_neighbour_includes_does_not_help(self):
+        needs = {f"{self.folder}/good.hpp": {"cstddef", "bitset"}, f"{self.folder}/bad.hpp": {"cstddef"}}
+        for path, names in needs.items():
+            with open(path, "w", encoding="utf-8") as f:
+                f.writelines([*(f"#include <{name}>\n" for name in names), "extern std::bitset<1> bits;\n"])
+        self.assertEqual([c.split(":")[0] for c in complaints(needs, [], self.folder)], [f"{self.folder}/bad.hpp"])
 
 
 if __name__ == "__main__":

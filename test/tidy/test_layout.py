@@ -38,6 +38,21 @@ class Layout(Rules):
         registered = set(re.findall(r"troupe_unit_tests\((\w+)", tree.read("test/CMakeLists.txt")))
         self.none(folders - registered - set(SUITES), "test/CMakeLists.txt does not build these")
 
+    def test_private_functions_of_a_library_cannot_be_taken_for_each_other(self):
+        # In one unit they would be overloads, and a call might reach that of another file.
+        seen, twice = {}, set()
+        for path in tree.sources(".cpp"):
+            code, library = tree.read(path), path.split("/")[0]
+            space = re.search(r"^namespace ([\w:]+)", code, re.M)
+            if library == "test" or not space:
+                continue
+            private = "".join(re.findall(r"^namespace \{(.*?)^\} +// namespace$", code, re.S | re.M))
+            for name, parameters in re.findall(r"^\w[^\n(=]*[ &*](\w+)\(([^)]*)\)", private, re.M):
+                first = seen.setdefault((library, space[1], name, parameters.count(",")), path)
+                if first != path:
+                    twice.add(f"{first} and {path}: {name}")
+        self.none(twice, "give a helper one home, or different helpers different names")
+
     def test_every_header_is_used(self):
         used = {what for path in tree.sources() for _, what in tree.includes(path)}
         lists = "".join(tree.read(f) for f in tree.files() if f.endswith("CMakeLists.txt"))

@@ -51,6 +51,14 @@ def python() -> list[str]:
     return [f for f in added() if is_python(f)]
 
 
+def unit_of(path: str) -> str:
+    """The name of the files that clang-tidy reads together: a library, as in the build."""
+    library, name = path.split("/", 1)
+    if library == "bench":
+        return os.path.dirname(path)
+    return path if re.search(rf"ALONE[^)]* {re.escape(name)}", tree.read(f"{library}/CMakeLists.txt")) else library
+
+
 def clang(tool: str) -> str:
     """The tool of the version whose judgement counts."""
     found = shutil.which(f"{tool}-{CLANG}") or shutil.which(tool)
@@ -77,18 +85,19 @@ class Lint(Rules):
 
     def test_clang_format(self) -> None:
         tool = clang("clang-format")
-        wrong = [f for f in cpp() if run(tool, "--dry-run", "--Werror", f).returncode]
+        done = run(tool, "--dry-run", "--Werror", *cpp())
+        wrong = (sorted(set(re.findall(r"^(\S+?):\d+:\d+: error", done.stderr, re.M))) or [done.stderr]) if done.returncode else []
         self.none(wrong, "format new files: python3 test/tidy/test_lint.py --mend")
 
     def test_clang_tidy(self) -> None:
         tool = clang("clang-tidy")
         ours = [f for f in cpp() if not f.startswith("test/")]
-        folders = sorted({os.path.dirname(f) for f in ours})
+        folders = sorted({unit_of(f) for f in ours})
         stamps = Stamps("clang-tidy")
 
         def complaint(folder: str) -> str:
             """Its new sources as one unit: most of the time goes into what they include."""
-            sources = [f for f in ours if os.path.dirname(f) == folder and tree.suffix(f) == ".cpp"]
+            sources = [f for f in ours if unit_of(f) == folder and tree.suffix(f) == ".cpp"]
             read = {".clang-tidy"}.union(*map(closure, sources))
             judged = "/(" + "|".join(re.escape(f) for f in ours if f in read) + ")$"
             # The analyzer looks at a unit's own text alone; the sanitizers look for the same faults.

@@ -3,6 +3,7 @@
 Only Python's standard library. Everything is relative to the top of the tree, with slashes.
 """
 
+import functools
 import os
 import pathlib
 import re
@@ -29,6 +30,7 @@ def files():
     return found
 
 
+@functools.cache
 def read(path):
     return (ROOT / path).read_text(encoding="utf-8", errors="replace")
 
@@ -48,6 +50,7 @@ def texts():
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
 
+@functools.cache
 def includes(path):
     """(bracket, what) of each #include."""
     return INCLUDE.findall(read(path))

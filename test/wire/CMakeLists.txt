@@ -26,5 +26,5 @@ set_tests_properties(soak.connections_10k PROPERTIES TIMEOUT 300 LABELS soak SKI
 # For `run --delays`, by hand.
 if(NOT TROUPE_SANITIZE)
   add_library(delays MODULE delays/delays.cpp)
-  set_target_properties(delays PROPERTIES PREFIX "" DISABLE_PRECOMPILE_HEADERS ON)
+  set_target_properties(delays PROPERTIES PREFIX "")
 endif()

@@ -6,13 +6,13 @@ import json
 import math
 import os
 import re
-import shutil
 import struct
 import subprocess
 import threading
 import unittest
 
 from harness import Server, WireCase, pub, wait_until
+from harness.peer import go_program
 from harness.server import _port_of, is_troupe, server_binary
 
 # A sanitizer's allocator and locks leave nothing to note: the node says so instead.
@@ -95,13 +95,13 @@ class Profile(WireCase):
         self.assertGreater(inside, 0)
 
     def test_go_reads_it(self):
-        go = shutil.which("go")
-        if not go:
+        pprof = go_program("pprof", "cmd/pprof")
+        if not pprof:
             self.skipTest("no go command on this machine")
         path = os.path.join(self.server.dir, "cpu.prof")
         with open(path, "wb") as f:
             f.write(self.profile_under_load())
-        done = subprocess.run([go, "tool", "pprof", "-raw", "-symbolize=none", server_binary(), path], capture_output=True,
+        done = subprocess.run([pprof, "-raw", "-symbolize=none", server_binary(), path], capture_output=True,
                               timeout=60, check=False)
         text = done.stdout.decode()
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -109,13 +109,13 @@ class Profile(WireCase):
         self.assertRegex(text, r"Samples:\n.*\n +[1-9]")
 
     def pprof(self, data, *options):
-        go = shutil.which("go")
-        if not go:
+        pprof = go_program("pprof", "cmd/pprof")
+        if not pprof:
             self.skipTest("no go command on this machine")
         path = os.path.join(self.server.dir, "some.prof")
         with open(path, "wb") as f:
             f.write(data)
-        done = subprocess.run([go, "tool", "pprof", *options, server_binary(), path], capture_output=True, timeout=60, check=False)
+        done = subprocess.run([pprof, *options, server_binary(), path], capture_output=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout.decode()
 

@@ -6,21 +6,29 @@ import struct
 
 from .server import wait_until
 
+_NETLINK_SOCK_DIAG = 4
+
 
 def unread(server_port, client_ports):
     """Bytes that the kernel holds and the server has not read, per client port."""
+    # By sock_diag(7): /proc/net/tcp would list the closed connections of all other tests too.
+    by_family, dump_request, established_or_close_wait = 20, 0x301, 1 << 1 | 1 << 8
+    ask = struct.pack("=BBxxI", socket.AF_INET, socket.IPPROTO_TCP, established_or_close_wait) + struct.pack("!H46x", server_port)
     out = {}
-    want = f"{server_port:04X}"
-    with open("/proc/net/tcp", encoding="ascii") as f:
-        next(f)
-        for line in f:
-            fields = line.split(None, 5)
-            if fields[1].rsplit(":", 1)[1] != want:
-                continue
-            port = int(fields[2].rsplit(":", 1)[1], 16)
-            if port in client_ports:
-                out[port] = int(fields[4].split(":")[1], 16)
-    return out
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHH8x", 16 + len(ask), by_family, dump_request) + ask)
+        while True:
+            data, at = kernel.recv(1 << 16), 0
+            while at < len(data):
+                size, kind, code = struct.unpack_from("=IH10xi", data, at)
+                if kind != by_family:
+                    if code:
+                        raise OSError(-code, "the kernel does not list its sockets")
+                    return out
+                (port,) = struct.unpack_from("!H", data, at + 22)
+                if port in client_ports:
+                    (out[port],) = struct.unpack_from("=I", data, at + 72)
+                at += size
 
 
 def open_files(need):

@@ -4,7 +4,9 @@ Never for anything but tests: it takes milliseconds and its time depends on the 
 """
 
 import base64
+import functools
 import hashlib
+import itertools
 import json
 import os
 import time
@@ -26,14 +28,14 @@ def _add(p, q):
     return (e * f % P, g * h % P, f * g % P, e * h % P)
 
 
+@functools.lru_cache(maxsize=8)
+def _doublings(p):
+    return list(itertools.accumulate(range(511), lambda q, _: _add(q, q), initial=p))
+
+
+@functools.lru_cache(maxsize=256)
 def _multiply(n, p):
-    q = (0, 1, 1, 0)
-    while n > 0:
-        if n & 1:
-            q = _add(q, p)
-        p = _add(p, p)
-        n >>= 1
-    return q
+    return functools.reduce(_add, (q for bit, q in enumerate(_doublings(p)) if n >> bit & 1), (0, 1, 1, 0))
 
 
 def _recover_x(y):
@@ -50,7 +52,7 @@ BASE = (_BASE_X, _BASE_Y, 1, _BASE_X * _BASE_Y % P)
 
 
 def _compress(p):
-    inverse = pow(p[2], P - 2, P)
+    inverse = pow(p[2], -1, P)
     x, y = p[0] * inverse % P, p[1] * inverse % P
     return (y | (x & 1) << 255).to_bytes(32, "little")
 

@@ -1,4 +1,4 @@
-"""Go servers as peers: a recent one, installed or built from its module, and Debian's, unpacked and never installed."""
+"""Go programs as peers and judges: installed or built from their modules, and Debian's server, unpacked and never installed."""
 
 import functools
 import glob
@@ -11,14 +11,32 @@ from . import toolbox
 from .server import is_troupe
 
 _PACKAGE = "nats-server"
-# Its go.mod and go.sum pin the server's version.
+# Its go.mod and go.sum pin the versions, and let the programs share their packages.
 _MODULE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "clients", "gotypes")
 
 
-def _build(folder: str) -> None:
-    subprocess.run(["go", "build", "-mod=readonly", "-o", os.path.join(folder, _PACKAGE), "github.com/nats-io/nats-server/v2"],
-                   cwd=_MODULE, env={**os.environ, "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local"},
-                   stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
+@functools.lru_cache(maxsize=None)
+def go_program(name: str, package: str) -> str | None:
+    """Built once for all tests. None without Go, or where it cannot be fetched."""
+    def build(folder: str) -> None:
+        subprocess.run(["go", "build", "-mod=readonly", "-o", os.path.join(folder, name), package], cwd=_MODULE,
+                       env=toolbox.go_environment(), stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
+
+    if not shutil.which("go"):
+        return None
+    try:
+        return os.path.join(toolbox.installed(toolbox.cache(name, os.path.join(_MODULE, "go.sum")), build), name)
+    except subprocess.CalledProcessError as e:
+        print(f"{name} could not be built: {e.stderr[-500:]}", file=sys.stderr)
+        return None
+
+
+def nats_tool() -> str | None:
+    return os.environ.get("NATS_CLI") or shutil.which("nats") or go_program("nats", "github.com/nats-io/natscli/nats")
+
+
+def build_all() -> bool:
+    return all([recent_go_server(), nats_tool(), go_program("pprof", "cmd/pprof")])
 
 
 @functools.lru_cache(maxsize=None)
@@ -27,13 +45,7 @@ def recent_go_server() -> str | None:
     for path in (os.environ.get("NATS_SERVER"), shutil.which("nats-server")):
         if path and os.access(path, os.X_OK) and not is_troupe(path):
             return path
-    if not shutil.which("go"):
-        return None
-    try:
-        return os.path.join(toolbox.installed(toolbox.cache("go-server", os.path.join(_MODULE, "go.sum")), _build), _PACKAGE)
-    except subprocess.CalledProcessError as e:
-        print(f"nats-server could not be built: {e.stderr[-500:]}", file=sys.stderr)
-        return None
+    return go_program(_PACKAGE, "github.com/nats-io/nats-server/v2")
 
 
 def go_server() -> str | None:

@@ -35,6 +35,12 @@ def installed(path: str, install: Callable[[str], None]) -> str:
     return path
 
 
+def go_environment() -> dict[str, str]:
+    """For Go programs that are peers and judges: built quickly and alike, so that they share their packages. Not for figures."""
+    flags = "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' -ldflags=-s"
+    return {**os.environ, "GOFLAGS": flags, "GOTOOLCHAIN": "local", "CGO_ENABLED": "0", "GOGC": "400"}
+
+
 def debian_package(name: str) -> str:
     """The folder with its files: unpacked and not installed, which would start its service."""
     def unpack(folder: str) -> None:
