@@ -146,12 +146,14 @@ class WithoutMemory(WireCase):
         self.addCleanup(server.kill)
         self.client(server).fence()
         limit_memory(server, 8 << 20)
-        try:
-            for i in range(40):
+        for i in range(200):
+            try:
                 c = self.client(server)
                 c.send("".join(f"SUB subject.{i}.{j} {j}\r\n" for j in range(20000))).fence()
-        except (OSError, AssertionError, Closed):
-            pass  # closed by the node, in any of its words
+            except (OSError, AssertionError, Closed):
+                pass  # where its own reactor lacks the room first, only this client is closed
+            if "[FTL]" in server.log():
+                break
         self.assertEqual(server.wait_exit(30), 1)
         self.assertRegex(server.log(), r"\[FTL\] (Reactor \d failed|Essential actor ended): .*std::bad_alloc.*, stopping")
         self.assertIn("[INF] Server Exiting..", server.log())
