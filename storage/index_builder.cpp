@@ -50,13 +50,13 @@ void index_builder::merge_subjects() {
   subject_table::appender table{index_.subjects_, index_.marks.live};
   std::string subject;
   for (subject_merge merge{std::move(cursors_)}; merge.front() != nullptr;) {
-    subject.clear();
-    subject.append(merge.front()->subject);
+    const size_t size = merge.front()->subject.size();
+    if (subject.size() < size) subject.resize(size);
+    merge.front()->subject.copy(subject.data(), size);
     message_index::entry all = merge.front()->entry;
     segment* last_in = merge.front()->in;
     bool counts_removed = merge.front()->has_removals;
-    for (merge.step(); merge.front() != nullptr && merge.front()->subject == subject;
-         merge.step()) {
+    while (merge.step()) {
       const subject_cursor& more = *merge.front();
       const size_t slot = last_in->index.find(all.last);
       if (slot != segment_index::none && more.entry.first > all.last)
@@ -67,7 +67,7 @@ void index_builder::merge_subjects() {
       counts_removed = counts_removed || more.has_removals;
     }
     if (counts_removed) index_.recount(all);
-    if (all.messages > 0) table.add(subject, all);
+    if (all.messages > 0) table.add({subject.data(), size}, all);
   }
 }
 

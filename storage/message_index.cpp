@@ -69,8 +69,8 @@ stream_seq message_index::next_of_subject(stream_seq sequence) const {
   return at ? at.in->index.next_of_subject(at.slot) : stream_seq{};
 }
 
-void message_index::add_slot(stream_seq sequence, uint64_t offset, size_t record_size,
-                             bool has_headers) {
+[[gnu::flatten]] void message_index::add_slot(stream_seq sequence, uint64_t offset,
+                                              size_t record_size, bool has_headers) {
   segment& in = *segments.back();
   const uint64_t size =
       accounted(record_size - (in.has_encrypted_records() ? seal_bytes : 0), has_headers);

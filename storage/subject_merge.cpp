@@ -1,6 +1,7 @@
 #include "storage/subject_merge.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "storage/bytes.hpp"
@@ -9,6 +10,8 @@ namespace troupe::storage {
 namespace {
 
 constexpr size_t column_bytes = 5;
+/// So many bytes are copied without a call.
+constexpr size_t short_rest = 16;
 
 /// The first column that differs (later ones sort first), its bytes, and how many it has.
 uint64_t offset_value_code(const subject_cursor& of, size_t shared) {
@@ -37,8 +40,10 @@ subject_merge::contestant subject_merge::advance(uint32_t cursor) {
   const size_t size = shared + rest.size();
   if (!fields.ok() || shared > c.subject.size() || size > UINT16_MAX) return {exhausted, cursor};
   // Zeros follow the subject, for its last column.
-  if (c.buffer.size() < size + sizeof(uint64_t)) c.buffer.resize(size + sizeof(uint64_t));
-  rest.copy(&c.buffer[shared], rest.size());
+  if (c.buffer.size() < size + short_rest) c.buffer.resize(size + short_rest);
+  if (rest.size() <= short_rest && fields.rest().size() >= short_rest)
+    std::memcpy(&c.buffer[shared], rest.data(), short_rest);
+  else rest.copy(&c.buffer[shared], rest.size());
   format::put(&c.buffer[size], uint64_t{0});
   c.subject = {c.buffer.data(), size};
   c.at = c.encoded.size() - fields.rest().size();
@@ -71,11 +76,13 @@ subject_merge::contestant subject_merge::winner_below(size_t node) {
   return play(tree_[node], winner_below(2 * node + 1));
 }
 
-void subject_merge::step() {
+[[gnu::flatten]] bool subject_merge::step() {
+  const uint64_t of_same = offset_value_code(*front(), front()->subject.size());
   contestant winner = advance(tree_[0].cursor);
   for (size_t node = (tree_.size() + winner.cursor) / 2; node > 0; node /= 2)
     winner = play(tree_[node], winner);
   tree_[0] = winner;
+  return winner.code == of_same;
 }
 
 } // namespace troupe::storage

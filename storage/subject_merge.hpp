@@ -38,7 +38,8 @@ public:
   const subject_cursor* front() const {
     return tree_[0].code == exhausted ? nullptr : &cursors_[tree_[0].cursor];
   }
-  void step();
+  /// True if the subject is the same again.
+  bool step();
 
 private:
   static constexpr uint64_t exhausted = ~uint64_t{0};

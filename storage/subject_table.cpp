@@ -50,15 +50,15 @@ size_t common_bytes(std::string_view a, std::string_view b) {
   return i;
 }
 
-void subject_table::appender::add(std::string_view subject, const entry& e) {
+[[gnu::flatten]] void subject_table::appender::add(std::string_view subject, const entry& e) {
   size_t shared = common_bytes(last_, subject);
   const bool is_greater =
       shared < subject.size()
       && (shared == last_.size()
           || static_cast<uint8_t>(subject[shared]) > static_cast<uint8_t>(last_[shared]));
   if (table_.size_ > 0 && !is_greater) return;
-  last_.clear();
-  last_.append(subject);
+  if (last_.size() != subject.size()) last_.resize(subject.size());
+  subject.copy(last_.data(), subject.size());
   leaf* in = &table_.levels_.back().leaves.back();
   if (in->used > 0 && in->used + item_bytes(shared, subject.size() - shared) > leaf_bytes) {
     const std::string_view separator = subject.substr(0, std::exchange(shared, 0) + 1);
