@@ -36,7 +36,7 @@ constexpr size_t decimal_bytes(uint64_t v) {
 } // namespace detail
 
 /// Writes `v` in decimal; returns its length (1 .. max_decimal_bytes).
-inline size_t write_decimal(char* out, uint64_t v) {
+[[gnu::always_inline]] inline size_t write_decimal(char* out, uint64_t v) {
   // Most sizes have up to four digits: no loop for them.
   if (v < 10) {
     *out = static_cast<char>('0' + v);

@@ -8,7 +8,8 @@ namespace troupe::routing {
 
 namespace {
 
-char* put(char* out, std::string_view text) { return troupe::detail::copy_short(out, text); }
+[[gnu::always_inline]]
+inline char* put(char* out, std::string_view text) { return troupe::detail::copy_short(out, text); }
 
 } // namespace
 

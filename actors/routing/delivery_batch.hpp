@@ -132,7 +132,7 @@ private:
   int64_t bytes_ = 0;
 };
 
-inline message delivery_batch::decode(const char*& at, remote_delivery& how) {
+[[gnu::always_inline]] inline message delivery_batch::decode(const char*& at, remote_delivery& how) {
   auto* r = reinterpret_cast<const record*>(at);
   const char* p = at + sizeof(record);
   at += r->total_bytes;

@@ -171,7 +171,8 @@ std::optional<std::string> shard_actor::map(std::string_view subject) {
   return links_->mappings.select(subject, links_->cluster, next_random(random_));
 }
 
-bool shard_actor::deliver_plain(const match_result& r, const message& m) {
+[[gnu::always_inline]]
+inline bool shard_actor::deliver_plain(const match_result& r, const message& m) {
   bool delivered = false;
   for (subscription* sub : r.plain) {
     if (sub->max == 0) [[likely]]
@@ -218,9 +219,11 @@ bool shard_actor::deliver_queue(const queue_match& q, const message& m, uint8_t 
   return false;
 }
 
-bool shard_actor::deliver_to_member(const queue_match& q, const message& m, uint64_t start) {
-  for (size_t i = 0; i < q.members.size(); ++i)
-    if (deliver_one(*q.members[(start + i) % q.members.size()], m)) return true;
+[[gnu::always_inline]]
+inline bool shard_actor::deliver_to_member(const queue_match& q, const message& m, uint64_t start) {
+  const size_t size = q.members.size();
+  for (size_t i = start; i < start + size; ++i)
+    if (deliver_one(*q.members[i < size ? i : i % size], m)) return true;
   return false;
 }
 
@@ -276,7 +279,8 @@ void shard_actor::forget_queue_targets() {
   queue_target_set_ = 0;
 }
 
-void shard_actor::note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops) {
+[[gnu::always_inline]]
+inline void shard_actor::note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops) {
   remote_delivery& how = queue_targets_[target];
   how.queues.push_back(queue);
   how.hops = hops;
@@ -310,7 +314,8 @@ void shard_actor::forward(const message& m, uint64_t plain_targets, producer* fr
   queue_target_set_ = 0;
 }
 
-delivery_batch& shard_actor::batch_for(reactor_index target) {
+[[gnu::always_inline]]
+inline delivery_batch& shard_actor::batch_for(reactor_index target) {
   if (!outgoing_[target]) {
     outgoing_[target] = std::make_shared<delivery_batch>(home().index(), home().buffers());
     publish_at_turn_end();
@@ -340,16 +345,19 @@ void shard_actor::publish_gathered() {
   until_published_ = nullptr;
   if (!expired_.empty()) remove_expired();
   if (!peers_) return;  // the introduction is on its way; what waits here goes then
-  if (core_.has_interest_changes()) {
-    auto batch = std::make_shared<interest_batch>();
-    batch->from = home().index();
-    batch->changes = core_.take_interest_changes();
-    for (size_t r = 0; r < peers_->shards.size(); ++r)
-      if (r != home().index() && !batch->changes.empty())
-        caf::anon_send(peers_->shards[r], interest_batch_ptr(batch));
-  }
+  send_interest();
   for (size_t r = 0; r < outgoing_.size(); ++r)
     if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
+}
+
+void shard_actor::send_interest() {
+  if (!peers_ || !core_.has_interest_changes()) return;
+  auto batch = std::make_shared<interest_batch>();
+  batch->from = home().index();
+  batch->changes = core_.take_interest_changes();
+  for (size_t r = 0; r < peers_->shards.size(); ++r)
+    if (r != home().index() && !batch->changes.empty())
+      caf::anon_send(peers_->shards[r], interest_batch_ptr(batch));
 }
 
 void shard_actor::send_batch(reactor_index target) {
@@ -392,7 +400,8 @@ void shard_actor::take_batch(delivery_batch& batch) {
   settle_link(batch);
 }
 
-void shard_actor::take_message(const message& m, const remote_delivery& how) {
+[[gnu::always_inline]]
+inline void shard_actor::take_message(const message& m, const remote_delivery& how) {
   const match_result& r = core_.match(m.subject);
   bool taken = how.plain && deliver_plain(r, m);
   if (!how.queues.empty()) taken |= take_queues(m, r, how);

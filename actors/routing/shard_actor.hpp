@@ -128,6 +128,8 @@ public:
 
   /// Sends what this turn gathered. Interest first.
   void at_turn_end() override;
+  /// Ahead of that, where a message of another account must not overtake it.
+  void send_interest();
 
 protected:
   behavior_type make_behavior() override;

@@ -159,8 +159,12 @@ std::vector<interest_change> shard_core::all_local_interest() const {
   return out;
 }
 
-/// Each ack of JetStream has a subject of its own and would miss the cache. Those of one consumer
-/// share the result of a stand-in, unless a filter tells them apart.
+[[gnu::flatten]] static bool is_one_of_many(std::string_view subject) {
+  return subject.starts_with("$JS.ACK.") || subject.starts_with("$JS.API.DIRECT.GET.");
+}
+
+/// Acks and direct gets of JetStream have subjects of their own and would miss the cache. Those of
+/// one consumer or stream share the result of a stand-in, unless a filter tells them apart.
 bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
   if (stand_in_epoch_ != epoch_
       || !subject.starts_with(std::string_view(stand_in_).substr(0, stand_in_.size() - 1))) {
@@ -178,7 +182,7 @@ bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
 
 const match_result& shard_core::match_other(std::string_view subject) {
   uint64_t hash = index_.hash(subject);
-  if (subject.starts_with("$JS.ACK.") && has_stand_in(subject, hash)) {
+  if (is_one_of_many(subject) && has_stand_in(subject, hash)) {
     subject = stand_in_;
     if (last_epoch_ == epoch_ && same_subject(subject, last_subject_)) return *last_result_;
     hash = index_.hash(subject);

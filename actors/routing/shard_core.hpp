@@ -101,7 +101,7 @@ public:
 
   /// Who wants a message published to `subject`. Wildcard characters in it are plain text; a
   /// subject with an empty token matches nothing. The result is valid while epoch() is unchanged.
-  const match_result& match(std::string_view subject) {
+  [[gnu::always_inline]] const match_result& match(std::string_view subject) {
     ++matches_;
     if (last_epoch_ == epoch_ && same_subject(subject, last_subject_)) return *last_result_;
     return match_other(subject);
@@ -193,7 +193,7 @@ private:
   interest_watch watch_;
   std::vector<interest_event> events_; // of the call in progress
   std::string scratch_;                // a filter's text
-  std::string stand_in_;               // matches as the last ack subject did ...
+  std::string stand_in_;               // matches as the last ack or get did ...
   uint64_t stand_in_epoch_ = 0;        // ... in this epoch
   uint64_t epoch_ = 1;
   uint64_t last_epoch_ = 0;

@@ -80,8 +80,8 @@ public:
     free_ = id;
   }
 
-  T& operator[](uint32_t id) { return *std::launder(reinterpret_cast<T*>(at(id))); }
-  const T& operator[](uint32_t id) const {
+  [[gnu::always_inline]] T& operator[](uint32_t id) { return *std::launder(reinterpret_cast<T*>(at(id))); }
+  [[gnu::always_inline]] const T& operator[](uint32_t id) const {
     return *std::launder(reinterpret_cast<const T*>(at(id)));
   }
   void prefetch(uint32_t id) const { __builtin_prefetch(at(id)); }
@@ -128,7 +128,7 @@ private:
     return id < full_block ? small_block_of(id) : small_blocks - 1 + (id >> 12);
   }
 
-  std::byte* at(uint32_t id) const {
+  [[gnu::always_inline]] std::byte* at(uint32_t id) const {
     if (id >= full_block)
       return blocks_[small_blocks - 1 + (id >> 12)].get() + (id & (full_block - 1)) * sizeof(T);
     const uint32_t block = small_block_of(id);

@@ -14,7 +14,7 @@ using detail::node_kind;
 
 // --- texts -----------------------------------------------------------------------------------
 
-uint64_t hash_text(std::string_view text, uint64_t seed) {
+[[gnu::flatten]] uint64_t hash_text(std::string_view text, uint64_t seed) {
   return XXH3_64bits_withSeed(text.data(), text.size(), seed);
 }
 
@@ -94,6 +94,7 @@ uint32_t subject_index::key(uint32_t parent, uint64_t text_hash) const {
                                >> 32);
 }
 
+[[gnu::flatten]]
 uint32_t subject_index::find_child(uint32_t parent, std::string_view text,
                                    uint32_t child_key) const {
   return children_.find(child_key, [&](uint32_t id) {

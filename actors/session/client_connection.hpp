@@ -247,7 +247,7 @@ private:
   void log_withdrawn(std::string_view subject, std::string_view queue, std::string_view sid) const;
   void end_login(closed_reason reason);
   void choose_trace();
-  static void hide_trace(routing::message& m, std::string& payload);
+  [[gnu::cold]] bool publish_untraced(routing::message m);
   void trace_delivery(std::string_view line, std::string_view payload, int32_t header_bytes);
   static void core_timer_fired(void* self, nanos now);
   static void flow_timer_fired(void* self, nanos now);

@@ -347,19 +347,16 @@ void client_connection::announce_cluster() {
 // -- routing ---------------------------------------------------------------------------------------
 
 bool client_connection::publish(const op& o) {
-  routing::message m;
-  m.subject = o.subject;
-  m.reply = o.reply;
-  m.payload = o.payload;
-  m.header_bytes = o.header_bytes;
-  m.owner = reading_from_;
-  m.producer = {home().index(), id_};
-  m.wants_untaken = !o.reply.empty() && core_.wants_no_responders();
-  m.origin = this;
-  m.trace = trace_.get();
-  std::string untraced;
-  if (hides_trace_) [[unlikely]] hide_trace(m, untraced);
-  bool delivered = shard_->publish(m, this);
+  const routing::message m{.subject = o.subject,
+                           .reply = o.reply,
+                           .payload = o.payload,
+                           .header_bytes = o.header_bytes,
+                           .owner = reading_from_,
+                           .producer = {home().index(), id_},
+                           .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
+                           .origin = this,
+                           .trace = trace_.get()};
+  const bool delivered = hides_trace_ ? publish_untraced(m) : shard_->publish(m, this);
   home().run_early_flushes();
   return delivered;
 }

@@ -60,12 +60,13 @@ void client_connection::trace_refused(std::string_view err) {
 }
 
 /// Other servers would trace it: tells them not to.
-void client_connection::hide_trace(routing::message& m, std::string& payload) {
-  payload = set_header(m.headers(), routing::trace_destination_header, routing::tracing_is_off);
+bool client_connection::publish_untraced(routing::message m) {
+  std::string payload = set_header(m.headers(), routing::trace_destination_header, routing::tracing_is_off);
   const auto header_bytes = static_cast<int32_t>(payload.size());
   m.payload = payload.append(m.payload.substr(m.headers().size()));
   m.header_bytes = header_bytes;
   m.owner = nullptr;
+  return shard_->publish(m, this);
 }
 
 void client_connection::end_trace() {

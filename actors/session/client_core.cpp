@@ -270,9 +270,16 @@ void client_core::send_err(std::string_view text) {
 
 // -- PUB -------------------------------------------------------------------------------------------
 
-void client_core::on_pub(const op& o) {
+[[gnu::always_inline]] inline void client_core::on_pub(const op& o) {
   ++in_msgs_;
   in_bytes_ += o.payload.size();
+  if (pedantic_ || mapped_ || restricted_ || verbose_ || o.header_bytes > 0 || !o.reply.empty()
+      || o.subject[0] == '_' || o.subject[0] == '$')
+    return check_and_publish(o);
+  port_.publish(o);
+}
+
+void client_core::check_and_publish(const op& o) {
   if (pedantic_ && !is_valid_literal_subject(o.subject)) send_err(err_text::invalid_publish_subject);
   if (o.header_bytes > 0
       && routing::may_ask_for_trace(o.payload.substr(0, static_cast<size_t>(o.header_bytes)))) {

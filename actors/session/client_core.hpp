@@ -199,6 +199,7 @@ private:
     return most >= 0 && static_cast<int64_t>(subs_.size()) >= most;
   }
   void on_pub(const op& o);
+  void check_and_publish(const op& o);
   void on_mapped_pub(const op& o);
   void map_and_publish(const op& o);
   void on_spaced_pub(const op& o);

@@ -21,30 +21,29 @@ inline constexpr std::string_view pong_line = "PONG\r\n";
 
 namespace detail {
 
+/// The first and the last bytes, which may overlap.
+template <size_t bytes>
+[[gnu::always_inline]] inline void copy_ends(char* out, const char* in, size_t n) {
+  std::memcpy(out, in, bytes);
+  std::memcpy(out + n - bytes, in + n - bytes, bytes);
+}
+
 /// memcpy for lengths that are mostly under 32, without its call. Returns out + n.
-inline char* copy_short(char* out, const char* in, size_t n) {
-  if (n >= 8) {
-    if (n > 32) {
-      std::memcpy(out, in, n);
-      return out + n;
-    }
-    size_t i = 0;
-    for (; i + 8 < n; i += 8)
-      std::memcpy(out + i, in + i, 8);
-    std::memcpy(out + n - 8, in + n - 8, 8); // may overlap what is there already
+[[gnu::always_inline]] inline char* copy_short(char* out, const char* in, size_t n) {
+  if (n >= 16) {
+    if (n > 32) std::memcpy(out, in, n);
+    else copy_ends<16>(out, in, n);
   } else if (n >= 4) {
-    uint32_t head, tail;
-    std::memcpy(&head, in, 4);
-    std::memcpy(&tail, in + n - 4, 4);
-    std::memcpy(out, &head, 4);
-    std::memcpy(out + n - 4, &tail, 4);
-  } else {
-    for (size_t i = 0; i < n; ++i)
-      out[i] = in[i];
+    if (n >= 8) copy_ends<8>(out, in, n);
+    else copy_ends<4>(out, in, n);
+  } else if (n > 0) {
+    out[n / 2] = in[n / 2];
+    copy_ends<1>(out, in, n);
   }
   return out + n;
 }
 
+[[gnu::always_inline]]
 inline char* copy_short(char* out, std::string_view in) {
   return copy_short(out, in.data(), in.size());
 }
@@ -60,6 +59,7 @@ constexpr size_t msg_line_bound(size_t subject_bytes, size_t sid_bytes, size_t r
 namespace detail {
 
 /// `<subject> <sid> [<reply> ]`
+[[gnu::always_inline]]
 inline char* write_route(char* p, std::string_view subject, std::string_view sid,
                          std::string_view reply) {
   p = copy_short(p, subject);
@@ -81,6 +81,7 @@ inline char* write_crlf(char* p) {
 } // namespace detail
 
 /// `MSG <subject> <sid> [<reply>] <payload_bytes>CRLF`; payload and CRLF follow from the caller.
+[[gnu::always_inline]]
 inline size_t write_msg_line(char* out, std::string_view subject, std::string_view sid,
                              std::string_view reply, size_t payload_bytes) {
   std::memcpy(out, "MSG ", 4);

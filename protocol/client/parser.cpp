@@ -222,7 +222,7 @@ const op_rule* match_name(std::string_view in, connection_kind kind, bool& parti
   return nullptr;
 }
 
-void general_op(std::string_view in, const parser_limits& limits, op& out) {
+[[gnu::noinline]] void general_op(std::string_view in, const parser_limits& limits, op& out) {
   bool partial = false;
   const op_rule* const rule = match_name(in, limits.kind, partial);
   if (rule == nullptr) return partial ? wait(0, out) : fail(violation::unknown_op, out);
@@ -255,7 +255,7 @@ static_assert(may_send(connection_kind::client, op_table[0]) && op_table[0].name
 
 } // namespace
 
-void next_op(std::string_view in, const parser_limits& limits, op& out) {
+[[gnu::flatten]] void next_op(std::string_view in, const parser_limits& limits, op& out) {
   if (limits.kind == connection_kind::client && fast_op(in, limits, out)) return;
   if (in.empty()) return wait(0, out);
   general_op(in, limits, out);
