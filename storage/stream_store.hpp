@@ -226,6 +226,10 @@ public:
   /// Call it after a second without use: lets go of memory and files, and has the next job note
   /// that the last one is durable, so that damage to it is told from a torn write.
   void rest();
+  /// From a job that found no room ahead until one finds plenty.
+  bool is_disk_full() const { return writer_->is_disk_full(); }
+  /// Takes the disk for full. The next job looks for room, even if it has nothing to write.
+  void probe_disk() { writer_->probe_disk(); }
 
   /// Full segments are compressed from now on, by compactions; those that are stay so.
   void set_compression(bool on) { compress_ = on && options_.kind == medium::disk; }

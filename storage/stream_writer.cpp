@@ -133,6 +133,7 @@ uint64_t stream_writer::durable_offset() const {
 uint64_t stream_writer::append(format::record_kind kind, const message_view& message) {
   const data_key* const key = kind == format::record_kind::message ? files_->key.get() : nullptr;
   const size_t size = format::record_size(message, key);
+  has_messages_ |= kind == format::record_kind::message;
   char* const at = reserve(size, message.sequence);
   format::encode_record(kind, message, at, key);
   return active().end - size;
@@ -183,6 +184,9 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   auto job = std::make_shared<write_job>();
   open_job ends;
   add_writes(*job, ends);
+  if (std::exchange(probes_, false)) step_of(*job, ends, index_.segments.back());
+  job->probes_ = is_full_;
+  job->has_messages_ = std::exchange(has_messages_, false);
   add_removals(*job);
   if (sync || !job->removals_.empty() || !job->erases_.empty() || !creating_.empty())
     add_syncs(*job, ends);
@@ -280,6 +284,7 @@ void stream_writer::committed(write_job& job) {
     rename_job_ = 0;
     if (renamed_) std::exchange(renamed_, nullptr)->unnamed = nullptr;
   }
+  if (job.full_ || (job.probes_ && !job.writes_.empty())) is_full_ = job.full_;
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();
   trim(options_.recent_bytes);

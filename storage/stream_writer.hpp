@@ -60,6 +60,9 @@ public:
   void rest();
   /// The next job notes how far the stream is durable.
   void vouch() { cover_ = true; }
+  /// The next job looks for room, even if it has nothing to write.
+  void probe_disk() { is_full_ = probes_ = true; }
+  bool is_disk_full() const { return is_full_; }
 
   /// A block and where it stands in its segment.
   struct piece {
@@ -127,6 +130,8 @@ private:
   uint64_t told_end_ = 0;        // of the last frame that said something new
   bool rests_after_job_ = false; // that job only vouches for a stream at rest
   bool cover_ = false;           // the next job needs a frame, even without records
+  bool is_full_ = false, probes_ = false;
+  bool has_messages_ = false; // of the next job
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;

@@ -12,13 +12,16 @@ namespace {
 /// Space is asked for this much earlier than it is needed, so that removals can be written when the
 /// disk is full.
 constexpr uint64_t reserved_bytes = 32 * 1024;
+/// A disk that was full counts as full until it has room for a large message.
+constexpr uint64_t probed_bytes = 2 * 1024 * 1024;
 
 } // namespace
 
 result<void> write_job::allocate(shared_file& target, uint64_t end) {
-  if (end + reserved_bytes <= target.allocated) return {};
+  const uint64_t ahead = probes_ ? probed_bytes : reserved_bytes;
+  if (end + ahead <= target.allocated) return {};
   const uint64_t step = std::clamp<uint64_t>(end, 64 * 1024, 4 * 1024 * 1024);
-  const uint64_t wanted = std::max(end + reserved_bytes, std::min(end + step, limit_));
+  const uint64_t wanted = std::max(end + ahead, std::min(end + step, limit_));
   auto done = target.handle->allocate(target.allocated, wanted - target.allocated);
   if (done) {
     target.allocated = wanted;
@@ -26,6 +29,7 @@ result<void> write_job::allocate(shared_file& target, uint64_t end) {
   }
   if (done.error().code != errc::limit_exceeded) return done;
   full_ = true;
+  if (has_messages_) end += reserved_bytes / 2;
   if (end <= target.allocated) return {};
   done = target.handle->allocate(target.allocated, end - target.allocated);
   if (done) target.allocated = end;

@@ -80,6 +80,8 @@ private:
   size_t bytes_ = 0;
   uint64_t limit_ = 0;                  // no file grows much beyond it
   const shared_file* active_ = nullptr; // the others are closed at the end
+  bool has_messages_ = false;
+  bool probes_ = false; // whether a full disk has room again
   bool full_ = false;
 };
 

@@ -76,6 +76,10 @@ function(troupe_sanitized_wire_tests)
   endforeach()
 endfunction()
 
+# For wire.disk_faults. It is preloaded, and so has no sanitizer of its own.
+add_library(disk_faults MODULE wire/delays/disk_faults.cpp)
+set_target_properties(disk_faults PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
+
 find_package(Catch2 REQUIRED)
 include(Catch)
 # A name that ctest and Catch2 spell differently must fail, not run nothing; 3 does so by itself.

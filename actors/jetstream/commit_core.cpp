@@ -30,6 +30,7 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
   const bool syncs_messages = syncs || is_durable, syncs_log = syncs || (is_durable && is_awaited);
   if (rests) store_.rest();
+  if (retries && store_.is_disk_full()) store_.probe_disk();
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
   const bool writes_log = has_come(log_at_, now) || is_awaited || syncs || retries;
@@ -59,7 +60,7 @@ void commit_core::on_committed(const commit_unit& unit, nanos now) {
   if (unit.messages) {
     store_.committed(*unit.messages);
     committed_ = std::max(committed_, unit.messages->last());
-    retry_at_ = unit.messages->disk_is_full() ? now + retry_full_after : nanos::max();
+    if (store_.is_disk_full()) retry_at_ = std::min(retry_at_, now + retry_full_after);
   }
   release(after_messages_.done(unit.number));
   held_answers confirmations = after_consumers_.done(unit.number);

@@ -56,8 +56,8 @@ public:
   std::uint64_t taken() const { return taken_; }
   std::uint64_t finished() const { return finished_; }
   bool is_idle() const { return finished_ == taken_; }
-  /// Messages are refused meanwhile. It is false again after a second, for the next attempt.
-  bool is_disk_full() const { return retry_at_ != nanos::max(); }
+  /// Messages are refused meanwhile. Room is looked for each second, without a message.
+  bool is_disk_full() const { return store_.is_disk_full() || retry_at_ != nanos::max(); }
   nanos next_due() const;
 
 private:

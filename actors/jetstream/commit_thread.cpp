@@ -5,10 +5,12 @@
 namespace troupe::jetstream {
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   ++submitted_;
   waiting_.push_back({std::move(lane), std::move(unit)});
-  if (waiting_.size() == 1) there_is_work_.notify_one();
+  if (waiting_.size() > 1) return;
+  lock.unlock(); // or the thread wakes only to wait for it
+  there_is_work_.notify_one();
 }
 
 void commit_thread::drain() {

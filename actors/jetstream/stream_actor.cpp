@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "actors/routing/message_trace.hpp"
 #include "actors/session/client_hub.hpp"
 
 namespace troupe::jetstream {
@@ -51,6 +52,12 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
       log_(std::move(files.consumers)) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
   intake_.emplace(*core_, setup_.facts);
+  subjects_.trace_by([this](const routing::message& m) {
+    const publish_forecast what =
+        broken_ ? publish_forecast{.error = broken_->description}
+                : intake_->forecast(published(m), observe::wall_nanoseconds());
+    m.trace->reached_stream(setup_.config.name, what.subject, what.is_skipped, what.error);
+  });
   setup_.facts.complete = [this](stream_info& info) {
     if (sources_) sources_->describe(info, info.ts.unix_ns());
   };
@@ -345,7 +352,7 @@ void stream_actor::on_written(const commit_unit& unit, const result<void>& how) 
   commits_->on_committed(unit, home().now());
   if (unit.messages) {
     compact_at_ = compact_not_before_;
-    const bool is_full = unit.messages->disk_is_full();
+    const bool is_full = core_->store().is_disk_full();
     if (std::exchange(was_full_, is_full) != is_full) {
       setup_.manager->set_write_error(is_full ? disk_full_text : "");
       if (is_full) log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
@@ -449,8 +456,10 @@ void stream_actor::on_reopened(result<stream_files>& files) {
     if (one.number == storage::consumer_number{}) consumers_->load(one);
   broken_.reset();
   reopen_at_ = nanos::max();
-  was_full_ = false;
-  setup_.manager->set_write_error("");
+  // Otherwise a publisher that tries again would break it at once, before anybody can purge.
+  core_->store().probe_disk();
+  core_->set_disk_full(true);
+  was_full_ = true;
   log::info("{} goes on with message {}", label_of(setup_), value(announced_) + 1);
 }
 

@@ -9,6 +9,7 @@
 namespace troupe::jetstream {
 
 bool stream_bus::has_interest(std::string_view subject) const {
+  if (account_.is_abandoned_pull(subject, reactor())) return false;
   return shard().core().has_interest(subject) || is_imported_service(shard(), subject);
 }
 
@@ -89,7 +90,11 @@ void bus_subscriptions::follow_imports(const std::string& filter, routing::subsc
 }
 
 bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {
-  if (bus_.is_sending() || (m.trace != nullptr && m.trace->only())) return false;
+  if (bus_.is_sending()) return false;
+  if (m.trace != nullptr) [[unlikely]] {
+    if (on_traced_) on_traced_(m);
+    if (m.trace->only()) return false;
+  }
   ++sub.delivered;
   on_message_(m);
   return true;

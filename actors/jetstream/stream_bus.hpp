@@ -64,6 +64,8 @@ public:
 
   /// Outside of matches. The owner sets none before it ends.
   void set(const std::set<std::string>& filters);
+  /// Called first for each traced message, also if it is not to be delivered.
+  void trace_by(handler on_traced) { on_traced_ = std::move(on_traced); }
 
 private:
   bool deliver(routing::subscription& sub, const routing::message& m) override;
@@ -73,7 +75,7 @@ private:
   void follow_imports(const std::string& filter, routing::subscription& sub);
 
   stream_bus& bus_;
-  handler on_message_;
+  handler on_message_, on_traced_;
   std::string_view queue_;
   std::map<std::string, routing::subscription*> subscriptions_;
   shadow_subscriptions shadows_;

@@ -39,6 +39,15 @@ std::optional<stream_seq> stream_intake::take(const published_message& published
   return found ? answer_with(*found) : std::nullopt;
 }
 
+publish_forecast stream_intake::forecast(const published_message& published, std::int64_t now) {
+  incoming_message m{message_origin::client, published.subject, published.headers, published.body};
+  const objection found = core_.check(m, nullptr, now);
+  if (found && found->why) return {.error = found->why->description};
+  if (found && found->what == publish_result::outcome::duplicate)
+    return {.error = "msgid is duplicate"};
+  return {std::string(m.subject), !m.is_wanted};
+}
+
 void stream_intake::refuse(std::string_view reply, const api_error& why, held_answers& out) {
   if (!core_.config().no_ack) replies_.refuse({reply, out}, why);
 }

@@ -26,11 +26,20 @@ struct published_message {
   std::string_view subject, reply, headers, body;
 };
 
+/// What the checks make of a message, for its trace.
+struct publish_forecast {
+  std::string subject{}; // in the stream
+  bool is_skipped = false;
+  std::string error{};
+};
+
 class stream_intake {
 public:
   stream_intake(stream_core& core, const stream_facts& facts);
 
   void publish(const published_message& m, std::int64_t now, held_answers& out);
+  /// Stores nothing. A message of a batch is judged as if it came alone.
+  publish_forecast forecast(const published_message& published, std::int64_t now);
   /// Answers a message that the actor cannot take.
   void refuse(std::string_view reply, const api_error& why, held_answers& out);
   /// The text that replaces each `stored` answer after a failure of the disk.

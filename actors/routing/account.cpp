@@ -81,6 +81,12 @@ void account::refresh(reactor_index r) {
   if (shard_actor* shard = shard_if_any(r)) shard->use(env_->exchange_of(r), links());
 }
 
+bool account::is_abandoned_pull(std::string_view reply, reactor_index here) const {
+  return reply.starts_with("_R_.") && std::ranges::any_of(env_->exchanges, [&](const auto& one) {
+           return one->is_abandoned_pull(reply, here);
+         });
+}
+
 std::vector<shard_handle> account::shard_handles() const {
   std::lock_guard lock(mutex_);
   return handles_;

@@ -107,6 +107,8 @@ public:
   shard_actor* shard_if_any(reactor_index r) const {
     return ready_.load(std::memory_order_acquire) ? shards_[r] : nullptr;
   }
+  /// `reply` is that of a pull request from another account, whose client has left.
+  bool is_abandoned_pull(std::string_view reply, reactor_index here) const;
   std::vector<shard_handle> shard_handles() const;
   /// What the log calls its shard on a reactor.
   std::string shard_name(size_t reactor) const {

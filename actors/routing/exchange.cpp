@@ -134,6 +134,7 @@ bool exchange::serve(const account_links& importer, const service_import& import
     reply = reply_subject(number);
     there.reply = reply;
     if (m.watch) m.watch->note(number);
+    if (imported_pulls::is_pull(*subject)) pulls_.add(number, importer.self.lock(), m.reply, home_.index());
   }
   const bool taken = shard.publish(there, from, &chain);
   if (!taken && number != token_bound) give_up(number, 503);
@@ -198,7 +199,13 @@ void exchange::forget(request_number number) {
   if (it == waiting_.end()) return;
   deadlines_.erase({it->second.deadline, number});
   watched_.erase(number);
+  pulls_.remove(number);
   waiting_.erase(it);
+}
+
+bool exchange::is_abandoned_pull(std::string_view reply, reactor_index here) const {
+  return reply.starts_with(prefix_)
+         && pulls_.is_abandoned(token_of(reply.substr(prefix_.size(), token_digits)), here);
 }
 
 std::string exchange::reply_subject(request_number number) const {

@@ -21,6 +21,7 @@
 
 #include "actors/reactor/reactor.hpp"
 #include "actors/routing/account.hpp"
+#include "actors/routing/imported_pulls.hpp"
 #include "actors/routing/latency_core.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/nuid.hpp"
@@ -74,6 +75,8 @@ public:
   }
   /// Publishes the event of a traced message, at the end of the turn.
   void publish_trace(message_trace& trace);
+  /// On any reactor: `reply` is that of a pull request which came this way, and its client has left.
+  bool is_abandoned_pull(std::string_view reply, reactor_index here) const;
   size_t waiting() const { return waiting_.size(); }
   using untaken_listener = std::function<void(const untaken_request&)>;
   /// Who tells the producer of a message, here or on another reactor, that nobody took it.
@@ -147,6 +150,7 @@ private:
   std::unordered_map<std::string, ear> ears_;  // by the exporting account's name
   std::unordered_map<request_number, waiting_request> waiting_;
   std::set<std::pair<nanos, request_number>> deadlines_;
+  imported_pulls pulls_;
   std::vector<answer> answers_;
   std::set<request_number> watched_;  // measured requests without an answer
   std::function<void(measured_answer_ptr)> complete_;

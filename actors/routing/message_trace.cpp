@@ -140,6 +140,14 @@ void message_trace::delivered(const trace_target& to, std::string_view error) {
   keep(n.done());
 }
 
+void message_trace::reached_stream(std::string_view stream, std::string_view subject, bool is_skipped,
+                                   std::string_view error) {
+  note n("js");
+  n.with("stream", stream).with_if("subject", subject);
+  if (is_skipped) n.with("nointerest", true);
+  keep(n.with_if("error", error).done());
+}
+
 std::string message_trace::next_hop() {
   std::lock_guard lock(mutex_);
   const std::string number = std::to_string(++hops_);

@@ -102,6 +102,7 @@ public:
   void stream_exported(std::string_view account, std::string_view to);
   void service_imported(std::string_view account, std::string_view from, std::string_view to);
   void delivered(const trace_target& to, std::string_view error = {});
+  void reached_stream(std::string_view stream, std::string_view subject, bool is_skipped, std::string_view error);
   /// It is on its way to another server, which tells more.
   void note_peer() { has_peers_ = true; }
   bool has_peers() const { return has_peers_; }

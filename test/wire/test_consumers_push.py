@@ -2,10 +2,10 @@
 
 import time
 
-from harness import pub, server_binary, wait_until
+from harness import hpub, pub, server_binary, wait_until
 from harness.cluster_case import ClusterCase
 from harness.consumers import LONG, MS, ConsumerCase, Reader, seqs
-from harness.jetstream import Asker, StreamCase
+from harness.jetstream import Asker, StreamCase, header
 from harness.peer import go_server
 from harness.server import is_troupe
 
@@ -148,6 +148,36 @@ accounts {
             r.c.send(pub(d.reply, "", r.inbox))
             r.next()
             self.assertEqual(self.info(name)["ack_floor"]["stream_seq"], 1)
+
+    def test_a_request_ends_with_its_client(self) -> None:
+        b = {"user": "b", "pass": "secret-of-b"}
+        self.stream()
+        self.consumer(ack_policy="none")
+        for seq in range(1, 5):
+            gone = self.reader(**b).pull(api="A.API")
+            self.await_waiting(1)
+            gone.c.send("UNSUB 1\r\n").fence()
+            self.fill("a")
+            # Its subscription arrives together with the request.
+            gone.c.send(b"SUB new.%d 2\r\n" % seq + pub("A.API.CONSUMER.MSG.NEXT.S.C", "1", f"new.{seq}"))
+            self.assertEqual(gone.next().seq, seq)
+
+
+class Traces(ConsumerCase):
+    def entry(self, **headers: str) -> dict:
+        events = self.reader()
+        events.c.send(hpub("s.a", header(Nats_Trace_Dest=events.inbox, **headers), ""))
+        (found,) = [e for e in events.document()["events"] if e["type"] == "js"]
+        return {k: v for k, v in found.items() if k not in ("type", "ts")}
+
+    def test_a_trace_tells_what_the_stream_does(self) -> None:
+        self.stream(retention="interest", subject_transform={"src": "s.*", "dest": "t.$1"})
+        self.assertEqual(self.entry(Nats_Trace_Only="1"), {"stream": "S", "subject": "t.a", "nointerest": True})
+        self.consumer()
+        self.assertEqual(self.entry(Nats_Msg_Id="1"), {"stream": "S", "subject": "t.a"})
+        self.assertEqual(self.entry(Nats_Msg_Id="1"), {"stream": "S", "error": "msgid is duplicate"})
+        self.assertEqual(self.entry(Nats_Expected_Stream="X"), {"stream": "S", "error": "expected stream does not match"})
+        self.assertEqual(self.state()["last_seq"], 1)
 
 
 class OtherServer(ClusterCase):

@@ -1,0 +1,116 @@
+"""A running server whose disk fills up or fails: what clients are told, and that all confirmed messages stay."""
+
+import contextlib
+import errno
+import json
+import os
+import pathlib
+import random
+import unittest
+from collections.abc import Iterator
+
+from harness.client import pub
+from harness.consumers import LONG, ConsumerCase, seqs
+from harness.jetstream import Asker, header
+from harness.server import Server, server_binary, wait_until
+
+LIBRARY = pathlib.Path(server_binary()).parent / "test" / "disk_faults.so"
+NO_SPACE, STORE_FAILED = 10023, 10077
+
+
+@unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
+class DiskFaults(ConsumerCase):
+    def boot(self) -> None:
+        self.faults = pathlib.Path(self.folder())
+        self.node = Server("-js", "-sd", self.store, monitor=True, env={"LD_PRELOAD": str(LIBRARY), "TROUPE_DISK_FAULTS": str(self.faults)})
+        self.addCleanup(self.node.kill)
+        self.a = Asker(self, self.node)
+
+    @contextlib.contextmanager
+    def failing(self, call: str, number: int) -> Iterator[None]:
+        (self.faults / call).write_text(str(number))
+        yield
+        os.remove(self.faults / call)
+
+    def refusal(self, body: str = "", headers: str | None = None) -> int:
+        return self.a.publish("s.a", body, headers).get("error", {}).get("err_code", 0)
+
+    def await_recovery(self) -> None:
+        wait_until(lambda: self.node.http("/healthz")[0] == 200, "health")
+        wait_until(lambda: not self.refusal("again"), "the stream to take messages again")
+
+    def test_without_space_reading_and_removing_go_on(self) -> None:
+        self.stream("ab", retention="workqueue")
+        self.consumer(ack_wait=LONG)
+        with self.failing("fallocate", errno.ENOSPC):
+            answers = [self.refusal("x" * 1000) for _ in range(100)]
+            self.assertEqual(set(answers), {0, NO_SPACE})
+            self.node.wait_log("no space left on the disk")
+            self.ack(*self.reader().pull(batch=2).take(2))
+            self.assertEqual(self.a.api("STREAM.PURGE.S", {"keep": 1})["purged"], answers.count(0) - 1)
+        self.await_recovery()
+        self.restart(kill=True)
+        self.assertEqual([d.body for d in self.reader().drain()], [b"x" * 1000, b"again"])
+
+    def test_a_message_without_room_is_no_duplicate_afterwards(self) -> None:
+        self.stream("a")
+        self.consumer(deliver_subject="d", ack_wait=LONG)
+        reader = self.reader("d")
+        self.ack(reader.next())
+        with self.failing("pwritev", errno.ENOSPC):
+            self.assertEqual(self.refusal("lost", header(Nats_Msg_Id="1")), NO_SPACE)
+        self.await_recovery()
+        self.assertEqual(self.a.publish("s.a", "kept", header(Nats_Msg_Id="1")), {"stream": "S", "seq": 3})
+        self.assertEqual([d.body for d in reader.take(2)], [b"again", b"kept"])
+
+    def test_a_publisher_that_insists_does_not_prevent_a_purge(self) -> None:
+        def purged() -> int:
+            self.assertEqual(self.refusal("x" * 500_000), NO_SPACE)
+            return self.a.api("STREAM.PURGE.S").get("purged", 0)
+
+        self.stream("abc")
+        with self.failing("fallocate", errno.ENOSPC):
+            self.assertEqual(wait_until(purged, "the purge"), 3)
+            self.assertIn(b"no space", self.node.http("/healthz")[2])
+        self.await_recovery()
+
+    def test_a_failed_sync_stops_its_stream_alone(self) -> None:
+        self.stream("ab")
+        self.consumer()
+        with self.failing("fdatasync", errno.EIO):
+            self.assertEqual(self.refusal(), STORE_FAILED)
+        self.assertEqual(self.refusal(), STORE_FAILED)
+        self.assertRegex(self.node.http("/healthz")[2], rb"(?i)input/output error")
+        self.a.create("OTHER")
+        self.assertEqual(self.a.publish("OTHER")["seq"], 1)
+        self.restart()
+        self.assertEqual(seqs(self.reader().drain())[:2], [1, 2])
+        self.assertEqual(self.refusal(), 0)
+
+    def test_nothing_is_created_in_part(self) -> None:
+        with self.failing("pwritev", errno.ENOSPC):
+            self.assertIn("error", self.a.api("STREAM.CREATE.S", {"name": "S"}))
+        self.stream("a")
+        self.restart(kill=True)
+        self.assertEqual((self.a.api("STREAM.NAMES")["streams"], self.state()["messages"]), (["S"], 1))
+
+    def test_faults_in_the_middle_of_floods(self) -> None:
+        self.stream()
+        self.consumer(ack_policy="none")
+        chance, confirmed, acks = random.Random(1), {}, self.reader("ack.*")
+        for call in "fallocate", "pwritev", "pwritev":
+            bodies = [chance.randbytes(chance.randrange(1, 2000)) for _ in range(2000)]
+            flood = [pub("s.a", body, f"ack.{n}") for n, body in enumerate(bodies)]
+            acks.c.send(b"".join(flood[:300]))
+            with self.failing(call, errno.ENOSPC):
+                acks.c.send(b"".join(flood[300:]))
+                ops = [acks.c.read_op() for _ in flood]
+            answers = [json.loads(Asker.parts(op)[1]) for op in ops]
+            self.assertEqual([op.split()[1] for op in ops], [b"ack.%d" % n for n in range(len(flood))])
+            self.assertIn("error", answers[-1])
+            confirmed |= {a["seq"]: body for a, body in zip(answers, bodies, strict=True) if "error" not in a}
+            self.await_recovery()
+            confirmed[self.state()["last_seq"]] = b"again"
+        self.restart(kill=True)
+        stored = {d.seq: d.body for d in self.reader().drain()}
+        self.assertEqual([seq for seq, body in confirmed.items() if stored.get(seq) != body], [])
