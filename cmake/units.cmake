@@ -1,13 +1,11 @@
 # Many files are compiled as one unit: most of a file's time goes into its headers and into the
 # templates that all its neighbours instantiate too.
 
-# As large as keeps all cores busy and fits into the memory of each.
+# One size wherever it fits, so that users build what CI has tested: the largest unit needs 3.3 GB.
+# With less memory, that of the preset dev.
 function(troupe_default_unit_size out)
   include(ProcessorCount)
   ProcessorCount(cores)
-  if(cores EQUAL 0)
-    set(cores 1)
-  endif()
   cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
   foreach(of_container /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
     if(EXISTS ${of_container})
@@ -18,15 +16,12 @@ function(troupe_default_unit_size out)
       endif()
     endif()
   endforeach()
-  math(EXPR size "256 / ${cores}")
-  math(EXPR fitting "(${mebibytes} / ${cores} - 2048) / 32")
-  if(fitting LESS size)
-    set(size ${fitting})
+  math(EXPR needed "6000 + 750 * ${cores}")
+  if(mebibytes LESS needed)
+    set(${out} 8 PARENT_SCOPE)
+  else()
+    set(${out} 128 PARENT_SCOPE)
   endif()
-  if(size LESS 8)
-    set(size 8)
-  endif()
-  set(${out} ${size} PARENT_SCOPE)
 endfunction()
 
 troupe_default_unit_size(default_unit_size)
