@@ -11,7 +11,7 @@
 #include "actors/observe/logger.hpp"
 #include "config/version.hpp"
 #include "protocol/jetstream/advisory.hpp"
-#include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
@@ -101,13 +101,8 @@ std::optional<std::string> manager_requests::pass_to_stream(const call& c) const
     stream->link->gate().post([request = c.request](api_gate& gate) { gate.dispatch(request); });
     return std::nullopt;
   }
-  if (c.what.call == api_call::consumer_create
-      || c.what.call == api_call::consumer_durable_create) {
-    create_consumer_request asked;
-    if (auto why = read_request(c.request->body, catalog_.strictness(), asked))
-      return c.refuse(*why);
-    if (auto why = check_consumer_request(c.what, asked, false)) return c.refuse(*why);
-  }
+  if (auto why = check_request_body(c.what, c.request->body, catalog_.strictness()))
+    return c.refuse(*why);
   return c.refuse(api_errc::stream_not_found);
 }
 

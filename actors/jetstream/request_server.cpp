@@ -66,7 +66,7 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     const bool purges = request.call == api_call::stream_purge;
     if (purges) consumers.begin_purge();
     const request_step step = serve(request, core, setup_.facts, now, *this);
-    if (purges) consumers.end_purge();
+    if (purges) consumers.end_purge(request.purge ? request.purge->removal.filter : "");
     return step;
   }
   const consumer_answer said =

@@ -93,7 +93,7 @@ bool bus_subscriptions::deliver(routing::subscription& sub, const routing::messa
   if (bus_.is_sending()) return false;
   if (m.trace != nullptr) [[unlikely]] {
     if (on_traced_) on_traced_(m);
-    if (m.trace->only()) return false;
+    if (m.trace->only()) return true; // or the publisher would get "no responders"
   }
   ++sub.delivered;
   on_message_(m);

@@ -48,7 +48,8 @@ std::optional<std::string> common_filter(std::string_view a, std::string_view b)
 
 std::optional<std::string> stream_import::filter_there(std::string_view filter) const {
   auto common = common_filter(filter, to);
-  if (!common || *common == to) return common ? std::optional(from) : std::nullopt;
+  if (!common) return std::nullopt;
+  if (*common == to || !has_wildcard(from)) return from;
   return there ? there->apply(*common) : common;
 }
 

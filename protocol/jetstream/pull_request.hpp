@@ -53,6 +53,7 @@ std::optional<pull_refusal> check_pull_request(const pull_request& request,
 struct status_line {
   unsigned code = 0;
   std::string_view text;
+  bool has_counts = false; // of the messages and bytes that were not delivered
 };
 
 struct pull_statuses {
@@ -65,14 +66,13 @@ struct pull_statuses {
   static constexpr status_line pin_mismatch{423, "Nats-Pin-Id mismatch"};
   // At the end of a request that waited.
   static constexpr status_line consumer_deleted{409, "Consumer Deleted"};
-  static constexpr status_line server_shutdown{409, "Server Shutdown"};
   static constexpr status_line leadership_change{409, "Leadership Change"};
-  // ... with the numbers of messages and bytes that were not delivered.
-  static constexpr status_line request_timeout{408, "Request Timeout"};
-  static constexpr status_line interest_expired{408, "Interest Expired"};
-  static constexpr status_line message_too_large{409, "Message Size Exceeds MaxBytes"};
-  static constexpr status_line batch_completed{409, "Batch Completed"};
-  static constexpr status_line wrong_pin_id{423, "Nats-Wrong-Pin-Id"};
+  static constexpr status_line server_shutdown{409, "Server Shutdown", true};
+  static constexpr status_line request_timeout{408, "Request Timeout", true};
+  static constexpr status_line interest_expired{408, "Interest Expired", true};
+  static constexpr status_line message_too_large{409, "Message Size Exceeds MaxBytes", true};
+  static constexpr status_line batch_completed{409, "Batch Completed", true};
+  static constexpr status_line wrong_pin_id{423, "Nats-Wrong-Pin-Id", true};
 };
 
 /// The header block of a status, and of one that ends a request which was not fulfilled.

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <limits>
 
+#include "protocol/subject/account_functions.hpp"
 #include "protocol/subject/transform_functions.hpp"
 #include "protocol/text.hpp"
 
@@ -194,6 +195,8 @@ result<subject_transform::call> subject_transform::parse_token(std::string_view 
     return plain;
   }
   if (!is_call(token)) return plain;
+  // Where an account's function has a meaning, its value has taken its place before.
+  if (const auto filled = fill_account_functions(token, {}); !filled) return filled.error();
   const auto parts = take_apart(token);
   if (!parts) return bad_destination("unknown function", token);
   return parse_call(token, parts->name, parts->arguments);

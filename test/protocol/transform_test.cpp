@@ -104,6 +104,7 @@ TEST_CASE("transform: what is refused, with its text", "[subject][transform]") {
   CHECK(refusal("foo.*", "{{split(1,a b)}}")
         == p + "function argument is invalid or in the wrong format in {{split(1,a b)}}");
   CHECK(refusal("foo.*", "{{unknown(1)}}") == p + "unknown function in {{unknown(1)}}");
+  CHECK(refusal("foo.*", "{{account-hash()}}") == p + "function is not available in this context in {{account-hash()}}");
   CHECK(refusal("foo.*", "{{wildcard}}") == p + "unknown function in {{wildcard}}");
   CHECK(refusal("foo.*.*", "bar.$1", reversible) == p + "not using all of the token wildcard(s) in bar.$1");
   CHECK(refusal("foo.*", "{{partition(3,1)}}", reversible)

@@ -1,5 +1,6 @@
 """Pull consumers: deliveries, acks, statuses, priority groups, and the API that manages consumers."""
 
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from harness import pub, wait_until
@@ -80,7 +81,8 @@ class Pulls(ConsumerCase):
         r = self.reader().pull()
         self.await_waiting(1)
         self.restart()
-        self.assertEqual(r.next().status, "409 Server Shutdown")
+        end = r.next()
+        self.assertEqual((end.status, end.headers), ("409 Server Shutdown", {"Nats-Pending-Messages": "1", "Nats-Pending-Bytes": "0"}))
 
 
 class Acks(ConsumerCase):
@@ -91,6 +93,26 @@ class Acks(ConsumerCase):
         got = self.reader().pull(batch=5).take(4)
         self.assertEqual([(d.seq, d.deliveries) for d in got], [(1, 1), (1, 2), (2, 1), (2, 2)])
         self.assertEqual([(e["stream_seq"], e["deliveries"]) for e in (events.document(), events.document())], [(1, 2), (2, 2)])
+
+    def test_the_floor_passes_a_message_beyond_max_deliver_with_the_next_ack(self) -> None:
+        self.stream("a")
+        self.consumer("D", ack_wait=20 * MS, max_deliver=1)
+        events = self.reader("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.S.D")
+        self.reader().drain("S.D")
+        events.next()
+        self.assertEqual((self.info("D")["ack_floor"]["stream_seq"], self.info("D")["num_ack_pending"]), (0, 0))
+        self.consumer("D", ack_wait=LONG, max_deliver=1)
+        self.fill("b")
+        self.ack(*self.reader().drain("S.D"))
+        self.assertEqual(self.info("D")["ack_floor"]["stream_seq"], 2)
+
+    def test_a_lowered_max_deliver_holds_for_messages_that_are_due(self) -> None:
+        self.stream("ab")
+        self.consumer(ack_wait=LONG)
+        events, r = self.reader("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.S.C"), self.reader()
+        self.ack(r.pull().next(), body="-NAK")
+        self.consumer(ack_wait=LONG, max_deliver=1)
+        self.assertEqual((r.pull().next().seq, events.document()["stream_seq"]), (2, 1))
 
     def test_nak_term_and_next(self) -> None:
         self.stream("abcd")
@@ -194,6 +216,30 @@ class Management(ConsumerCase):
         self.ack(*r.take(2))
         self.assertEqual(self.a.api("CONSUMER.RESET.S.C", {"seq": 2})["reset_seq"], 2)
         self.assertEqual([(d.seq, d.consumer_seq) for d in r.drain()], [(2, 1)])
+
+    def test_the_end_of_a_pause_is_announced(self) -> None:
+        self.stream()
+        events = self.reader("$JS.EVENT.ADVISORY.CONSUMER.PAUSE.S.C")
+        self.consumer(pause_until=(datetime.now(UTC) + timedelta(seconds=2)).isoformat())
+        began, ended = events.document(), events.document()
+        self.assertEqual((began["paused"], ended["paused"]), (True, False))
+
+    def test_a_purge_of_all_its_subjects_moves_a_consumer_to_the_end(self) -> None:
+        self.stream("abab")
+        for name in "ab":
+            self.consumer(name, filter_subject=f"s.{name}")
+        self.a.api("STREAM.PURGE.S", {"filter": "s.a"})
+        self.assertEqual((self.info("a")["ack_floor"]["stream_seq"], self.info("b")["num_pending"]), (4, 2))
+        self.fill("a")
+        self.assertEqual(seqs(self.reader().drain("S.a")), [5])
+
+    def test_a_wrong_body_is_named_before_a_missing_stream_or_consumer(self) -> None:
+        self.stream()
+        for call, code in (("STREAM.INFO.X", 10025), ("STREAM.PURGE.X", 10025), ("STREAM.MSG.GET.X", 10025), ("STREAM.MSG.DELETE.X", 10025),
+                           ("CONSUMER.LIST.X", 10025), ("CONSUMER.NAMES.X", 10025), ("CONSUMER.PAUSE.X.C", 10025), ("CONSUMER.PAUSE.S.C", 10025),
+                           ("CONSUMER.UNPIN.S.C", 10025), ("CONSUMER.INFO.X.C", 10038), ("CONSUMER.DELETE.X.C", 10038)):
+            with self.subTest(call):
+                self.assertEqual(self.a.api(call, {"unknown": 1})["error"]["err_code"], code)
 
     def test_an_unused_consumer_goes(self) -> None:
         self.stream()

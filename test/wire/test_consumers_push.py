@@ -128,11 +128,12 @@ class OtherAccount(ConsumerCase):
     config = """jetstream: enabled
 accounts {
   A { jetstream: enabled, users: [{user: a, password: secret-of-a}]
-      exports: [{service: "$JS.API.>", response_type: stream}, {service: "$JS.ACK.>"}, {stream: "d"}]
+      exports: [{service: "$JS.API.>", response_type: stream}, {service: "$JS.ACK.>"}, {stream: "d"}, {stream: "e"}]
       imports: [{stream: {account: B, subject: "s.b"}}] }
   B { users: [{user: b, password: secret-of-b}], exports: [{stream: "s.b"}]
       imports: [{service: {account: A, subject: "$JS.API.>"}, to: "A.API.>"},
-                {service: {account: A, subject: "$JS.ACK.>"}}, {stream: {account: A, subject: "d"}}] }
+                {service: {account: A, subject: "$JS.ACK.>"}}, {stream: {account: A, subject: "d"}},
+                {stream: {account: A, subject: "e"}, to: "any.*"}] }
 }
 """
 
@@ -148,6 +149,11 @@ accounts {
             r.c.send(pub(d.reply, "", r.inbox))
             r.next()
             self.assertEqual(self.info(name)["ack_floor"]["stream_seq"], 1)
+
+    def test_one_subject_that_is_imported_as_a_filter(self) -> None:
+        self.stream("a")
+        self.consumer(deliver_subject="e")
+        self.assertEqual(self.reader("any.x", user="b", **{"pass": "secret-of-b"}).next().subject, "s.a")
 
     def test_a_request_ends_with_its_client(self) -> None:
         b = {"user": "b", "pass": "secret-of-b"}
@@ -178,6 +184,13 @@ class Traces(ConsumerCase):
         self.assertEqual(self.entry(Nats_Msg_Id="1"), {"stream": "S", "error": "msgid is duplicate"})
         self.assertEqual(self.entry(Nats_Expected_Stream="X"), {"stream": "S", "error": "expected stream does not match"})
         self.assertEqual(self.state()["last_seq"], 1)
+
+    def test_a_request_that_is_only_traced_has_a_responder(self) -> None:
+        self.stream()
+        events = self.reader()
+        self.a.c.send(hpub("s.a", header(Nats_Trace_Dest=events.inbox, Nats_Trace_Only="1"), "", "_INBOX.a.traced"))
+        events.next()
+        self.assertEqual(self.a.effects(b"", "s.a"), [])
 
 
 class OtherServer(ClusterCase):

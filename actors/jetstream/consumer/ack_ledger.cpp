@@ -8,7 +8,8 @@ using storage::consumer_seq;
 
 ack_ledger::ack_ledger(storage::consumer_log* log, storage::consumer_number number,
                        const storage::consumer_state& state)
-    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor) {
+    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor),
+      shown_floor_(floor_) {
   for (const message& m : state.pending) {
     if (m.time == 0) exhausted_.emplace(m.stream, m);
     else pending_.add(m);
@@ -43,7 +44,7 @@ void ack_ledger::deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t 
 }
 
 void ack_ledger::deliver_without_ack(stream_seq seq) {
-  floor_ = delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, seq};
+  shown_floor_ = floor_ = delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, seq};
   if (log_ != nullptr) log_->acked_up_to(number_, seq, delivered_.consumer);
 }
 
@@ -62,6 +63,7 @@ void ack_ledger::exhaust(message m) {
 bool ack_ledger::ack(stream_seq seq) {
   if (pending_.find(seq) != nullptr) remove_pending(seq);
   else if (exhausted_.erase(seq) == 0) return false;
+  shown_floor_ = floor_;
   if (log_ != nullptr) log_->acked(number_, seq);
   return true;
 }
@@ -81,6 +83,7 @@ void ack_ledger::raise_floor() {
 void ack_ledger::pass(stream_seq seq) {
   if (seq <= floor_.stream) return;
   floor_.stream = seq;
+  shown_floor_ = floor_;
   delivered_.stream = std::max(delivered_.stream, seq);
   if (log_ != nullptr) log_->acked_up_to(number_, seq, floor_.consumer);
 }
@@ -88,7 +91,7 @@ void ack_ledger::pass(stream_seq seq) {
 void ack_ledger::reset(stream_seq seq) {
   pending_.clear();
   exhausted_.clear();
-  floor_ = delivered_ = {consumer_seq{}, seq};
+  shown_floor_ = floor_ = delivered_ = {consumer_seq{}, seq};
   if (log_ != nullptr) log_->reset(number_, state());
 }
 

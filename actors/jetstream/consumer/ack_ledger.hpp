@@ -24,6 +24,8 @@ public:
 
   const storage::consumer_position& delivered() const { return delivered_; }
   const storage::consumer_position& floor() const { return floor_; }
+  /// The floor that clients see. As in nats-server, it passes exhausted messages with the next ack.
+  const storage::consumer_position& shown_floor() const { return shown_floor_; }
   pending_table& pending() { return pending_; }
   const pending_table& pending() const { return pending_; }
   std::size_t exhausted() const { return exhausted_.size(); }
@@ -54,7 +56,7 @@ private:
 
   storage::consumer_log* log_;
   storage::consumer_number number_;
-  storage::consumer_position delivered_, floor_;
+  storage::consumer_position delivered_, floor_, shown_floor_;
   pending_table pending_;
   std::map<stream_seq, message> exhausted_;
 };

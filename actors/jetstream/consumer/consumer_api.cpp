@@ -8,6 +8,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/consumer_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/source_header.hpp"
 
 namespace troupe::jetstream {
@@ -219,8 +220,8 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
     return list_consumers(call, consumers);
   if (what == api_call::consumer_leader_stepdown)
     return refused(call, make_api_error(api_errc::cluster_required));
-  if (what == api_call::consumer_info || what == api_call::consumer_delete)
-    if (auto why = check_empty_request(call.body)) return refused(call, *why);
+  if (auto why = check_request_body(call.subject, call.body, call.facts.strict))
+    return refused(call, *why);
   if (what == api_call::consumer_delete && consumers.remove(call.subject.consumer))
     return {success_response(what), true};
   consumer_core* consumer = consumers.find(call.subject.consumer);

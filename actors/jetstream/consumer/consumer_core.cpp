@@ -10,6 +10,7 @@
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/value_text.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -37,19 +38,20 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
   for (const message& m : from.state.pending)
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
   if (config_.replay == replay_policy::original) pace_.replay_until(host.store.totals().last);
-  apply_config();
+  apply_config(now);
   // The log forgets a start behind the end of the stream.
   const stream_seq start{std::min(config_.opt_start_seq, highest_start)};
   seek(std::max(ledger_.delivered().stream + 1, start));
 }
 
-void consumer_core::apply_config() {
+void consumer_core::apply_config(std::int64_t now) {
   std::vector<std::chrono::nanoseconds> waits = config_.backoff;
   if (waits.empty() && config_.ack_wait > 0ns) waits.push_back(config_.ack_wait);
   ledger_.pending().set_waits(std::move(waits));
   pace_.limit_rate(config_.rate_limit_bps, host_.settings.max_payload);
   paced_until_ = 0;
   paused_until_ = config_.pause_until ? config_.pause_until->unix_ns() : 0;
+  if (paused_until_ <= now) paused_until_ = 0;
   sample_percent_ = std::clamp<std::int64_t>(std::strtoll(config_.sample_freq.c_str(), nullptr, 10),
                                              0, all_percent);
   if (config_.priority != priority_policy::pinned_client) pin_ = {};
@@ -74,7 +76,7 @@ consumer_info consumer_core::info(std::int64_t now) {
   out.config = config_;
   add_server_metadata(out.config.metadata, config::compatible_version, config::jetstream_api_level);
   out.delivered = shown(ledger_.delivered(), last_delivery_);
-  out.ack_floor = shown(ledger_.floor(), last_ack_);
+  out.ack_floor = shown(ledger_.shown_floor(), last_ack_);
   out.num_ack_pending = static_cast<std::int64_t>(ledger_.pending().size());
   if (config_.max_deliver != 1)
     out.num_redelivered =
@@ -191,9 +193,12 @@ void consumer_core::acknowledge(stream_seq seq, std::int64_t now) {
     host_.release(first);
 }
 
+bool consumer_core::is_exhausted(const message& m) const {
+  return config_.max_deliver > 0 && m.deliveries >= config_.max_deliver;
+}
+
 void consumer_core::redeliver(message m, std::int64_t now) {
-  if (config_.max_deliver <= 0 || m.deliveries < config_.max_deliver)
-    return ledger_.pending().make_due(m.stream);
+  if (!is_exhausted(m)) return ledger_.pending().make_due(m.stream);
   ledger_.exhaust(m);
   events(now).exhausted(m);
 }
@@ -220,7 +225,7 @@ void consumer_core::set_bound(bool bound, std::int64_t now) {
 void consumer_core::update(consumer_config config, std::int64_t now) {
   const consumer_config old = std::exchange(config_, std::move(config));
   if (log_ != nullptr && old != config_) log_->update(number_, to_json(config_));
-  apply_config();
+  apply_config(now);
   if (old.filters() != config_.filters()) {
     const stream_seq position = cursor_.position();
     cursor_ = message_cursor(host_.store, config_.filters());
@@ -277,9 +282,13 @@ void consumer_core::on_remove_before(stream_seq seq) {
   wake();
 }
 
-void consumer_core::on_purged(stream_seq first) {
-  on_remove_before(first);
-  ledger_.pass(first - 1);
+void consumer_core::on_purged(std::string_view filter) {
+  const storage::store_state left = host_.store.totals();
+  on_remove_before(left.first);
+  const auto is_purged = [filter](const std::string& own) { return is_subset_match(own, filter); };
+  const bool has_nothing_left = cursor_.remaining() == 0 && ledger_.first_unacked() > left.last
+                                && std::ranges::all_of(cursor_.filters(), is_purged);
+  ledger_.pass(has_nothing_left ? left.last : left.first - 1);
 }
 
 // Time.
@@ -295,6 +304,8 @@ bool consumer_core::on_time(std::int64_t now) {
     pulls_.on_time(now, heartbeat());
   }
   if (pin_.until <= now) unpin("timeout", now);
+  if (paused_until_ != 0 && paused_until_ <= now)
+    events(now).paused(api_time::at(std::exchange(paused_until_, 0)));
   if (bound_ && config_.idle_heartbeat > 0ns
       && later_by(last_heartbeat_, config_.idle_heartbeat) <= now) {
     last_heartbeat_ = now;
@@ -365,6 +376,10 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
   std::uint32_t deliveries = 1;
   budget -= cost_of_message;
   if (const message* again = ledger_.pending().next_due()) {
+    if (is_exhausted(*again)) { // by an update of `max_deliver`
+      redeliver(*again, now);
+      return std::nullopt;
+    }
     seq = again->stream;
     deliveries = std::max(again->deliveries, again->deliveries + 1); // never wraps to a first one
   } else {

@@ -103,8 +103,8 @@ public:
   /// `advise`: a pending message is reported as terminated.
   void on_remove(stream_seq seq, bool advise, std::int64_t now);
   void on_remove_before(stream_seq seq);
-  /// A purge has left no message before `first`.
-  void on_purged(stream_seq first);
+  /// Messages that match `filter` were purged.
+  void on_purged(std::string_view filter);
   /// For retention.
   bool needs(stream_seq seq) const { return seq >= cursor_.position() || ledger_.is_unacked(seq); }
 
@@ -118,7 +118,7 @@ public:
 private:
   using message = storage::pending_message;
 
-  void apply_config();
+  void apply_config(std::int64_t now);
   void seek(stream_seq from);
   bool may_deliver(std::int64_t now) const;
   bool has_most_pending() const;
@@ -135,6 +135,7 @@ private:
   std::string heartbeat() const;
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
   void acknowledge(stream_seq seq, std::int64_t now);
+  bool is_exhausted(const message& m) const;
   void redeliver(message m, std::int64_t now);
   bool is_in_use(std::int64_t now);
   std::int64_t inactive_at() const;

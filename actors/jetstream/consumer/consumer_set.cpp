@@ -169,11 +169,10 @@ void consumer_set::before_remove_before(stream_seq seq) {
     if (const auto message = store.read(at)) on_remove(at, message->subject);
 }
 
-void consumer_set::end_purge() {
+void consumer_set::end_purge(std::string_view filter) {
   purging_ = false;
-  const stream_seq first = stream_.store().totals().first;
   for (auto& [name, consumer] : consumers_)
-    consumer.on_purged(first);
+    consumer.on_purged(filter);
 }
 
 // Retention.

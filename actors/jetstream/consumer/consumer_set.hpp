@@ -78,7 +78,7 @@ public:
 
   /// Removals in between are no terminations, and consumers move to the first message that is left.
   void begin_purge() { purging_ = true; }
-  void end_purge();
+  void end_purge(std::string_view filter);
 
   /// Interest may have ended for any message: clean() looks at all of them.
   void sweep();

@@ -46,8 +46,10 @@ void pull_queue::move_behind_equals(place request) {
 }
 
 pull_queue::place pull_queue::end(place request, const status_line& why) {
-  port_.post({std::move(request->reply),
-              status_headers(why, request->left.batch, request->left.max_bytes)});
+  const pull_request& left = request->left;
+  port_.post({std::move(request->reply), why.has_counts
+                                             ? status_headers(why, left.batch, left.max_bytes)
+                                             : status_headers(why)});
   return waiting_.erase(request);
 }
 
@@ -127,8 +129,8 @@ void pull_queue::on_drained() {
 }
 
 void pull_queue::end_all(const status_line& why) {
-  for (waiting_pull& one : std::exchange(waiting_, {}))
-    port_.post({std::move(one.reply), status_headers(why)});
+  while (!waiting_.empty())
+    end(waiting_.begin(), why);
 }
 
 } // namespace troupe::jetstream
