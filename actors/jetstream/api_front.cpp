@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "protocol/jetstream/advisory.hpp"
 
 namespace troupe::jetstream {
 
@@ -65,6 +66,18 @@ void api_front::respond(const api_request_ptr& request, std::string response) co
 void api_front::advise(const routing::account_ptr& in, api_advisory advisory) const {
   api_gate& gate = gate_of(advisory.client.value_or(routing::producer_ref{}));
   gate.post([in, advisory = std::move(advisory)](api_gate& here) { here.publish(*in, advisory); });
+}
+
+void api_front::advise_out_of_space(const std::string& stream) const {
+  if (!identity_.system_account) return;
+  const auto members = [server = identity_, stream](json_writer& w) {
+    w.member("server", server.server_name);
+    w.member("server_id", server.server_id);
+    w.member("stream", stream);
+    w.member("cluster", server.cluster);
+  };
+  advise(identity_.system_account,
+         {advisory_subject("SERVER.OUT_OF_STORAGE"), "server_out_of_space", members});
 }
 
 } // namespace troupe::jetstream

@@ -16,7 +16,7 @@
 namespace troupe::jetstream {
 
 struct api_identity {
-  std::string server_name, domain;
+  std::string server_name, server_id, cluster, domain;
   routing::account_ptr system_account; // nullptr: there is none
 };
 
@@ -45,6 +45,7 @@ public:
   /// Counts, publishes and audits the response.
   void respond(const api_request_ptr& request, std::string response) const;
   void advise(const routing::account_ptr& in, api_advisory advisory) const;
+  void advise_out_of_space(const std::string& stream) const;
 
   const api_identity& identity() const { return identity_; }
   api_queue& queue() { return queue_; }

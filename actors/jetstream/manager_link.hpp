@@ -34,6 +34,8 @@ protected:
   ~api_target() = default;
 };
 
+inline constexpr std::string_view disk_full_text = "no space left on the disk";
+
 class manager_link {
 public:
   virtual ~manager_link() = default;
@@ -49,6 +51,7 @@ public:
 
   virtual void set_consumers(std::size_t count) = 0;
   /// The reason why the stream cannot store messages, for /healthz; empty once it can again.
+  /// `disk_full_text` is announced to the system account too.
   virtual void set_write_error(std::string_view reason) = 0;
 };
 

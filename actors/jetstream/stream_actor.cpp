@@ -19,7 +19,6 @@ constexpr std::int64_t turn_budget = 1024 * consumer_core::cost_of_message;
 /// A few consumers can keep up with a flood of messages. Many cannot, and then leave it more time.
 constexpr std::size_t few_consumers = 4, busy_messages = 256;
 constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
-constexpr std::string_view disk_full_text = "no space left on the disk";
 /// Mirrors share the direct gets of their origin.
 constexpr std::string_view direct_get_queue = "_sys_";
 

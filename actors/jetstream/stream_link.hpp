@@ -45,6 +45,7 @@ public:
   }
   void set_write_error(std::string_view reason) override {
     const std::lock_guard lock(mutex_);
+    if (reason == disk_full_text && write_error_ != reason) front_->advise_out_of_space(stream_);
     write_error_ = reason;
   }
 

@@ -100,7 +100,8 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   parts.system = env.system;
   parts.front = std::make_shared<jetstream::api_front>(
       *env.drivers, client_id{node.next_client_id++},
-      jetstream::api_identity{policy->info.server_name, js.domain,
+      jetstream::api_identity{policy->info.server_name, policy->info.server_id,
+                              policy->options->cluster.name, js.domain,
                               node.accounts->find(policy->system_account)},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();

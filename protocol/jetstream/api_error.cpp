@@ -309,6 +309,7 @@ constexpr error_row error_rows[] = {
      "consumer's stream identity does not match: {msg}"},
     {api_errc::stream_reconfigure_in_progress, 400, "stream reconfiguration already in progress"},
     {api_errc::message_source_hdr_not_allowed, 400, "message stream source header is not allowed"},
+    {api_errc::source_flow_control_stalled, 500, "stream source consumer stalled on flow control"},
 };
 
 constexpr uint16_t first_err_code = static_cast<uint16_t>(error_rows[0].errc);
@@ -317,7 +318,7 @@ constexpr bool rows_are_in_order() {
   for (size_t i = 0; i < std::size(error_rows); ++i) {
     if (static_cast<size_t>(error_rows[i].errc) != first_err_code + i) return false;
   }
-  return error_rows[std::size(error_rows) - 1].errc == api_errc::message_source_hdr_not_allowed;
+  return error_rows[std::size(error_rows) - 1].errc == api_errc::source_flow_control_stalled;
 }
 static_assert(rows_are_in_order(), "a row is found by its number");
 

@@ -241,6 +241,7 @@ enum class api_errc : uint16_t {
   consumer_stream_identity_mismatch,
   stream_reconfigure_in_progress,
   message_source_hdr_not_allowed,
+  source_flow_control_stalled,
 };
 
 struct api_error {

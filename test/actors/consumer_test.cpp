@@ -278,8 +278,7 @@ TEST_CASE_METHOD(consumer_bench,
   CHECK(finish(commits.take_unit(60ms)));
 }
 
-TEST_CASE_METHOD(consumer_bench,
-                 "source: asks again behind its last message after a gap or silence") {
+TEST_CASE_METHOD(consumer_bench, "source: asks again after a gap or silence, and reports a stall") {
   source_host host{*stream, *this, "A", ""};
   stream_source origin;
   origin.name = "O";
@@ -302,4 +301,13 @@ TEST_CASE_METHOD(consumer_bench,
   const int64_t heard = now;
   CHECK(asks_for(R"("opt_start_seq":6)"));
   CHECK(now >= later_by(heard, 10s));
+
+  const auto error_after_heartbeat = [&](std::string_view stalled_on) {
+    source.on_message({"a", "", heartbeat_headers(0, 5, stalled_on), ""}, now, out);
+    return source.info(now).error.value_or(api_error{}).err_code;
+  };
+  for (const char* request : {"$JS.FC.O.c.1", "$JS.FC.O.c.1", "$JS.FC.O.c.2", "$JS.FC.O.c.2"})
+    CHECK(error_after_heartbeat(request) == 0);
+  CHECK(error_after_heartbeat("$JS.FC.O.c.2") == 10228);
+  CHECK(error_after_heartbeat("") == 0);
 }

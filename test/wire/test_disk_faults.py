@@ -20,9 +20,12 @@ NO_SPACE, STORE_FAILED = 10023, 10077
 
 @unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
 class DiskFaults(ConsumerCase):
+    config = 'accounts { "$SYS" { users: [{user: sys, password: secret-of-sys}] } }\n'
+
     def boot(self) -> None:
         self.faults = pathlib.Path(self.folder())
-        self.node = Server("-js", "-sd", self.store, monitor=True, env={"LD_PRELOAD": str(LIBRARY), "TROUPE_DISK_FAULTS": str(self.faults)})
+        self.node = Server("-js", "-sd", self.store, config=self.config, monitor=True,
+                           env={"LD_PRELOAD": str(LIBRARY), "TROUPE_DISK_FAULTS": str(self.faults)})
         self.addCleanup(self.node.kill)
         self.a = Asker(self, self.node)
 
@@ -42,9 +45,13 @@ class DiskFaults(ConsumerCase):
     def test_without_space_reading_and_removing_go_on(self) -> None:
         self.stream("ab", retention="workqueue")
         self.consumer(ack_wait=LONG)
+        operator = self.reader("$JS.EVENT.ADVISORY.SERVER.OUT_OF_STORAGE", **{"user": "sys", "pass": "secret-of-sys"})
         with self.failing("fallocate", errno.ENOSPC):
             answers = [self.refusal("x" * 1000) for _ in range(100)]
             self.assertEqual(set(answers), {0, NO_SPACE})
+            advisory = operator.document()
+            self.assertEqual((advisory["type"], advisory["stream"], advisory["server_id"]),
+                             ("io.nats.jetstream.advisory.v1.server_out_of_space", "S", operator.c.info["server_id"]))
             self.node.wait_log("no space left on the disk")
             self.ack(*self.reader().pull(batch=2).take(2))
             self.assertEqual(self.a.api("STREAM.PURGE.S", {"keep": 1})["purged"], answers.count(0) - 1)

@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 constexpr auto answer_patience = 5s, silence_patience = 10s, origin_heartbeat = 1s;
 constexpr auto first_pause = 20ms;
 constexpr unsigned most_doublings = 8; // some five seconds
+constexpr unsigned beats_of_a_stall = 3;
 constexpr std::uint64_t near_the_end = 10;
 /// Leaves room below the highest sequence that can be stored, whatever an origin claims.
 constexpr std::uint64_t highest_origin_sequence = INT64_MAX / 2;
@@ -227,12 +228,14 @@ void source_core::on_message(const published_message& m, std::int64_t now, held_
 }
 
 void source_core::on_status(const published_message& m, std::int64_t now, held_answers& out) {
+  const auto stalled_on = find_header(m.headers, "Nats-Consumer-Stalled");
   if (const auto sent = find_header(m.headers, "Nats-Last-Consumer")) {
     if (parse_sequence_text(*sent) != deliveries_) return retry({}, now);
     caught_up_ = caught_up_ || lag_ < near_the_end;
     failures_ = 0;
+    on_heartbeat(stalled_on.value_or(""));
   }
-  const std::string_view reply = find_header(m.headers, "Nats-Consumer-Stalled").value_or(m.reply);
+  const std::string_view reply = stalled_on.value_or(m.reply);
   // The origin must not make this stream publish to any other subject.
   const bool is_flow_control = reply.starts_with("$JS.FC.") || reply.starts_with("_R_.");
   if (!is_flow_control || !is_valid_publish_subject(reply)) return;
@@ -240,6 +243,16 @@ void source_core::on_status(const published_message& m, std::int64_t now, held_a
   done.add("Nats-Last-Consumer", std::to_string(deliveries_));
   done.add("Nats-Last-Stream", std::to_string(last_delivered_));
   out.add(answer_kind::only_if_committed, reply, done.finish(), {});
+}
+
+/// Each heartbeat that names a request is answered. If the next ones name it again, the answers do
+/// not reach the origin, usually for want of an import of `$JS.FC.>`.
+void source_core::on_heartbeat(std::string_view stalled_on) {
+  if (stalled_on != stalled_on_) stalled_beats_ = 0;
+  stalled_on_ = stalled_on;
+  if (!stalled_on.empty() && ++stalled_beats_ >= beats_of_a_stall)
+    error_ = make_api_error(api_errc::source_flow_control_stalled);
+  else error_.reset();
 }
 
 void source_core::on_delivery(const published_message& m, const ack_subject& about,
@@ -258,6 +271,7 @@ void source_core::on_delivery(const published_message& m, const ack_subject& abo
     failures_ = 0;
   }
   ++deliveries_;
+  error_.reset();
   last_delivered_ = about.stream_seq;
   lag_ = about.pending;
   caught_up_ = caught_up_ || lag_ < near_the_end;

@@ -65,6 +65,7 @@ private:
   void on_answer(const published_message& m, std::int64_t now);
   void on_refusal(api_error why, std::int64_t now);
   void on_status(const published_message& m, std::int64_t now, held_answers& out);
+  void on_heartbeat(std::string_view stalled_on);
   void on_delivery(const published_message& m, const ack_subject& about, std::int64_t now,
                    held_answers& out);
   publish_result copy(const published_message& m, const ack_subject& about, std::int64_t now,
@@ -84,6 +85,8 @@ private:
   std::string inbox_, deliver_subject_;
   std::uint64_t deliveries_ = 0, last_delivered_ = 0, lag_ = 0;
   unsigned failures_ = 0;
+  std::string stalled_on_; // the request of flow control that the last heartbeats have named
+  unsigned stalled_beats_ = 0;
   bool origin_is_old_ = false; // it does not know `sourcing`, which came with nats-server 2.14
   bool caught_up_ = false;
   std::optional<api_error> error_;
