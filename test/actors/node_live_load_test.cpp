@@ -39,6 +39,7 @@ struct stream_run {
   std::string subject = "stream";
   size_t bytes = 100;
   uint64_t burst = 20;
+  std::string ballast; // goes with each burst
 
   /// Returns how many messages came wrong or not at all.
   uint64_t run(const std::function<bool(uint64_t)>& goes_on) {
@@ -52,7 +53,7 @@ struct stream_run {
         while (goes_on(n)) {
           std::string all;
           for (uint64_t i = 0; i < burst; ++i) all += pub(subject, patterned(p, n++, bytes));
-          publishers[p]->send(all);
+          publishers[p]->send(all + ballast);
         }
         publishers[p]->send(pub(subject, patterned(p, n++, bytes)));
         publishers[p]->sync();
@@ -73,6 +74,13 @@ struct stream_run {
   }
 };
 
+/// Publishes that nobody gets: they cost the node more than their sender, however slow the test is.
+std::string ballast() {
+  std::string all;
+  for (int i = 0; i < 5000; ++i) all += "PUB nobody 0\r\n\r\n";
+  return all;
+}
+
 stream_run make_stream(live_node& n, size_t publishers) {
   stream_run s;
   s.subscriber = n.client();
@@ -89,13 +97,14 @@ TEST_CASE("live node: reactors move to further drivers under load and come home 
   CHECK(n.it.active_drivers() == 1);
   for (int round = 0; round < 2; ++round) {
     stream_run s = make_stream(n, 5);
+    s.ballast = ballast();
     auto until = std::chrono::steady_clock::now() + 30s;
     bool spread = false;
     std::atomic<bool> seen{false};
     uint64_t wrong = s.run([&](uint64_t number) {
       if (n.it.active_drivers() > 1) seen = true;
       bool late = std::chrono::steady_clock::now() > until;
-      return !late && (!seen || number < 2000);
+      return !late && (!seen || number < 400);
     });
     spread = seen;
     INFO(reactors << " reactors, round " << round);
@@ -110,6 +119,7 @@ TEST_CASE("live node: reactors spread and gather although the first one has noth
   live_node n(3);
   std::vector<std::unique_ptr<raw_client>> idle;
   stream_run s;
+  s.ballast = ballast();
   for (int i = 0; i < 15; ++i) {
     auto c = n.client();
     if (i % 3 == 0)

@@ -23,5 +23,5 @@ endforeach()
 
 # Packs everything once, and starts three machines.
 set_tests_properties(service.package PROPERTIES TIMEOUT 300)
-# Measures time: no neighbours.
-set_tests_properties(service.pages PROPERTIES RUN_SERIAL ON)
+# These measure time: no neighbours.
+set_tests_properties(service.pages service.start service.figures PROPERTIES RUN_SERIAL ON)
