@@ -32,6 +32,11 @@ if(TROUPE_SANITIZE)
     add_compile_options(-fsanitize-blacklist=${PROJECT_SOURCE_DIR}/cmake/unchecked.txt)
     # The quick code generator: a third less time to build.
     add_compile_options("SHELL:-mllvm -fast-isel" "SHELL:-mllvm -optimize-regalloc=0")
+    # Each copy of an inlined function has its checks again. Inlining only what makes the code smaller
+    # halves the time.
+    add_compile_options("SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0" -fno-unroll-loops)
+    # The checks' tables are full of addresses, which each of thousands of starts would have to relocate.
+    add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     if(TROUPE_SANITIZE MATCHES "^address")
       add_compile_options(-fsanitize-address-outline-instrumentation)
     endif()
@@ -46,6 +51,7 @@ if(TROUPE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link
                       -fsanitize-coverage-ignorelist=${PROJECT_SOURCE_DIR}/cmake/unchecked.txt)
 endif()
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -fno-plt")
+# Stacks and profiles need only the table of symbols. For lines too: -DCMAKE_CXX_FLAGS=-g1.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)

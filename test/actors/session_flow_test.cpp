@@ -8,6 +8,7 @@
 
 #include "actors/session/write_deadline.hpp"
 #include "test/catch.hpp"
+#include "test/effort.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -264,7 +265,7 @@ TEST_CASE("write deadline: less than its share of bytes is enough where no more 
 TEST_CASE(
     "pacing: whoever reads steadily is never closed and never waits for a producer that is held",
     "[session][flow]") {
-  const uint32_t seed = GENERATE(range(0u, 12u));
+  const uint32_t seed = GENERATE(range(0, troupe::test::rounds(12)));
   INFO("seed " << seed);
   flow_crowd crowd(seed, 64 * mega);
   const size_t readers = 1 + crowd.pick(5), publishers = crowd.pick(30);
@@ -302,7 +303,7 @@ TEST_CASE(
 
 TEST_CASE("pacing: clients that write first and read later end their waiting for each other",
           "[session][flow]") {
-  const uint32_t seed = GENERATE(range(0u, 8u));
+  const uint32_t seed = GENERATE(range(0, troupe::test::rounds(8)));
   const int64_t each = GENERATE(60, 500) * mega;
   INFO("seed " << seed);
   flow_crowd crowd(seed, 64 * mega);

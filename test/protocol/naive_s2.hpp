@@ -52,8 +52,9 @@ inline std::optional<std::string> naive_s2_block(std::string_view block,
       }
       if (short_of_input || distance == 0 || distance > out.size()) return std::nullopt;
       if (out.size() + length > size) return std::nullopt;
-      for (; length > 0; --length)
-        out += out[out.size() - distance];
+      out.resize(out.size() + length);
+      for (char* to = out.data() + out.size() - length; length > 0; --length, ++to)
+        *to = *(to - distance);
     }
     if (out.size() > size) return std::nullopt;
   }

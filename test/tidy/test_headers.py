@@ -42,7 +42,8 @@ def compile_includes(names: list[str], base: list[str], folder: str, keep: bool)
     source = f"{folder}/{next(_numbers)}.hpp"
     with open(source, "w", encoding="utf-8") as f:
         f.writelines(f"#include <{name}>\n" for name in names)
-    how = ["-xc++-header", "-o", source + ".pch"] if keep else ["-xc++", "-fsyntax-only"]
+    # Templates are instantiated once, in the precompiled header, and not again by each of its users.
+    how = ["-xc++-header", "-fpch-instantiate-templates", "-o", source + ".pch"] if keep else ["-xc++", "-fsyntax-only"]
     done = subprocess.run([*COMMAND, *base, *how, source], capture_output=True, text=True)
     words = "\n".join([f"{', '.join(names[:3])}:", *done.stderr.splitlines()[:6]])
     return words if done.returncode else "", ["-include-pch", source + ".pch"]
