@@ -105,6 +105,8 @@ class Acks(ConsumerCase):
         self.fill("b")
         self.ack(*self.reader().drain("S.D"))
         self.assertEqual(self.info("D")["ack_floor"]["stream_seq"], 2)
+        self.restart()
+        self.assertEqual(self.info("D")["ack_floor"]["stream_seq"], 2)
 
     def test_a_lowered_max_deliver_holds_for_messages_that_are_due(self) -> None:
         self.stream("ab")
@@ -230,6 +232,7 @@ class Management(ConsumerCase):
             self.consumer(name, filter_subject=f"s.{name}")
         self.a.api("STREAM.PURGE.S", {"filter": "s.a"})
         self.assertEqual((self.info("a")["ack_floor"]["stream_seq"], self.info("b")["num_pending"]), (4, 2))
+        self.consumer("a", filter_subject="s.*")
         self.fill("a")
         self.assertEqual(seqs(self.reader().drain("S.a")), [5])
 

@@ -8,13 +8,13 @@ using storage::consumer_seq;
 
 ack_ledger::ack_ledger(storage::consumer_log* log, storage::consumer_number number,
                        const storage::consumer_state& state)
-    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor),
-      shown_floor_(floor_) {
+    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor) {
   for (const message& m : state.pending) {
     if (m.time == 0) exhausted_.emplace(m.stream, m);
     else pending_.add(m);
   }
   if (!state.pending.empty() && state.pending.front().time == 0) raise_floor();
+  shown_floor_ = floor_; // clients may have seen it before the restart
 }
 
 stream_seq ack_ledger::first_unacked() const {

@@ -288,6 +288,7 @@ void consumer_core::on_purged(std::string_view filter) {
   const auto is_purged = [filter](const std::string& own) { return is_subset_match(own, filter); };
   const bool has_nothing_left = cursor_.remaining() == 0 && ledger_.first_unacked() > left.last
                                 && std::ranges::all_of(cursor_.filters(), is_purged);
+  if (has_nothing_left && cursor_.position() <= left.last) cursor_.seek(left.last + 1, false);
   ledger_.pass(has_nothing_left ? left.last : left.first - 1);
 }
 
