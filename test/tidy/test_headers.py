@@ -1,11 +1,12 @@
 """Each header compiles alone. What has not changed since it was found good is not compiled.
 
-Headers that include the same things share a precompiled header with exactly those, and so on down a tree: none sees
-anything that it does not include itself. Only clang can put one precompiled header on another.
+Headers that include the same things share a precompiled header with exactly those, where that pays: none sees
+anything that it does not include itself. No precompiled header stands on another, since clang 14 fails on such chains.
 """
 
 import collections
 import concurrent.futures
+import contextlib
 import functools
 import itertools
 import os
@@ -13,7 +14,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
-from collections.abc import Iterable
+from collections.abc import Set
 
 import tree
 from rules import Rules
@@ -38,7 +39,7 @@ def weight(include: str) -> int:
 
 
 def compile_includes(names: list[str], base: list[str], folder: str, keep: bool) -> tuple[str, list[str]]:
-    """The compiler's complaint, and the options that make this the base of others."""
+    """The compiler's complaint, and the options that make this precompiled header the base of others."""
     source = f"{folder}/{next(_numbers)}.hpp"
     with open(source, "w", encoding="utf-8") as f:
         f.writelines(f"#include <{name}>\n" for name in names)
@@ -60,23 +61,20 @@ def split(needs: dict[str, set[str]]) -> list[dict[str, set[str]]]:
     return groups + [{h: names} for h, names in needs.items()]
 
 
-def from_scratch(headers: Iterable[str], folder: str) -> list[str]:
-    """A failure counts only without precompiled headers: clang 14 fails on some chains of them."""
-    return [wrong for h in headers if (wrong := compile_includes([h], [], folder, keep=False)[0])]
-
-
-def complaints(needs: dict[str, set[str]], base: list[str], folder: str) -> list[str]:
-    """`needs`: by header, what it includes beyond the base."""
+def complaints(needs: dict[str, set[str]], base: list[str], folder: str, in_base: Set[str] = frozenset()) -> list[str]:
+    """`needs`: by header, all that it includes. `in_base`: what the precompiled header of `base` has."""
     if len(needs) == 1:
         wrong, _ = compile_includes(list(needs), base, folder, keep=False)
-        return from_scratch(needs, folder) if wrong else []
+        return [wrong] if wrong else []
     common = set.intersection(*needs.values())
-    wrong, base = compile_includes(sorted(common), base, folder, keep=True)
-    if wrong:
-        return from_scratch(needs, folder)
-    found = [c for group in split({h: names - common for h, names in needs.items()}) for c in complaints(group, base, folder)]
-    os.remove(base[1])
-    return found
+    with contextlib.ExitStack() as cleanup:
+        if (len(needs) - 1) * sum(map(weight, common - in_base)) > 2 * sum(map(weight, common)):
+            wrong, better = compile_includes(sorted(common), [], folder, keep=True)
+            if not wrong:  # otherwise the headers name the cause
+                base, in_base = better, common
+                cleanup.callback(os.remove, base[1])
+        groups = split({h: names - common for h, names in needs.items()})
+        return [c for group in groups for c in complaints({h: needs[h] for h in group}, base, folder, in_base)]
 
 
 class Headers(Rules):
