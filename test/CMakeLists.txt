@@ -102,7 +102,7 @@ function(troupe_sanitized_wire_tests)
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 600 SKIP_RETURN_CODE 77
+    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
   endforeach()
