@@ -51,8 +51,9 @@ public:
 
   virtual void set_consumers(std::size_t count) = 0;
   /// The reason why the stream cannot store messages, for /healthz; empty once it can again.
-  /// `disk_full_text` is announced to the system account too.
   virtual void set_write_error(std::string_view reason) = 0;
+  /// A write error that is announced to the system account too, once while it lasts.
+  virtual void set_disk_full() = 0;
 };
 
 } // namespace troupe::jetstream

@@ -353,7 +353,8 @@ void stream_actor::on_written(const commit_unit& unit, const result<void>& how) 
     compact_at_ = compact_not_before_;
     const bool is_full = core_->store().is_disk_full();
     if (std::exchange(was_full_, is_full) != is_full) {
-      setup_.manager->set_write_error(is_full ? disk_full_text : "");
+      if (is_full) setup_.manager->set_disk_full();
+      else setup_.manager->set_write_error("");
       if (is_full) log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
     }
   }
@@ -411,7 +412,8 @@ void stream_actor::on_failure(const error& why) {
   const bool is_full = why.code == errc::limit_exceeded;
   broken_ = is_full ? make_api_error(api_errc::insufficient_resources)
                     : make_api_error(api_errc::stream_store_failed, "the disk failed");
-  setup_.manager->set_write_error(is_full ? disk_full_text : why.context);
+  if (is_full) setup_.manager->set_disk_full();
+  else setup_.manager->set_write_error(why.context);
   supervisor_.stop_all();
   release_publishers();
   send_answers(commits_->give_up());

@@ -45,8 +45,14 @@ public:
   }
   void set_write_error(std::string_view reason) override {
     const std::lock_guard lock(mutex_);
-    if (reason == disk_full_text && write_error_ != reason) front_->advise_out_of_space(stream_);
     write_error_ = reason;
+    is_disk_full_ = false;
+  }
+  void set_disk_full() override {
+    if (is_disk_full_) return;
+    set_write_error(disk_full_text);
+    is_disk_full_ = true;
+    front_->advise_out_of_space(stream_);
   }
 
   // Any thread.
@@ -63,7 +69,7 @@ private:
   api_gate& gate_;
   std::shared_ptr<std::atomic<std::int64_t>> account_consumers_;
   std::int64_t consumers_ = 0;
-  bool ended_ = false;
+  bool ended_ = false, is_disk_full_ = false;
   std::atomic<bool> attached_{false};
   mutable std::mutex mutex_; // of write_error_
   std::string write_error_;

@@ -1,9 +1,10 @@
 """Mirrors and sources: streams that copy others."""
 
 import base64
+import json
 from typing import Any
 
-from harness import wait_until
+from harness import hpub, pub, wait_until
 from harness.consumers import ConsumerCase
 from harness.jetstream import Asker, header
 
@@ -35,6 +36,22 @@ class Mirrors(CopyCase):
         self.assertEqual(error["err_code"], 10059)
         self.stream("a")
         self.await_messages(1, "M")
+
+    def test_says_when_its_answers_to_flow_control_do_not_arrive(self) -> None:
+        origin = self.client(self.node, headers=True)
+        origin.send("SUB far.API.> 1\r\n").fence()
+        self.a.create("M", mirror={"name": "S", "external": {"api": "far.API"}})
+        request = origin.read_op()
+        config = json.loads(Asker.parts(request)[1])["config"]
+        origin.send(pub(request.split()[3].decode(), json.dumps({"config": config, "delivered": {"stream_seq": 0}})))
+
+        def error_after(heartbeats: int, **fields: str) -> Any:
+            beat = header(Nats_Last_Consumer=0, **fields).replace("NATS/1.0", "NATS/1.0 100 Idle Heartbeat")
+            origin.send(hpub(config["deliver_subject"], beat) * heartbeats).fence()
+            return self.a.api("STREAM.INFO.M")["mirror"].get("error", {}).get("err_code")
+
+        wait_until(lambda: error_after(3, Nats_Consumer_Stalled="$JS.FC.S.c.1") == 10228, "the error of a stall")
+        wait_until(lambda: error_after(1) is None, "its end")
 
     def test_more_than_the_window_of_flow_control(self) -> None:
         self.stream()
