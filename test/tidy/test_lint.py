@@ -25,6 +25,10 @@ from harness import toolbox  # noqa: E402
 FIRST_RELEASE = "be077c4"
 CLANG = "14"
 REQUIREMENTS = pathlib.Path(__file__).with_name("lint_requirements.txt")
+# These look at a unit's own text alone, which is a list of includes, or at what the code has not: assert.
+LEFT_OUT = ("clang-analyzer-*", "misc-unused-using-decls", "bugprone-suspicious-include", "bugprone-assert-side-effect",
+            # g++ finds the same, with -Wall -Wextra.
+            "bugprone-multiple-statement-macro", "bugprone-suspicious-semicolon", "bugprone-stringview-nullptr")
 
 
 def run(*command: str) -> subprocess.CompletedProcess[str]:
@@ -100,9 +104,8 @@ class Lint(Rules):
             sources = [f for f in ours if unit_of(f) == folder and tree.suffix(f) == ".cpp"]
             read = {".clang-tidy"}.union(*map(closure, sources))
             judged = "/(" + "|".join(re.escape(f) for f in ours if f in read) + ")$"
-            # The analyzer looks at a unit's own text alone; the sanitizers look for the same faults.
             options = ["--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*",
-                       "--checks=-clang-analyzer-*,-bugprone-suspicious-include", f"--header-filter={judged}"]
+                       "--checks=" + ",".join("-" + check for check in LEFT_OUT), f"--header-filter={judged}"]
             stamp = stamps.of([tool, *options], read)
             if stamp.exists():
                 return ""

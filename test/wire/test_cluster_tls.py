@@ -55,6 +55,7 @@ class Own(TlsClusterCase):
             while not done.wait(0.001):
                 for client in clients:
                     client.send_quietly("PUB a 0\r\n\r\n" * 50)
+                clients[-1].fence()  # or a slow node falls behind without end
 
         publishing, context = threading.Thread(target=publish), client_context(CA, SERVER)
         publishing.start()

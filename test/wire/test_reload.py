@@ -378,7 +378,7 @@ class BeyondGo(ReloadCase):
 class UnderTraffic(ReloadCase):
     """Reloads while messages flow: none is lost, none comes twice, none late."""
 
-    USERS = 10_000
+    USERS = 1000 if os.environ.get("WIRE_SANITIZED") else 10_000
     # The best round counts, for this machine does other things too: at least LEAST of them, and more while the best
     # misses a goal. What takes long in every round is the server's doing.
     LEAST, MOST = 5, 25

@@ -100,7 +100,9 @@ def client_context(authority, certificate=None, version=None):
 
 
 def _openssl(*args, data=None):
-    done = subprocess.run(["openssl", *args], input=data, capture_output=True, timeout=30, check=False)
+    # Reading the system's authorities would take most of its time.
+    done = subprocess.run(["openssl", *args], input=data, capture_output=True, timeout=30, check=False,
+                          env={**os.environ, "SSL_CERT_FILE": os.devnull})
     if done.returncode != 0:
         raise AssertionError(f"openssl {args}: {done.stderr.decode(errors='replace')}")
     return done.stdout

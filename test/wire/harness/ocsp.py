@@ -9,6 +9,8 @@ import threading
 import time
 import urllib.parse
 
+from .certificates import _openssl
+
 GOOD, REVOKED, UNKNOWN = "good", "revoked", "unknown"
 REVOKED_UNDATED = "revoked, as Go's x/crypto/ocsp writes it without a time"
 
@@ -193,10 +195,3 @@ def stapled(port, authority, *args):
     if not found:
         raise AssertionError(f"no handshake: {text[-500:]}{done.stderr.decode(errors='replace')[-500:]}")
     return found.group(1)
-
-
-def _openssl(*args, data=None):
-    done = subprocess.run(["openssl", *args], input=data, capture_output=True, timeout=30, check=False)
-    if done.returncode != 0:
-        raise AssertionError(f"openssl {args}: {done.stderr.decode(errors='replace')}")
-    return done.stdout
