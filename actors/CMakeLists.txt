@@ -5,7 +5,18 @@ find_library(CRYPT crypt REQUIRED)
 find_package(OpenSSL 3 REQUIRED COMPONENTS SSL)
 find_path(CURL_HEADERS curl/curl.h REQUIRED)  # the library is loaded when it is needed
 troupe_library(troupe_actors LINKS troupe_storage troupe_config troupe_protocol ${CAF_CORE} ${FMT} ${CRYPT} OpenSSL::SSL
-  ALONE reactor/mailbox_depth.cpp reactor/socket_progress.cpp reactor/tls_files.cpp)
+  ALONE reactor/mailbox_depth.cpp reactor/socket_progress.cpp reactor/tls_files.cpp
+  COLD fetch/ node/ observe/ ocsp/ system/
+       "auth/(account_|c|operator_|signature|token_|url_|zone_)"
+       "cluster/(cluster_|dial_|link_|peer_|route_(dialer|identity|role)|topology_)"
+       "gateway/(gateway_(actor|report)|mesh_)"
+       "jetstream/(backup/|manager|node_|opened_|zone_|stream_(catalog|files|registry|spawn|supervisor))"
+       "jetstream/consumer/consumer_(api|events)"
+       "leaf/(leaf_(actor|login|opening|registry|remotes|report)|remote_)"
+       "links/(link_trace|tls_advice)"
+       "reactor/(own_|pe|processors|tls_(choice|context|flaws|server_name))"
+       "routing/(latency_|message_trace|remote_latency)"
+       "session/(account_census|.*_report|.*_trace)")
 set_source_files_properties(reactor/mailbox_depth.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # g++ clears a routing::message by `rep stos`, which is slow to start, for each message.

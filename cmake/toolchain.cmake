@@ -53,5 +53,14 @@ if(TROUPE_FUZZ)
 endif()
 # Stacks and profiles need only the table of symbols. For lines too: -DCMAKE_CXX_FLAGS=-g1.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
+set(TROUPE_TEST_OPTIONS -O0)
+if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # For code that runs at a start, a reload or an operator's request, and mostly calls libraries: g++'s
+  # quickest level, ahead of -O0. It knows too little there to tell what is initialized.
+  set(TROUPE_COLD_OPTIONS -Og -Wno-maybe-uninitialized)
+  set(TROUPE_TEST_OPTIONS ${TROUPE_COLD_OPTIONS})
+  # Passes that take time and make the node no faster.
+  add_compile_options(-fno-schedule-insns2 -fno-ipa-icf)
+endif()
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)

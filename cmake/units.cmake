@@ -68,16 +68,42 @@ function(troupe_units target name)
 endfunction()
 
 # A library made of every .cpp below the current folder, includes spelt from the top of the tree
-# ("protocol/bytes.hpp"). The files that ALONE names are part of no unit.
+# ("protocol/bytes.hpp"). The files that ALONE names are part of no unit. COLD has patterns for the
+# start of paths: files that no ordinary message passes through, see TROUPE_COLD_OPTIONS.
 function(troupe_library name)
-  cmake_parse_arguments(arg "" "" "LINKS;ALONE" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LINKS;ALONE;COLD" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
   list(FILTER sources EXCLUDE REGEX "^main/|^main\\.cpp$")
   list(REMOVE_ITEM sources ${arg_ALONE})
+  set(cold)
+  foreach(pattern IN LISTS arg_COLD)
+    set(matching ${sources})
+    list(FILTER matching INCLUDE REGEX "^(${pattern})")
+    if(NOT matching)
+      message(FATAL_ERROR "${name}: no source matches \"${pattern}\"; take it out of COLD")
+    endif()
+    list(APPEND cold ${matching})
+    list(REMOVE_ITEM sources ${matching})
+  endforeach()
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  list(TRANSFORM cold PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   add_library(${name} STATIC)
   troupe_units(${name} unit FILES ${sources})
+  troupe_units(${name} cold FILES ${cold} OPTIONS ${TROUPE_COLD_OPTIONS})
   target_sources(${name} PRIVATE ${arg_ALONE})
   target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${arg_LINKS} Threads::Threads)
+endfunction()
+
+# Of the copies of an inline function, mold and lld keep the first on their command line. That has to
+# be the best optimized: a library's, and not that of a test or of cold code further up.
+function(troupe_prefer_libraries target library)
+  get_target_property(below ${library} LINK_LIBRARIES)
+  list(FILTER below INCLUDE REGEX "^troupe_")
+  foreach(one IN LISTS below)
+    troupe_prefer_libraries(${target} ${one})
+  endforeach()
+  if(NOT library STREQUAL troupe_config)  # all cold, and below the actors
+    target_link_options(${target} PRIVATE $<TARGET_FILE:${library}>)
+  endif()
 endfunction()

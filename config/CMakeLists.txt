@@ -2,10 +2,7 @@
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 # Those that are alone name the enumerators of their table without a prefix.
 troupe_library(troupe_config LINKS troupe_protocol OpenSSL::Crypto ALONE option_table.cpp option_blocks.cpp)
-if(CMAKE_BUILD_TYPE STREQUAL Release)
-  # Runs at a start and a reload, and compiles in two thirds of the time.
-  target_compile_options(troupe_config PRIVATE -Os)
-endif()
+target_compile_options(troupe_config PRIVATE ${TROUPE_COLD_OPTIONS})
 
 # Manual pages and completions, written from the same tables that the server reads its options with.
 set(manual ${CMAKE_CURRENT_BINARY_DIR}/manual)

@@ -1,5 +1,6 @@
 # The monitoring window: snapshots -> JSON over HTTP.
 troupe_library(troupe_http LINKS troupe_actors)
+target_compile_options(troupe_http PRIVATE ${TROUPE_COLD_OPTIONS})
 
 # The dashboard's files become a source file.
 set(ui_files ${CMAKE_CURRENT_BINARY_DIR}/ui_files.cpp)

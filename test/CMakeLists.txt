@@ -14,16 +14,8 @@ if(TROUPE_SANITIZE)
   string(REGEX REPLACE ",.*" "/" TROUPE_TEST_PREFIX "${TROUPE_SANITIZE},")
 endif()
 
-# Of the copies of an inline function, mold and lld keep the first on their command line. That has to
-# be the library's: it is the one that users run, and a test's own copy is not optimized.
-function(troupe_prefer_libraries target library)
-  target_link_options(${target} PRIVATE $<TARGET_FILE:${library}>)
-  get_target_property(below ${library} LINK_LIBRARIES)
-  list(FILTER below INCLUDE REGEX "^troupe_")
-  foreach(one IN LISTS below)
-    troupe_prefer_libraries(${target} ${one})
-  endforeach()
-endfunction()
+# The COST of tests that take a minute. They begin early, or the run would end with them alone.
+set(TROUPE_LONG_TEST 60)
 
 # Takes the tests of cores out of the list, unless they start a thread themselves: a core has none.
 function(troupe_leave_out_cores list)
@@ -57,7 +49,7 @@ function(troupe_unit_tests folder)
   list(FILTER searches INCLUDE REGEX "model_test|index_test|s2_[a-z_]*test|scarcity/|sim/")
   list(REMOVE_ITEM sources ${searches})
   troupe_units(${name} ${folder}_searches APART FILES ${arg_WITH} ${searches} OPTIONS -O1)
-  troupe_units(${name} ${folder} APART FILES ${sources} OPTIONS -O0)
+  troupe_units(${name} ${folder} APART FILES ${sources} OPTIONS ${TROUPE_TEST_OPTIONS})
   troupe_prefer_libraries(${name} ${arg_LINKS})
   if(TROUPE_FUZZ)
     target_compile_options(${name} PRIVATE -fno-sanitize=fuzzer-no-link)
@@ -121,7 +113,7 @@ endif()
 add_library(troupe_test_main STATIC main.cpp)
 target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
-target_compile_options(troupe_test_main PRIVATE -O0)
+target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
 
 troupe_unit_tests(actors LINKS troupe_actors)
 troupe_unit_tests(http LINKS troupe_http)

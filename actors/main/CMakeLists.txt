@@ -8,7 +8,11 @@ add_custom_target(troupe_commit
           -P ${PROJECT_SOURCE_DIR}/cmake/commit.cmake
   BYPRODUCTS ${commit_source} VERBATIM)
 add_executable(troupe ${commit_source})
-troupe_units(troupe unit FILES ${main_sources} ${PROJECT_SOURCE_DIR}/actors/main.cpp)
+# Every allocation and every lock passes through these.
+set(hooks ${CMAKE_CURRENT_SOURCE_DIR}/allocation_hooks.cpp ${CMAKE_CURRENT_SOURCE_DIR}/lock_hooks.cpp)
+list(REMOVE_ITEM main_sources ${hooks})
+troupe_units(troupe hooks FILES ${hooks})
+troupe_units(troupe cold FILES ${main_sources} ${PROJECT_SOURCE_DIR}/actors/main.cpp OPTIONS ${TROUPE_COLD_OPTIONS})
 add_dependencies(troupe troupe_commit)
 # Who waits for a lock: lock_hooks.cpp. A sanitizer has hooks of its own there.
 if(NOT TROUPE_SANITIZE)
@@ -16,4 +20,5 @@ if(NOT TROUPE_SANITIZE)
   target_compile_definitions(troupe PRIVATE TROUPE_WRAPS_LOCKS)
 endif()
 target_link_libraries(troupe PRIVATE troupe_actors troupe_http)
+troupe_prefer_libraries(troupe troupe_actors)
 set_target_properties(troupe PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

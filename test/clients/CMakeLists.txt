@@ -9,7 +9,7 @@ endif()
 foreach(kind IN ITEMS node python go cli tools browser scenes)
   add_test(NAME clients.${kind}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> ${kind})
-  set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77)
+  set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
   if(NOT kind MATCHES "node|python|browser")
     troupe_after_go_server(clients.${kind} run)
   endif()

@@ -22,6 +22,6 @@ foreach(path IN LISTS service_modules)
 endforeach()
 
 # Packs everything once, and starts three machines.
-set_tests_properties(service.package PROPERTIES TIMEOUT 300)
+set_tests_properties(service.package PROPERTIES TIMEOUT 300 COST ${TROUPE_LONG_TEST})
 # These measure time: no neighbours.
 set_tests_properties(service.pages service.start service.figures PROPERTIES RUN_SERIAL ON)

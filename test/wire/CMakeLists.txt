@@ -18,6 +18,7 @@ endforeach()
 
 # Measures time: no neighbours.
 set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2)
+set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
 add_test(NAME soak.connections_10k
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/soak_10k.py --server $<TARGET_FILE:troupe>)
