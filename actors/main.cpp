@@ -106,6 +106,7 @@ public:
       log_tls(options());
       windows_.start_background();
       windows_.write_ports_file(options());
+      ::malloc_trim(0); // the start has made copies of the options, which may be large
       log::info("Server is ready");
       service_.ready([this] { return static_cast<bool>(node_.subscriptions({})); },
                      [this] { return node_.context().lame_duck.load(); });
