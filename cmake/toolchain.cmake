@@ -55,11 +55,11 @@ endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
 set(TROUPE_TEST_OPTIONS -O0)
 if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # For code that runs at a start, a reload or an operator's request, and mostly calls libraries: g++'s
-  # quickest level, ahead of -O0. It knows too little there to tell what is initialized.
+  # For code that runs at a start, a reload or an operator's request, and mostly calls libraries.
+  # g++ compiles faster at -Og than at -O0, but cannot tell there what is initialized.
   set(TROUPE_COLD_OPTIONS -Og -Wno-maybe-uninitialized)
   set(TROUPE_TEST_OPTIONS ${TROUPE_COLD_OPTIONS})
-  # Passes that take time and make the node no faster.
+  # Two passes less, for the time of the build.
   add_compile_options(-fno-schedule-insns2 -fno-ipa-icf)
 endif()
 set(THREADS_PREFER_PTHREAD_FLAG ON)

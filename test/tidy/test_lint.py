@@ -25,7 +25,8 @@ from harness import toolbox  # noqa: E402
 FIRST_RELEASE = "be077c4"
 CLANG = "14"
 REQUIREMENTS = pathlib.Path(__file__).with_name("lint_requirements.txt")
-# These look at a unit's own text alone, which is a list of includes, or at what the code has not: assert.
+# The first three read only a unit's own text, which is a list of includes; the sanitizers look for the analyzer's faults.
+# The code has no assert.
 LEFT_OUT = ("clang-analyzer-*", "misc-unused-using-decls", "bugprone-suspicious-include", "bugprone-assert-side-effect",
             # g++ finds the same, with -Wall -Wextra.
             "bugprone-multiple-statement-macro", "bugprone-suspicious-semicolon", "bugprone-stringview-nullptr")
