@@ -3,10 +3,11 @@
 import json
 import signal
 import socket
+from collections.abc import Callable
 
-from harness import RawClient, free_port, pub, wait_until
+from harness import RawClient, Server, free_port, pub, wait_until
 from harness.jetstream import Asker
-from harness.leaf_case import ACCOUNTS, LeafCase, change, interest, leaf_port, leafs, remote, troupe_only
+from harness.leaf_case import ACCOUNTS, LeafCase, LeafPeer, change, interest, leaf_port, leafs, remote, troupe_only
 
 
 class Dialing(LeafCase):
@@ -19,6 +20,31 @@ class Dialing(LeafCase):
             hub = self.hub(port=port)
             wait_until(lambda hub=hub: "early" in interest(hub), "the interest")
             hub.kill()
+
+    def subscribe_while_it_opens(self, server: Server, peer: LeafPeer, opens: Callable[[], object]) -> None:
+        """The list that opens a connection and the changes after it must leave no gap between them."""
+        subjects = {f"s.{i}" for i in range(3000)}
+        client = self.client(server).send("PING\r\n" + "".join(f"SUB {one} {one}\r\n" for one in subjects))
+        opens()
+        client.expect("PONG\r\n").fence()
+        try:
+            while subjects:
+                subjects.discard(peer.line_with("LS+").split()[1].decode())
+        except AssertionError as e:
+            raise AssertionError(f"not announced: {sorted(subjects)[:10]}") from e
+
+    def test_a_hub_announces_what_is_subscribed_while_the_connection_opens(self) -> None:
+        hub = self.hub()
+        peer = self.leaf_peer(hub)
+        peer.read_info()
+        self.subscribe_while_it_opens(hub, peer, peer.hello)
+
+    def test_a_spoke_announces_what_is_subscribed_while_the_connection_opens(self) -> None:
+        listener = self.listener()
+        spoke = self.spoke(remote(listener.getsockname()[1]))
+        peer = self.accept(listener).greet()
+        peer.line_with("CONNECT")
+        self.subscribe_while_it_opens(spoke, peer, lambda: peer.greet(connect_info=True, remote_account="$G"))
 
     def test_urls_in_their_order(self) -> None:
         hubs = [self.hub() for _ in range(3)]

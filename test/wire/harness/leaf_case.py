@@ -85,6 +85,7 @@ class LeafCase(ClusterCase):
     hub_binary: str | None = None
     spoke_binary: str | None = None
     has_old_peer = False
+    _sites: tuple[tuple[Server, int], ...] = ()
 
     def _start(self, block: str, more: str, binary: str | None) -> Server:
         # 2.9 takes whole seconds alone.
@@ -92,7 +93,17 @@ class LeafCase(ClusterCase):
         server = Server("-sd", "{dir}", monitor=True, binary=binary,
                         config=f"server_name: site-{next(_numbers)}\n{more}\nleafnodes {{\n{reconnect}\n{block}\n}}\n")
         self.addCleanup(_end, server)
+        if self.has_old_peer:
+            self._await_announcements(server, block.count("url:"))
         return server
+
+    def _await_announcements(self, server: Server, remotes: int) -> None:
+        """2.9 never announces a subscription that is made while it collects the first list for a connection. That
+        list is never empty: it has the subject that finds loops."""
+        self._sites += ((server, remotes),)
+        ends = 2 * sum(count for _, count in self._sites)
+        wait_until(lambda: sum(link["subscriptions"] > 0 for site, _ in self._sites for link in leafs(site)) == ends,
+                   f"interest at {ends} ends of leaf connections")
 
     def hub(self, block: str = "", more: str = "", port: int = -1) -> Server:
         """`block`: more options of leafnodes, `more`: of the file."""
