@@ -77,18 +77,19 @@ class dialing_contexts {
 public:
   explicit dialing_contexts(std::shared_ptr<peer_verifier> ocsp) : ocsp_(std::move(ocsp)) {}
 
-  result<tls_context_ptr> get(config::tls_options options) {
+  result<tls_context_ptr> get(config::tls_options options,
+                              tls_purpose purpose = tls_purpose::clients) {
     options.verify = true; // loads the system's authorities, and lets ocsp_peer apply
-    for (const tls_context_ptr& known : made_)
-      if (known->options() == options) return known;
-    auto tls = make_tls_context(options, tls_purpose::clients, ocsp_);
-    if (tls) made_.push_back(*tls);
+    for (const auto& [made_for, known] : made_)
+      if (made_for == purpose && known->options() == options) return known;
+    auto tls = make_tls_context(options, purpose, ocsp_);
+    if (tls) made_.emplace_back(purpose, *tls);
     return tls;
   }
 
 private:
   std::shared_ptr<peer_verifier> ocsp_;
-  std::vector<tls_context_ptr> made_;
+  std::vector<std::pair<tls_purpose, tls_context_ptr>> made_;
 };
 
 result<void> add_proxy(remote_rules& remote, dialing_contexts& contexts) {
@@ -126,7 +127,8 @@ result<void> complete_remote(remote_rules& remote, const leaf_rules& rules,
   config::tls_options wanted = o.tls.value_or(config::tls_options{});
   if (wanted.pinned_certs.empty() && rules.options.tls)
     wanted.pinned_certs = rules.options.tls->pinned_certs;
-  auto tls = contexts.get(std::move(wanted));
+  auto tls =
+      contexts.get(std::move(wanted), remote.needs_tls ? tls_purpose::clients : tls_purpose::spare);
   if (!tls) return tls.error();
   remote.tls = std::move(*tls);
   return add_proxy(remote, contexts);

@@ -127,17 +127,25 @@ result<void> choose_peers(SSL_CTX* ctx, const config::tls_options& o, tls_purpos
     }
     // An authority of the file is trusted although it is not a root.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-  } else if (o.verify || o.verify_optional || purpose == tls_purpose::servers) {
+  } else if (purpose != tls_purpose::spare
+             && (o.verify || o.verify_optional || purpose == tls_purpose::servers)) {
     SSL_CTX_set_default_verify_paths(ctx);
   }
   int mode = SSL_VERIFY_NONE;
-  if (purpose == tls_purpose::servers || (purpose == tls_purpose::clients && o.verify))
+  if (purpose == tls_purpose::servers || purpose == tls_purpose::spare
+      || (purpose == tls_purpose::clients && o.verify))
     mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   else if (purpose == tls_purpose::clients && o.verify_optional) mode = SSL_VERIFY_PEER;
   SSL_CTX_set_verify(ctx, mode, nullptr);
   SSL_CTX_set_timeout(ctx, mode == SSL_VERIFY_NONE ? ticket_lifetime_s : ticket_lifetime_verified_s);
   ERR_clear_error();
   return {};
+}
+
+int verify_with_authorities_of_system(X509_STORE_CTX* check, void* once) {
+  std::call_once(*static_cast<std::once_flag*>(once), X509_STORE_set_default_paths,
+                 X509_STORE_CTX_get0_store(check));
+  return X509_verify_cert(check) == 1;
 }
 
 void choose_modes(SSL_CTX* ctx) {
@@ -196,6 +204,8 @@ result<tls_context_ptr> make_tls_context(const config::tls_options& options, tls
     if (auto ok = show_certificates(out->ctx_, out->certificates_); !ok) return ok.error();
   }
   if (auto ok = choose_peers(out->ctx_, options, purpose); !ok) return ok.error();
+  if (purpose == tls_purpose::spare)
+    SSL_CTX_set_cert_verify_callback(out->ctx_, verify_with_authorities_of_system, &out->authorities_read_);
   out->judges_peers_ = purpose == tls_purpose::clients && options.verify && options.ocsp_peer
                        && options.ocsp_peer->verify;
   out->verifier_ = std::move(verifier);

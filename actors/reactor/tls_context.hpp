@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,8 +26,10 @@
 namespace troupe {
 
 /// Who connects: clients, somebody who looks at the monitoring pages and is asked for no
-/// certificate, or other servers, which have to show a good one and are dialed too.
-enum class tls_purpose : uint8_t { clients, monitoring, servers };
+/// certificate, or other servers, which have to show a good one and are dialed too. `spare`: for
+/// dialing, should the other side ask for TLS although the configuration does not; the system's
+/// authorities, which cost 50 ms and nearly a megabyte, are read when that happens.
+enum class tls_purpose : uint8_t { clients, monitoring, servers, spare };
 
 /// At most `limit` handshakes a second over all reactors; whoever comes beyond is counted.
 class handshake_rate {
@@ -85,6 +88,7 @@ private:
   SSL_CTX* ctx_;
   std::shared_ptr<peer_verifier> verifier_;
   bool judges_peers_ = false;
+  std::once_flag authorities_read_;
   std::optional<std::chrono::sys_seconds> not_after_;
   mutable handshake_rate rate_;
   mutable std::atomic<uint64_t> unpinned_{0};

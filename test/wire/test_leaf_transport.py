@@ -1,7 +1,9 @@
 """What lies below a leaf connection: S2, TLS, WebSocket and HTTP proxies, also with nats-server at one end."""
 
 import base64
+import os
 import unittest
+from unittest import mock
 
 from harness import Server, peer
 from harness.certificates import Authority
@@ -67,6 +69,12 @@ class Certificates(LeafCase):
         self.spoke(remote(self.hub(f"tls {{ {HUB.config} }}"))).wait_log("certificate signed by unknown authority")
         self.assertEqual(leafs(hub), [])
         self.linked(self.spoke(remote(hub, "tls { insecure: true }")))
+
+    def test_a_remote_without_tls_trusts_the_systems_authorities_when_the_hub_asks_for_it(self) -> None:
+        hub = self.hub(f"tls {{ {HUB.config} }}")
+        with mock.patch.dict(os.environ, SSL_CERT_FILE=CA.file):
+            spoke = self.spoke(remote(hub))
+        self.exchange(hub, spoke)
 
     def test_a_remote_with_tls_never_logs_in_without(self) -> None:
         listener = self.listener()
