@@ -31,11 +31,20 @@ configure() {
   echo "$*" >"$dir/.configured"
 }
 
+# Prints the library that gets g++ huge pages; nothing where it would not help, or LD_PRELOAD cannot name it.
+huge_pages_library() {
+  local code=$root/deploy/lib/huge_pages.c library=$root/build/huge_pages.so
+  if ! grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled || [[ $root == *[\ :]* ]]; then return 0; fi
+  if [[ $library -nt $code ]] || cc -shared -fPIC -o "$library" "$code"; then echo "$library"; fi
+}
+
 # build PRESET [TARGET...]
 build() {
-  local preset=$1
+  local preset=$1 preload=${LD_PRELOAD:-}
   shift
-  # Huge pages for the compilers' heaps.
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C "$root/build/$preset" -j "$jobs" "$@" | sed -u '/no work to do/d' >&2 ||
+  # Huge pages for the compilers' heaps. A sanitizer's programs, which the build runs, bear no preloading.
+  if [[ $preset == release && -z $preload ]]; then preload=$(huge_pages_library); fi
+  LD_PRELOAD=$preload GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C "$root/build/$preset" -j "$jobs" "$@" |
+    sed -u '/no work to do/d' >&2 ||
     die "building preset $preset failed"
 }
