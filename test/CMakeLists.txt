@@ -14,8 +14,9 @@ if(TROUPE_SANITIZE)
   string(REGEX REPLACE ",.*" "/" TROUPE_TEST_PREFIX "${TROUPE_SANITIZE},")
 endif()
 
-# The COST of tests that take a minute. They begin early, or the run would end with them alone.
+# COSTs: the higher begins earlier. The run has to end with many short tests, or processors would idle.
 set(TROUPE_LONG_TEST 60)
+set(TROUPE_WAITING_TEST 10)
 
 # Takes the tests of cores out of the list, unless they start a thread themselves: a core has none.
 function(troupe_leave_out_cores list)
@@ -56,6 +57,9 @@ function(troupe_unit_tests folder)
   endif()
   set(discovery TEST_PREFIX "${TROUPE_TEST_PREFIX}" EXTRA_ARGS ${TROUPE_CATCH_ARGS}
       PROPERTIES LABELS unit TIMEOUT 300)
+  if(folder MATCHES "sim|scarcity")
+    list(APPEND discovery COST ${TROUPE_WAITING_TEST})
+  endif()
   catch_discover_tests(${name} TEST_SPEC "~[live],~[drivers]" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(folder STREQUAL actors)
     # These have to saturate a core, which takes long beside others.
@@ -70,7 +74,7 @@ add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
          COMMAND ${Python3_EXECUTABLE} -B -c "from harness.peer import build_all; exit(0 if build_all() else 77)"
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/wire)
 set_tests_properties(${TROUPE_TEST_PREFIX}wire.go_server_build PROPERTIES
-                     LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77)
+                     LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST 1001)
 
 function(troupe_after_go_server test source)
   file(STRINGS ${source} uses REGEX "go_server|go_program|nats_tool")
@@ -94,7 +98,7 @@ function(troupe_sanitized_wire_tests)
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77
+    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
   endforeach()
@@ -110,7 +114,8 @@ include(Catch)
 if(Catch2_VERSION VERSION_LESS 3)
   set(TROUPE_CATCH_ARGS --warn NoTests)
 endif()
-add_library(troupe_test_main STATIC main.cpp)
+add_library(troupe_test_main STATIC main.cpp data_path.cpp)
+set_source_files_properties(data_path.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_TREE="${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
@@ -122,9 +127,6 @@ if(TROUPE_SANITIZE MATCHES "thread")
   return()
 endif()
 troupe_unit_tests(protocol LINKS troupe_protocol)
-target_compile_definitions(test_protocol PRIVATE
-  TROUPE_PEER_TRANSCRIPT="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/routes.txt" TROUPE_S2_STREAMS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/golden/s2"
-  TROUPE_JETSTREAM_RECORDS="${CMAKE_CURRENT_SOURCE_DIR}/protocol/jetstream/golden/api.records")
 file(GLOB simulation CONFIGURE_DEPENDS sim/*.cpp)
 list(FILTER simulation EXCLUDE REGEX "_test.cpp$")
 troupe_unit_tests(sim WITH ${simulation} LINKS troupe_actors)
@@ -135,7 +137,6 @@ endif()
 target_compile_definitions(test_sim PRIVATE TROUPE_SIM_SEEDS=${seeds})
 troupe_unit_tests(storage LINKS troupe_storage)
 troupe_unit_tests(config LINKS troupe_config)
-target_compile_definitions(test_config PRIVATE TROUPE_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/config")
 # Replaces the allocation functions, see its README.
 troupe_unit_tests(scarcity LINKS troupe_actors)
 target_sources(test_scarcity PRIVATE scarcity/failing_memory.cpp)

@@ -1,6 +1,7 @@
 """Ports and processes of this machine, for servers that a test or a tool starts."""
 
 import ctypes
+import itertools
 import random
 import signal
 import socket
@@ -22,7 +23,8 @@ def free_port() -> int:
     gives it to nobody who asks for any port, so no earlier connection still waits on it (TIME_WAIT). No other caller
     gets it either as long as this process runs: it holds an abstract socket of that name."""
     choice = _ports_never_given_away()
-    for port in random.sample(choice, len(choice)):
+    first = random.randrange(len(choice) or 1)
+    for port in itertools.chain(choice[first:], choice[:first]):
         claim = socket.socket(socket.AF_UNIX)
         try:
             claim.bind(f"\0troupe-test-port-{port}")

@@ -6,6 +6,7 @@
 // with * for whatever value; that is not looked at.
 #include "config/load.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -19,7 +20,7 @@ using namespace troupe::config;
 namespace {
 
 std::ifstream golden(const char* name) {
-  std::ifstream in(std::filesystem::path(TROUPE_TEST_DATA) / "golden" / name);
+  std::ifstream in(troupe::test::data_path("test/config/golden") / name);
   REQUIRE(in);
   return in;
 }

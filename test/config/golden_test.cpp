@@ -11,6 +11,7 @@
 #include "config/json.hpp"
 #include "config/load.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -114,7 +115,7 @@ void run(const std::filesystem::path& path) {
 
 TEST_CASE("golden: every construct becomes its tree, every problem has its text and place", "[config]") {
   std::set<std::string> found;
-  for (auto& entry : std::filesystem::directory_iterator(std::filesystem::path(TROUPE_TEST_DATA) / "golden")) {
+  for (auto& entry : std::filesystem::directory_iterator(troupe::test::data_path("test/config/golden"))) {
     auto name = entry.path().filename().string();
     if (name.starts_with("judged") || !name.ends_with(".txt")) continue;
     found.insert(name);

@@ -2,6 +2,7 @@
 #include "config/option_table.hpp"
 #include "config/reference_page.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -16,7 +17,7 @@ using namespace troupe::config;
 namespace {
 
 std::ifstream data_file(const char* name) {
-  std::ifstream in(std::filesystem::path(TROUPE_TEST_DATA) / name);
+  std::ifstream in(troupe::test::data_path("test/config") / name);
   REQUIRE(in);
   return in;
 }
@@ -90,7 +91,7 @@ TEST_CASE("option table: rows are complete and unambiguous", "[config]") {
 }
 
 TEST_CASE("reference page: docs/configuration.md is what the table says", "[config]") {
-  auto path = std::filesystem::path(TROUPE_TEST_DATA) / "../../docs/configuration.md";
+  auto path = troupe::test::data_path("docs/configuration.md");
   if (std::getenv("TROUPE_GOLDEN")) std::ofstream(path) << reference_page();
   std::ifstream in(path);
   std::stringstream text;

@@ -13,6 +13,7 @@
 #include "config/option_table.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 
 using namespace troupe;
 using namespace troupe::config;
@@ -281,7 +282,7 @@ texts texts_of(const option_row& row) {
 const std::map<std::string, std::string>& patterns() {
   static const std::map<std::string, std::string> all = [] {
     std::map<std::string, std::string> out{{"route_auth", "cluster { authorization { @ } }"}};
-    std::ifstream in(std::filesystem::path(TROUPE_TEST_DATA) / "golden/judged.txt");
+    std::ifstream in(troupe::test::data_path("test/config/golden/judged.txt"));
     for (std::string line; std::getline(in, line);) {
       if (!line.starts_with("block ")) continue;
       auto end = line.find(' ', 6);

@@ -7,6 +7,7 @@
 
 #include "protocol/peer/documents.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 #include "test/protocol/peer_rewrite.hpp"
 
 using namespace troupe;
@@ -193,7 +194,7 @@ TEST_CASE("Peer: a document of the wrong shape names the field", "[protocol][pee
 }
 
 TEST_CASE("Peer: a conversation of nats-server is read and written as it was", "[protocol][peer]") {
-  std::ifstream in(TROUPE_PEER_TRANSCRIPT);
+  std::ifstream in(troupe::test::data_path("test/protocol/golden/routes.txt"));
   REQUIRE(in);
   std::map<std::string, said> sides; // "3>" is what the dialing side of connection 3 said
   for (std::string line; std::getline(in, line);) {

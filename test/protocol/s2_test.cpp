@@ -12,6 +12,7 @@
 #include "protocol/compress/s2.hpp"
 #include "protocol/compress/s2_block.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 #include "test/effort.hpp"
 #include "test/protocol/naive_s2.hpp"
 
@@ -116,7 +117,8 @@ TEST_CASE("s2: what is written is read, however the stream is cut", "[compress]"
 TEST_CASE("s2: streams that nats-server's library wrote are read", "[compress]") {
   // Each frame carries the checksum of what went into it.
   size_t files = 0;
-  for (const auto& file : std::filesystem::directory_iterator(TROUPE_S2_STREAMS)) {
+  for (const auto& file :
+       std::filesystem::directory_iterator(troupe::test::data_path("test/protocol/golden/s2"))) {
     INFO(file.path().filename().string());
     std::ifstream in(file.path(), std::ios::binary);
     const std::string stream(std::istreambuf_iterator<char>(in), {});

@@ -16,7 +16,7 @@ foreach(path IN LISTS service_modules)
   get_filename_component(module ${path} NAME_WE)
   string(REPLACE "test_" "" name ${module})
   add_test(NAME service.${name} COMMAND ${Python3_EXECUTABLE} ${path})
-  set_tests_properties(service.${name} PROPERTIES TIMEOUT 120 LABELS service
+  set_tests_properties(service.${name} PROPERTIES TIMEOUT 120 LABELS service COST ${TROUPE_WAITING_TEST}
                        ENVIRONMENT "NATS_SERVER_BIN=$<TARGET_FILE:troupe>;TROUPE_TEST_SLACK=${slack}")
   troupe_after_go_server(service.${name} ${path})
 endforeach()

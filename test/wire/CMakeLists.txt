@@ -12,12 +12,12 @@ foreach(path IN LISTS wire_modules)
   string(REPLACE "test_" "" name ${module})
   add_test(NAME wire.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m ${module})
-  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 180 LABELS wire SKIP_RETURN_CODE 77)
+  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 180 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
-# Measures time: no neighbours.
-set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2)
+# These measure time: fewer neighbours. Two places are free together only at the beginning and at the end.
+set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
 add_test(NAME soak.connections_10k

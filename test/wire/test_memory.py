@@ -148,7 +148,7 @@ class LargeTraffic(SlowConsumerCase):
         ended = threading.Event()
 
         def publish(c):
-            while not ended.is_set():
+            while not ended.wait(0.005):
                 c.send(pub("large", BLOCK * 5)).fence()
 
         thread = threading.Thread(target=publish, args=(self.client(deadline=30),))

@@ -26,6 +26,7 @@
 #include "protocol/jetstream/stream_requests.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 
 namespace troupe {
 namespace {
@@ -448,7 +449,8 @@ std::string excerpt(std::string_view text) { return std::string{text.substr(0, 2
 
 TEST_CASE("JetStream's API: answers are those of nats-server") {
   const char* const other = std::getenv("TROUPE_RECORDS");
-  std::ifstream file{other != nullptr ? other : TROUPE_JETSTREAM_RECORDS, std::ios::binary};
+  const auto golden = troupe::test::data_path("test/protocol/jetstream/golden/api.records");
+  std::ifstream file{other != nullptr ? other : golden, std::ios::binary};
   std::string version;
   REQUIRE(std::getline(file, version));
   model_server server{version};
