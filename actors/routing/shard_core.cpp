@@ -180,10 +180,24 @@ bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
   return !has_empty_token && !index_.has_literal(subject, hash);
 }
 
+/// Each request has an inbox of its own. Those of one client differ in their last token.
+bool shard_core::has_inbox_stand_in(std::string_view subject, uint64_t hash) {
+  const std::string_view front = subject.substr(0, subject.rfind('.') + 1);
+  if (front.size() == subject.size() || index_.has_literal(subject, hash)) return false;
+  if (inbox_epoch_ == epoch_ && inbox_stand_in_.size() == front.size() + 1 && inbox_stand_in_.starts_with(front))
+    return true;
+  if (index_.may_look_at_last_token(subject)) return false;
+  inbox_epoch_ = 0;
+  inbox_stand_in_.assign(front) += '*';
+  inbox_epoch_ = epoch_;
+  return true;
+}
+
 const match_result& shard_core::match_other(std::string_view subject) {
   uint64_t hash = index_.hash(subject);
-  if (is_one_of_many(subject) && has_stand_in(subject, hash)) {
-    subject = stand_in_;
+  const bool is_inbox = subject.starts_with("_INBOX.");
+  if (is_inbox ? has_inbox_stand_in(subject, hash) : is_one_of_many(subject) && has_stand_in(subject, hash)) {
+    subject = is_inbox ? inbox_stand_in_ : stand_in_;
     if (last_epoch_ == epoch_ && same_subject(subject, last_subject_)) return *last_result_;
     hash = index_.hash(subject);
   }

@@ -182,6 +182,7 @@ private:
   }
   const match_result& match_other(std::string_view subject);
   bool has_stand_in(std::string_view subject, uint64_t hash);
+  bool has_inbox_stand_in(std::string_view subject, uint64_t hash);
   void changed(std::string_view subject, bool literal);
   void remove(subscription* sub, bool clear_cache);
   void note_event(std::string_view subject, std::string_view queue, bool present);
@@ -195,6 +196,8 @@ private:
   std::string scratch_;                // a filter's text
   std::string stand_in_;               // matches as the last ack or get did ...
   uint64_t stand_in_epoch_ = 0;        // ... in this epoch
+  std::string inbox_stand_in_;         // likewise for the last inbox
+  uint64_t inbox_epoch_ = 0;
   uint64_t epoch_ = 1;
   uint64_t last_epoch_ = 0;
   std::string_view last_subject_;

@@ -416,18 +416,36 @@ bool subject_index::apply_to_group(uint32_t node_id, reactor_index from, std::st
 }
 
 size_t subject_index::deciding_prefix(std::string_view subject) const {
+  constexpr size_t longest = 600; // two names fit; bounds the recursion
+  const size_t prefix = decided_at(root, subject.substr(0, longest), 0);
+  return prefix == subject.npos ? 0 : prefix;
+}
+
+/// The same for the filters below one node, which `subject` has reached at `start`; npos: nowhere.
+size_t subject_index::decided_at(uint32_t at, std::string_view subject, size_t start) const {
+  if (at == 0 || nodes_[at].branch == 0) return start;
+  const branch& b = branches_[nodes_[at].branch];
+  if (at != root && nodes_[at].kind != node_kind::text && b.text_children != 0) return subject.npos;
+  if (b.any_token == 0 && b.inner_children == 0) return start;
+  const size_t dot = subject.find('.', start);
+  if (dot == subject.npos) return dot;
+  const std::string_view token = subject.substr(start, dot - start);
+  return std::max(decided_at(b.any_token, subject, dot + 1),
+                  decided_at(find_child(at, token, key(at, token)), subject, dot + 1));
+}
+
+/// A wildcard filter that ends in text has a `*` further in front.
+bool subject_index::may_look_at_last_token(std::string_view subject) const {
   size_t start = 0;
   for (uint32_t at = root; at != 0 && nodes_[at].branch != 0;) {
-    const branch& b = branches_[nodes_[at].branch];
-    if (b.any_token != 0) return 0;
-    if (b.inner_children == 0) break;
     const size_t dot = subject.find('.', start);
-    if (dot == subject.npos) return 0;
+    if (dot == subject.npos) break;
+    if (branches_[nodes_[at].branch].any_token != 0) return true;
     const std::string_view token = subject.substr(start, dot - start);
     at = find_child(at, token, key(at, token));
     start = dot + 1;
   }
-  return start;
+  return false;
 }
 
 bool subject_index::wanted_exactly(std::string_view literal, std::string_view queue) const {

@@ -192,6 +192,8 @@ public:
   /// The length of a front part of `subject`, up to a dot, such that the same wildcard filters match
   /// whatever tokens follow; 0 if none is found.
   size_t deciding_prefix(std::string_view subject) const;
+  /// False only if the same wildcard filters match `subject` whatever its last token is.
+  bool may_look_at_last_token(std::string_view subject) const;
   bool has_literal(std::string_view subject, uint64_t subject_hash) const {
     return find_child(root, subject, key(root, subject_hash)) != 0;
   }
@@ -273,6 +275,7 @@ private:
   bool apply_to_group(uint32_t node_id, reactor_index from, std::string_view queue, uint32_t weight,
                       bool& flipped);
 
+  size_t decided_at(uint32_t at, std::string_view subject, size_t start) const;
   uint32_t find_group(uint32_t node_id, std::string_view queue) const;
   uint32_t make_group(uint32_t node_id, std::string_view queue);
   void free_group_if_unused(uint32_t group_id);

@@ -2,6 +2,7 @@
 #include "actors/routing/shard_core.hpp"
 
 #include <algorithm>
+#include <array>
 #include <random>
 #include <string>
 #include <vector>
@@ -287,6 +288,33 @@ TEST_CASE("statistics count as the Go server's sublist does") {
   CHECK(shard.get_stats().num_cache == 1);
 }
 
+TEST_CASE("inboxes of one client share a cached result, and match as any subject does") {
+  shard_core shard(0);
+  for (const char* filter : {"_INBOX.one.*", "_INBOX.two.*", "_INBOX.two.7"}) shard.subscribe(nullptr, filter, "", "1");
+  for (int i = 0; i < 100; ++i) {
+    CHECK(shard.match("_INBOX.one." + std::to_string(i)).plain.size() == 1);
+    CHECK(shard.match("_INBOX.two." + std::to_string(i)).plain.size() == (i == 7 ? 2 : 1));
+  }
+  CHECK(shard.counts().cache_hits == 197);
+
+  std::mt19937 random(1);
+  const auto made_of = [&](const char* first, const names& tokens) {
+    std::string text = first;
+    for (size_t n = 1 + random() % 3; n > 0; --n) text += "." + tokens[random() % tokens.size()];
+    return text;
+  };
+  std::array<subscription*, 3> held{};
+  for (int round = 0; round < 5000; ++round) {
+    subscription*& sub = held[random() % held.size()];
+    if (sub != nullptr) shard.unsubscribe(sub);
+    sub = shard.subscribe(nullptr, made_of(random() % 8 == 0 ? "*" : "_INBOX", {"a", "a", "b", "*", ">"}), "", "2");
+    for (int i = 0; i < 10; ++i) {
+      const std::string subject = made_of("_INBOX", {"a", "a", "a", "b", "c", "*", ""});
+      REQUIRE(shard.match(subject).plain.size() == shard.num_interest(subject).first);
+    }
+  }
+}
+
 TEST_CASE("acks of one consumer share a cached result, and match as any subject does") {
   shard_core shard(0);
   shard.subscribe(nullptr, "$JS.ACK.a.a.>", "", "1");
@@ -299,12 +327,22 @@ TEST_CASE("acks of one consumer share a cached result, and match as any subject 
     for (size_t n = 1 + random() % 4; n > 0; --n) text += "." + tokens[random() % tokens.size()];
     return text;
   };
-  for (int round = 0; round < 2000; ++round) {
-    auto* const sub = shard.subscribe(nullptr, made_of({"a", "a", "b", "*", ">"}), "", "2");
+  std::array<subscription*, 3> held{};
+  for (int round = 0; round < 5000; ++round) {
+    subscription*& sub = held[random() % held.size()];
+    if (sub != nullptr) shard.unsubscribe(sub);
+    sub = shard.subscribe(nullptr, made_of({"a", "a", "b", "*", "*", ">"}), "", "2");
     for (int i = 0; i < 10; ++i) {
       const std::string subject = made_of({"a", "a", "a", "b", "c", ""});
       REQUIRE(shard.match(subject).plain.size() == shard.num_interest(subject).first);
     }
-    if (sub != nullptr) shard.unsubscribe(sub);
   }
+}
+
+TEST_CASE("direct gets of one stream share a cached result beside the filters of the API") {
+  shard_core shard(0);
+  for (const char* filter : {"$JS.API.*", "$JS.API.*.*", "$JS.API.STREAM.*.>", "$JS.API.DIRECT.GET.S.>"})
+    shard.subscribe(nullptr, filter, "", "1");
+  for (int i = 0; i < 100; ++i) CHECK(shard.match("$JS.API.DIRECT.GET.S.key." + std::to_string(i)).plain.size() == 1);
+  CHECK(shard.counts().cache_hits == 99);
 }
