@@ -5,6 +5,7 @@ import functools
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -240,15 +241,21 @@ class Server:
         shutil.rmtree(self.dir, ignore_errors=True)
         self._check_secrets("log", log)
 
+    def _last_words(self) -> str:
+        """A sanitizer's report from its beginning, where the accesses stand; else the end of the log."""
+        log = self.log()
+        report = re.search(r"(WARNING|ERROR): \w+Sanitizer", log)
+        return log[report.start():][:30_000] if report else log[-4000:]
+
     def stop(self):
         """Ends the server and checks that it lived until then and ended well."""
         try:
             if self.process.poll() is not None:
-                raise AssertionError(f"server died with {self.process.returncode}\n{self.log()[-4000:]}")
+                raise AssertionError(f"server died with {self.process.returncode}\n{self._last_words()}")
             self.signal(signal.SIGINT)
             code = self.wait_exit()
             if code != 0:
-                raise AssertionError(f"server ended with {code} on SIGINT\n{self.log()[-4000:]}")
+                raise AssertionError(f"server ended with {code} on SIGINT\n{self._last_words()}")
         finally:
             self.kill()
 
