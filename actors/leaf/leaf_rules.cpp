@@ -79,7 +79,7 @@ public:
 
   result<tls_context_ptr> get(config::tls_options options,
                               tls_purpose purpose = tls_purpose::clients) {
-    options.verify = true; // loads the system's authorities, and lets ocsp_peer apply
+    options.verify = true; // trusts the system's authorities, and lets ocsp_peer apply
     for (const auto& [made_for, known] : made_)
       if (made_for == purpose && known->options() == options) return known;
     auto tls = make_tls_context(options, purpose, ocsp_);

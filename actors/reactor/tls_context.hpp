@@ -26,9 +26,9 @@
 namespace troupe {
 
 /// Who connects: clients, somebody who looks at the monitoring pages and is asked for no
-/// certificate, or other servers, which have to show a good one and are dialed too. `spare`: for
-/// dialing, should the other side ask for TLS although the configuration does not; the system's
-/// authorities, which cost 50 ms and nearly a megabyte, are read when that happens.
+/// certificate, or other servers, which have to show a good one and are dialed too. A `spare` context
+/// dials a server that may demand TLS although none is configured here. It reads the system's
+/// authorities at its first handshake, since that is slow and mostly never needed.
 enum class tls_purpose : uint8_t { clients, monitoring, servers, spare };
 
 /// At most `limit` handshakes a second over all reactors; whoever comes beyond is counted.

@@ -48,7 +48,7 @@ x509_ptr certificate_from(const pem_block& block) {
   const unsigned char* at = der_of(block);
   const unsigned char* end = at + block.data.size();
   x509_ptr out(d2i_X509(nullptr, &at, static_cast<long>(block.data.size())));
-  // OpenSSL decodes the extensions at their first use: now, before threads share the certificate.
+  // OpenSSL decodes the extensions at their first use. Use them before threads share the certificate.
   if (out) X509_get_extension_flags(out.get());
   ERR_clear_error();
   return out && at == end ? std::move(out) : nullptr;

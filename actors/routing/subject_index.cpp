@@ -416,12 +416,12 @@ bool subject_index::apply_to_group(uint32_t node_id, reactor_index from, std::st
 }
 
 size_t subject_index::deciding_prefix(std::string_view subject) const {
-  constexpr size_t longest = 600; // two names fit; bounds the recursion
+  constexpr size_t longest = 600; // bounds the recursion; a stream's and a consumer's name fit
   const size_t prefix = decided_at(root, subject.substr(0, longest), 0);
   return prefix == subject.npos ? 0 : prefix;
 }
 
-/// The same for the filters below one node, which `subject` has reached at `start`; npos: nowhere.
+/// deciding_prefix for the filters below node `at`, which match from offset `start` on; npos if there is none.
 size_t subject_index::decided_at(uint32_t at, std::string_view subject, size_t start) const {
   if (at == 0 || nodes_[at].branch == 0) return start;
   const branch& b = branches_[nodes_[at].branch];

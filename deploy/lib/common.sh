@@ -42,7 +42,7 @@ huge_pages_library() {
 build() {
   local preset=$1 preload=${LD_PRELOAD:-}
   shift
-  # Huge pages for the compilers' heaps. A sanitizer's programs, which the build runs, bear no preloading.
+  # Huge pages for the compilers' heaps. A sanitizer build runs programs that refuse LD_PRELOAD.
   if [[ $preset == release && -z $preload ]]; then preload=$(huge_pages_library); fi
   LD_PRELOAD=$preload GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C "$root/build/$preset" -j "$jobs" "$@" |
     sed -u '/no work to do/d' >&2 ||

@@ -1,5 +1,5 @@
-// Preloaded into g++ by common.sh. The compiler maps the gigabytes for its trees itself, past
-// malloc; where huge pages have to be asked for, this asks, which saves a tenth of its time.
+// Preloaded into g++ by common.sh. The compiler takes most of its memory from mmap and not from
+// malloc. This library asks for huge pages there, which saves a tenth of the compile time.
 #define _GNU_SOURCE
 #include <sys/mman.h>
 

@@ -16,7 +16,7 @@ foreach(path IN LISTS wire_modules)
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
-# These measure time: fewer neighbours. Two places are free together only at the beginning and at the end.
+# These measure time, so each takes two of ctest's slots. They start first, or they would get them only at the end.
 set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
