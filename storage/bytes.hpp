@@ -118,8 +118,10 @@ public:
   }
 
 private:
-  uint64_t long_number() {
-    const auto n = take_number(rest_);
+  [[gnu::always_inline]] uint64_t long_number() {
+    std::string_view copy = rest_; // so that the reader can stay in registers
+    const auto n = take_number(copy);
+    rest_ = copy;
     if (!n) fail();
     return n.value_or(0);
   }

@@ -7,11 +7,11 @@
 
 namespace troupe::storage {
 
-void index_builder::add(const std::shared_ptr<segment>& in, segment_summary& summary) {
-  index_.segments.push_back(in);
-  in->index.reserve(summary.messages.size() / 4);
-  stream_seq next = in->index.first();
+[[gnu::flatten]] void index_builder::fill_slots(segment& in, const segment_summary& summary) {
+  stream_seq next = in.index.first();
   uint64_t end = 0;
+  message_index::record_sums sums;
+  in.index.reserve(std::min<uint64_t>(summary.messages.size() / 4, summary.marks.next - next));
   for (format::byte_reader fields{summary.messages}; !fields.rest().empty();) {
     const stream_seq sequence = next + static_cast<uint32_t>(fields.number());
     const uint64_t offset = end + static_cast<uint32_t>(fields.number());
@@ -19,13 +19,20 @@ void index_builder::add(const std::shared_ptr<segment>& in, segment_summary& sum
     const auto lead = static_cast<uint32_t>(fields.number());
     next = sequence + 1;
     end = offset + size / 2;
-    if (!in->index.reaches(sequence) || next > summary.marks.next
+    if (!in.index.reaches(sequence) || next > summary.marks.next
         || offset >= segment_index::max_offset || end > summary.end)
       break;
-    index_.add_slot(sequence, offset, size / 2, size % 2 != 0);
-    if (lead != 0) in->index.lead(in->index.slots() - 1, sequence + lead);
+    in.index.push(sequence, offset, size / 2, size % 2 != 0);
+    sums = {sums.count + 1, sums.bytes + size / 2, sums.with_headers + size % 2};
+    if (lead != 0) in.index.lead(in.index.slots() - 1, sequence + lead);
   }
-  in->index.seal();
+  in.index.seal();
+  index_.count_in(in, sums);
+}
+
+void index_builder::add(const std::shared_ptr<segment>& in, segment_summary& summary) {
+  index_.segments.push_back(in);
+  fill_slots(*in, summary);
   in->last_time = summary.newest;
   index_.marks.next = summary.marks.next;
   index_.marks.last_time = summary.marks.last_time;
@@ -48,11 +55,8 @@ void index_builder::finish(stream_seq live) {
 
 void index_builder::merge_subjects() {
   subject_table::appender table{index_.subjects_, index_.marks.live};
-  std::string subject;
   for (subject_merge merge{std::move(cursors_)}; merge.front() != nullptr;) {
-    const size_t size = merge.front()->subject.size();
-    if (subject.size() < size) subject.resize(size);
-    merge.front()->subject.copy(subject.data(), size);
+    table.name(merge.front()->subject);
     message_index::entry all = merge.front()->entry;
     segment* last_in = merge.front()->in;
     bool counts_removed = merge.front()->has_removals;
@@ -67,7 +71,7 @@ void index_builder::merge_subjects() {
       counts_removed = counts_removed || more.has_removals;
     }
     if (counts_removed) index_.recount(all);
-    if (all.messages > 0) table.add({subject.data(), size}, all);
+    if (all.messages > 0) table.add(all);
   }
 }
 

@@ -24,6 +24,7 @@ public:
   void finish(stream_seq live);
 
 private:
+  void fill_slots(segment& in, const segment_summary& summary);
   void merge_subjects();
 
   message_index& index_;

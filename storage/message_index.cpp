@@ -10,10 +10,10 @@
 
 namespace troupe::storage {
 
-uint64_t message_index::accounted(size_t record_size, bool has_headers) const {
-  const uint64_t texts = record_size - format::record_bytes;
-  if (kind_ == medium::memory) return texts + 16;
-  return texts + 30 + (has_headers ? 4 : 0);
+uint64_t message_index::accounted(const record_sums& records) const {
+  const uint64_t texts = records.bytes - records.count * format::record_bytes;
+  if (kind_ == medium::memory) return texts + 16 * records.count;
+  return texts + 30 * records.count + 4 * records.with_headers;
 }
 
 uint64_t message_index::accounted(const spot& at) const {
@@ -69,23 +69,22 @@ stream_seq message_index::next_of_subject(stream_seq sequence) const {
   return at ? at.in->index.next_of_subject(at.slot) : stream_seq{};
 }
 
-[[gnu::flatten]] void message_index::add_slot(stream_seq sequence, uint64_t offset,
-                                              size_t record_size, bool has_headers) {
-  segment& in = *segments.back();
-  const uint64_t size =
-      accounted(record_size - (in.has_encrypted_records() ? seal_bytes : 0), has_headers);
-  in.index.push(sequence, offset, record_size, has_headers);
-  ++in.messages;
+void message_index::count_in(segment& in, const record_sums& records) {
+  const uint64_t seals = in.has_encrypted_records() ? records.count * seal_bytes : 0;
+  const uint64_t size = accounted({records.count, records.bytes - seals, records.with_headers});
+  in.messages += records.count;
   in.bytes += size;
   in.record_bytes += size;
-  in.live_record_bytes += record_size;
-  ++messages_;
+  in.live_record_bytes += records.bytes;
+  messages_ += records.count;
   bytes_ += size;
 }
 
 void message_index::add(const message_view& message, uint64_t offset, size_t record_size) {
-  add_slot(message.sequence, offset, record_size, !message.headers.empty());
   segment& in = *segments.back();
+  const bool has_headers = !message.headers.empty();
+  in.index.push(message.sequence, offset, record_size, has_headers);
+  count_in(in, {1, record_size, has_headers ? 1U : 0U});
   in.last_time = std::max(in.last_time, message.time);
   marks.next = message.sequence + 1;
   marks.last_time = message.time;

@@ -90,7 +90,9 @@ public:
   void drop_ghosts();
 
   /// What a record counts.
-  uint64_t accounted(size_t record_size, bool has_headers) const;
+  uint64_t accounted(size_t record_size, bool has_headers) const {
+    return accounted({1, record_size, has_headers ? 1U : 0U});
+  }
   uint64_t accounted(const spot& at) const;
 
 private:
@@ -98,7 +100,12 @@ private:
 
   /// The last one that does not begin behind the sequence, or else the first.
   std::deque<std::shared_ptr<segment>>::const_iterator segment_from(stream_seq sequence) const;
-  void add_slot(stream_seq sequence, uint64_t offset, size_t record_size, bool has_headers);
+  struct record_sums {
+    uint64_t count = 0, bytes = 0, with_headers = 0;
+  };
+  uint64_t accounted(const record_sums& records) const;
+  /// Records that have just got their slots.
+  void count_in(segment& in, const record_sums& records);
   /// Their subjects count them until recount().
   void mark_removed(sequence_range range);
   void find_first();

@@ -30,7 +30,7 @@ void segment_index::add(stream_seq sequence, slot s) {
 }
 
 void segment_index::push(stream_seq sequence, uint64_t offset, size_t size, bool has_headers) {
-  make_room(sequence);
+  if (sequence - first_ != slots_.size()) make_room(sequence);
   if (!slots_.empty()) {
     const uint64_t gap = offset - end_;
     slots_.back().gap = std::min(gap, wide_gap);

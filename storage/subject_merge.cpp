@@ -38,7 +38,11 @@ subject_merge::contestant subject_merge::advance(uint32_t cursor) {
   c.entry.first = c.first + fields.number();
   c.entry.last = c.entry.first + fields.number();
   const size_t size = shared + rest.size();
-  if (!fields.ok() || shared > c.subject.size() || size > UINT16_MAX) return {exhausted, cursor};
+  if (!fields.ok() || shared > c.subject.size() || size > UINT16_MAX) {
+    std::string().swap(c.encoded); // memory that the table can use without a page fault
+    c.at = 0;
+    return {exhausted, cursor};
+  }
   // Zeros follow the subject, for its last column.
   if (c.buffer.size() < size + short_rest) c.buffer.resize(size + short_rest);
   if (rest.size() <= short_rest && fields.rest().size() >= short_rest)
@@ -79,8 +83,14 @@ subject_merge::contestant subject_merge::winner_below(size_t node) {
 [[gnu::flatten]] bool subject_merge::step() {
   const uint64_t of_same = offset_value_code(*front(), front()->subject.size());
   contestant winner = advance(tree_[0].cursor);
-  for (size_t node = (tree_.size() + winner.cursor) / 2; node > 0; node /= 2)
-    winner = play(tree_[node], winner);
+  if (winner.code >= runner_up_) {
+    uint64_t lowest = exhausted;
+    for (size_t node = (tree_.size() + winner.cursor) / 2; node > 0; node /= 2) {
+      winner = play(tree_[node], winner);
+      lowest = std::min(lowest, tree_[node].code);
+    }
+    runner_up_ = winner.cursor == tree_[0].cursor ? lowest : 0;
+  }
   tree_[0] = winner;
   return winner.code == of_same;
 }

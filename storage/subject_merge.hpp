@@ -1,7 +1,8 @@
 // Merges the sorted subjects of segment summaries: a tree of losers with offset-value coding.
 //
 // Each contestant carries a code that says where and how it differs from the subject that beat it,
-// so most matches compare two numbers and no text.
+// so most matches compare two numbers and no text. Subjects that count upwards come in runs from
+// one segment, which need no matches at all.
 //
 // Pure. Safe on any bytes.
 #pragma once
@@ -56,6 +57,8 @@ private:
 
   std::vector<subject_cursor> cursors_;
   std::vector<contestant> tree_; // the winner, then the loser of each match
+  /// The lowest code of those that the winner has beaten; 0 unless it has won twice in a row.
+  uint64_t runner_up_ = 0;
 };
 
 } // namespace troupe::storage

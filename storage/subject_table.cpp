@@ -23,6 +23,17 @@ size_t read_length(const char*& at) {
   return wide;
 }
 
+/// Without a call for the usual length of what a subject does not share.
+void copy_bytes(char* to, std::string_view bytes) {
+  const size_t n = bytes.size();
+  if (n >= 8 && n <= 16) {
+    std::memcpy(to, bytes.data(), 8);
+    std::memcpy(to + n - 8, bytes.data() + n - 8, 8);
+  } else if (n > 0) {
+    std::memcpy(to, bytes.data(), n);
+  }
+}
+
 /// Cheap: only chooses a place among the recent ones.
 size_t place_of(std::string_view subject) {
   uint64_t end = 0;
@@ -50,31 +61,41 @@ size_t common_bytes(std::string_view a, std::string_view b) {
   return i;
 }
 
-[[gnu::flatten]] void subject_table::appender::add(std::string_view subject, const entry& e) {
-  size_t shared = common_bytes(last_, subject);
+[[gnu::flatten]] void subject_table::appender::name(std::string_view subject) {
+  const size_t shared = common_bytes(subject_, subject);
   const bool is_greater =
       shared < subject.size()
-      && (shared == last_.size()
-          || static_cast<uint8_t>(subject[shared]) > static_cast<uint8_t>(last_[shared]));
-  if (table_.size_ > 0 && !is_greater) return;
-  if (last_.size() != subject.size()) last_.resize(subject.size());
-  subject.copy(last_.data(), subject.size());
-  leaf* in = &table_.levels_.back().leaves.back();
-  if (in->used > 0 && in->used + item_bytes(shared, subject.size() - shared) > leaf_bytes) {
-    const std::string_view separator = subject.substr(0, std::exchange(shared, 0) + 1);
-    if (table_.levels_.back().leaves.size() == level_leaves) {
-      table_.levels_.emplace_back();
-      table_.firsts_.emplace_back(separator);
-    }
-    table_.levels_.back().heads.emplace_back(separator);
-    in = &table_.levels_.back().leaves.emplace_back();
-    resize(*in, leaf_bytes);
+      && (shared == subject_.size()
+          || static_cast<uint8_t>(subject[shared]) > static_cast<uint8_t>(subject_[shared]));
+  is_named_ = is_greater || subject_.data() == nullptr; // or the first
+  if (!is_named_) return;
+  if (buffer_.size() < subject.size()) buffer_.resize(subject.size());
+  copy_bytes(&buffer_[shared], subject.substr(shared));
+  subject_ = {buffer_.data(), subject.size()};
+  shared_ = std::min(shared_, shared);
+}
+
+[[gnu::noinline]] void subject_table::appender::begin_leaf() {
+  const std::string_view separator = subject_.substr(0, std::exchange(shared_, 0) + 1);
+  if (table_.levels_.back().leaves.size() == level_leaves) {
+    table_.levels_.emplace_back();
+    table_.firsts_.emplace_back(separator);
   }
-  const size_t used = in->used + item_bytes(shared, subject.size() - shared);
-  if (used > in->capacity) resize(*in, used);
-  table_.store(put_item(in->data + in->used, shared, subject.substr(shared)), e);
-  in->used = static_cast<uint32_t>(used);
+  table_.levels_.back().heads.emplace_back(separator);
+  leaf_ = &table_.levels_.back().leaves.emplace_back();
+  resize(*leaf_, leaf_bytes);
+}
+
+[[gnu::flatten]] void subject_table::appender::add(const entry& e) {
+  if (!std::exchange(is_named_, false)) return;
+  const auto end = [this] { return leaf_->used + item_bytes(shared_, subject_.size() - shared_); };
+  if (end() > leaf_bytes && leaf_->used > 0) begin_leaf();
+  const size_t used = end();
+  if (used > leaf_->capacity) resize(*leaf_, used);
+  const size_t shared = std::exchange(shared_, subject_.size());
+  char* const at = leaf_->data + std::exchange(leaf_->used, static_cast<uint32_t>(used));
   ++table_.size_;
+  table_.store(put_item(at, shared, subject_.substr(shared)), e);
 }
 
 subject_table::subject_table() { clear(); }
@@ -120,7 +141,7 @@ subject_table::item subject_table::read_item(const leaf& l, size_t at) {
 /// Returns where the state goes.
 char* subject_table::put_item(char* to, size_t shared, std::string_view rest) {
   to = put_length(put_length(to, shared), rest.size());
-  if (!rest.empty()) std::memcpy(to, rest.data(), rest.size());
+  copy_bytes(to, rest);
   return to + rest.size();
 }
 

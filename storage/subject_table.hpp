@@ -24,6 +24,8 @@ namespace troupe::storage {
 size_t common_bytes(std::string_view a, std::string_view b);
 
 class subject_table {
+  struct leaf;
+
 public:
   struct entry {
     uint32_t messages = 0;
@@ -57,11 +59,19 @@ public:
   public:
     /// No entry begins before `origin`.
     appender(subject_table& table, stream_seq origin) : table_(table) { table.origin_ = origin; }
-    void add(std::string_view subject, const entry& e);
+    /// The subject of the next add(), which need not come.
+    void name(std::string_view subject);
+    void add(const entry& e);
 
   private:
+    void begin_leaf();
+
     subject_table& table_;
-    std::string last_;
+    leaf* leaf_ = &table_.levels_.back().leaves.back();
+    std::string buffer_;
+    std::string_view subject_; // in the buffer
+    size_t shared_ = 0;        // with the last one that was added
+    bool is_named_ = false;
   };
 
 private:
