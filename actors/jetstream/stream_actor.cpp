@@ -14,10 +14,6 @@ using namespace std::chrono_literals;
 
 /// Publishers are held back while more than this waits for the disk, until it is a quarter.
 constexpr std::uint64_t hold_bytes = 8 << 20;
-/// For all consumers of the stream in one turn, so that readers cannot starve publishers.
-constexpr std::int64_t turn_budget = 1024 * consumer_core::cost_of_message;
-/// A few consumers can keep up with a flood of messages. Many cannot, and then leave it more time.
-constexpr std::size_t few_consumers = 4, busy_messages = 256;
 constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
 /// Mirrors share the direct gets of their origin.
 constexpr std::string_view direct_get_queue = "_sys_";
@@ -325,12 +321,15 @@ void stream_actor::advance_sources(std::int64_t now) {
 
 void stream_actor::run_consumers(std::int64_t now) {
   if (!supervisor_.has_work()) return;
-  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) {
-    const bool is_contended =
-        waiting_messages_ > busy_messages && supervisor_.ready() > few_consumers;
-    budget_ = is_contended ? turn_budget / 4 : turn_budget;
-  }
+  const nanos began = steady_now();
+  const std::int64_t granted =
+      share_.budget({value(core_->store().totals().last), consumers_->wanted_messages(),
+                     waiting_messages_, supervisor_.ready()},
+                    began);
+  if (granted == 0) return alarm_.not_after(share_.resumes_at());
+  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) budget_ = granted;
   supervisor_.run(*consumers_, budget_, now);
+  share_.delivered(began, steady_now());
   commits_->touch_log(home().now());
   setup_.manager->set_consumers(consumers_->public_count());
   if (supervisor_.has_work()) turns_.next_turn();

@@ -17,6 +17,7 @@
 
 #include "actors/jetstream/commit_core.hpp"
 #include "actors/jetstream/consumer/consumer_supervisor.hpp"
+#include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/request_server.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "actors/jetstream/stream_files.hpp"
@@ -99,6 +100,7 @@ private:
   stream_seq announced_{};        // the consumers know that it is committed
   std::int64_t budget_ = 0;       // for deliveries ...
   std::uint64_t budget_turn_ = 0; // ... in this turn
+  delivery_share share_;
   nanos compact_at_{}, compact_not_before_{}, reopen_at_ = nanos::max();
   bool was_full_ = false;
   struct {

@@ -5,6 +5,7 @@
 
 #include "actors/jetstream/commit_core.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
+#include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/source/source_core.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "storage/memory_file_system.hpp"
@@ -232,6 +233,62 @@ TEST_CASE("consumer: counts and deliveries agree with a model under random remov
       REQUIRE(b.c().info(b.now).num_ack_pending == std::ssize(pending));
     }
   }
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: those with the same filters count together") {
+  publish(), publish();
+  consumer_core& behind = set->create("behind", {}, stream_seq{1});
+  consumer_core& ahead = set->create("ahead", {}, stream_seq{6});
+  create();
+  const auto left = [&] {
+    return numbers{behind.cursor().remaining(), ahead.cursor().remaining(),
+                   c().cursor().remaining()};
+  };
+  int wakes = 0;
+  c().wake_by([&wakes] { ++wakes; });
+  for (int n = 0; n < 6; ++n)
+    publish("b");
+  CHECK(left() == numbers{8, 3, 8});
+  CHECK(wakes == 0);
+  CHECK(set->wanted_messages() == 18);
+
+  CHECK(pull("8").size() == 8);
+  wakes = 0;
+  publish(), publish("b");
+  CHECK(wakes == 1);
+  CHECK(left() == numbers{10, 5, 2});
+
+  consumer_config filtered = behind.config();
+  filtered.filter_subjects = {"a"};
+  set->update(behind, filtered);
+  publish(), publish("b"), publish("b");
+  CHECK(left() == numbers{4, 8, 5});
+}
+
+TEST_CASE("consumer: deliveries pause only in a flood that they cannot keep up with") {
+  // In per cent of a second, for consumers that always have work.
+  const auto time_for = [](uint64_t messages_per_ms, uint64_t takers, size_t ready) {
+    delivery_share share;
+    const std::chrono::microseconds slice{250};
+    int slices = 0;
+    for (std::chrono::nanoseconds now = 0s; now < 2s;) {
+      const uint64_t appended = messages_per_ms * static_cast<uint64_t>(now / 1ms);
+      if (share.budget({appended, appended * takers, 0, ready}, now) == 0) {
+        now = std::chrono::ceil<std::chrono::milliseconds>(share.resumes_at());
+        continue;
+      }
+      slices += now >= 1s ? 1 : 0;
+      share.delivered(now, now + slice);
+      now += slice;
+    }
+    return slices * slice / 10ms;
+  };
+  CHECK(time_for(500, 100, 100) == 12);
+  CHECK(time_for(500, 10, 10) == 100);
+  CHECK(time_for(5000, 4, 4) == 100);
+  CHECK(time_for(500, 1, 100) == 100);      // each has its own subjects
+  CHECK(time_for(500, 1000, 5) == 100);     // most are not in use
+  CHECK(time_for(10, 10000, 10000) == 100); // the publishers need little
 }
 
 TEST_CASE("pending table: a million messages, acknowledged out of order") {

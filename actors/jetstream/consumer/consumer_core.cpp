@@ -262,10 +262,12 @@ void consumer_core::on_deleted(std::int64_t now) {
 
 // The stream.
 
-void consumer_core::on_append(stream_seq seq) {
+bool consumer_core::on_append(stream_seq seq) {
   cursor_.on_append(seq);
+  const bool has_thresholds = config_.priority == priority_policy::overflow;
   // With more messages left, it is awake or waits for something else.
-  if (cursor_.remaining() == 1 || config_.priority == priority_policy::overflow) wake();
+  if (cursor_.remaining() == 1 || has_thresholds) wake();
+  return has_thresholds;
 }
 
 void consumer_core::on_remove(stream_seq seq, bool advise, std::int64_t now) {

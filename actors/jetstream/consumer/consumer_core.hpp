@@ -99,7 +99,9 @@ public:
 
   // The stream. Calls about one message come for matching subjects only.
 
-  void on_append(stream_seq seq);
+  void count_by(std::shared_ptr<append_count> appends) { cursor_.count_by(std::move(appends)); }
+  /// As message_cursor::on_append(). True if it has to hear of the next one in any case.
+  bool on_append(stream_seq seq);
   /// `advise`: a pending message is reported as terminated.
   void on_remove(stream_seq seq, bool advise, std::int64_t now);
   void on_remove_before(stream_seq seq);

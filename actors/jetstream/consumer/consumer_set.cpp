@@ -22,7 +22,7 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
                                  stream.store().totals().last} {
   stream_.store().observe(this);
   stream_.set_interest([this](std::string_view subject) {
-    return !offline_.empty() || !by_filter_.match(subject).empty();
+    return !offline_.empty() || by_filter_.any_of(subject, [](consumer_core*) { return true; });
   });
 }
 
@@ -58,14 +58,14 @@ consumer_core& consumer_set::add(consumer_config&& config, const storage::stored
   consumer_core& added =
       consumers_.try_emplace(from.name, host_, log, std::move(config), from, now_).first->second;
   if (added.config().direct) ++direct_;
-  by_filter_.add(added.cursor().filters(), &added);
+  by_filter_.add(added);
   listener_.on_added(added);
   return added;
 }
 
 void consumer_set::erase(consumer_core& consumer) {
   listener_.on_removed(consumer);
-  by_filter_.remove(consumer.cursor().filters(), &consumer);
+  by_filter_.remove(consumer);
   if (consumer.config().direct) --direct_;
   consumers_.erase(consumers_.find(consumer.name()));
 }
@@ -97,9 +97,9 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
 
 void consumer_set::update(consumer_core& consumer, consumer_config config) {
   if (config.filters() != consumer.config().filters()) sweep();
-  by_filter_.remove(consumer.cursor().filters(), &consumer);
+  by_filter_.remove(consumer);
   consumer.update(std::move(config), now_);
-  by_filter_.add(consumer.cursor().filters(), &consumer);
+  by_filter_.add(consumer);
   listener_.on_updated(consumer);
 }
 
@@ -137,15 +137,15 @@ void consumer_set::end_requests(const status_line& why) {
 // Changes of the store.
 
 void consumer_set::on_append(stream_seq seq, std::string_view subject) {
-  if (consumers_.empty()) return;
-  for (consumer_core* consumer : by_filter_.match(subject))
-    consumer->on_append(seq);
+  if (!consumers_.empty()) by_filter_.on_append(seq, subject);
 }
 
 void consumer_set::on_remove(stream_seq seq, std::string_view subject) {
   if (consumers_.empty()) return;
-  for (consumer_core* consumer : by_filter_.match(subject))
-    consumer->on_remove(seq, !purging_, now_);
+  by_filter_.any_of(subject, [&](consumer_core* one) {
+    one->on_remove(seq, !purging_, now_);
+    return false;
+  });
 }
 
 void consumer_set::before_remove_before(stream_seq seq) {
@@ -189,8 +189,7 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
   const auto message = stream_.store().read(seq);
   if (!message) return message.error().code != errc::unavailable;
   subject_ = message->subject;
-  if (std::ranges::none_of(by_filter_.match(subject_),
-                           [seq](const consumer_core* one) { return one->needs(seq); }))
+  if (!by_filter_.any_of(subject_, [seq](const consumer_core* one) { return one->needs(seq); }))
     stream_.remove_acked(seq, subject_);
   return true;
 }

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
-#include "actors/jetstream/consumer/filter_index.hpp"
+#include "actors/jetstream/consumer/filter_groups.hpp"
 #include "actors/jetstream/stream_core.hpp"
 #include "actors/jetstream/stream_requests.hpp"
 
@@ -55,6 +55,7 @@ public:
   consumer_core* find(std::string_view name);
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
+  std::uint64_t wanted_messages() const { return by_filter_.wanted(); }
   std::vector<storage::stored_consumer> stored() const;
   /// Eight characters that no consumer has as its name.
   std::string unused_name();
@@ -102,7 +103,7 @@ private:
   consumer_host host_;
   by_name<consumer_core> consumers_;
   by_name<offline_consumer> offline_;
-  filter_index<consumer_core> by_filter_;
+  filter_groups by_filter_;
   std::size_t direct_ = 0;
   std::int64_t now_ = 0;
   bool purging_ = false;

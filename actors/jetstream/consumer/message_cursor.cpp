@@ -41,41 +41,46 @@ void message_cursor::seek(stream_seq from, bool last_per_subject) {
   position_ = search_ = from;
   search_is_match_ = false;
   listed_.clear();
-  remaining_ = 0;
   if (!last_per_subject) return count_from_search();
   for_each_match([&](std::string_view, const storage::subject_state& state) {
     if (state.last >= from) listed_.push_back(state.last);
   });
   std::sort(listed_.begin(), listed_.end(), std::greater<>{});
-  remaining_ = listed_.size();
+  set_remaining(listed_.size());
   search_ = std::max(from, store_->totals().last + 1);
+}
+
+void message_cursor::set_remaining(std::uint64_t count) {
+  passed_ = appends_->messages - count;
+  if (count == 0) appends_->is_awaited = true;
 }
 
 void message_cursor::count_from_search() {
   search_is_match_ = false;
-  remaining_ = store_->messages_from(search_);
-  if (takes_all_ || remaining_ == 0) return;
-  remaining_ = 0;
+  const std::uint64_t all = store_->messages_from(search_);
+  if (takes_all_ || all == 0) return set_remaining(all);
+  std::uint64_t count = 0;
   stream_seq first{UINT64_MAX};
   std::vector<std::string> partly;
   for_each_match([&](std::string_view subject, const storage::subject_state& state) {
     if (state.last < search_) return;
     first = std::min(first, state.first);
-    if (state.first >= search_) remaining_ += state.messages;
+    if (state.first >= search_) count += state.messages;
     else partly.emplace_back(subject);
   });
   for (const std::string& subject : partly)
-    remaining_ += store_->messages_from(subject, search_);
-  if (remaining_ > 0) search_ = std::max(search_, first);
+    count += store_->messages_from(subject, search_);
+  set_remaining(count);
+  if (count > 0) search_ = std::max(search_, first);
 }
 
 storage::search_result message_cursor::peek() {
   for (; !listed_.empty(); listed_.pop_back())
     if (store_->contains(listed_.back())) return {search_outcome::found, listed_.back()};
   if (search_is_match_) return {search_outcome::found, search_};
-  const storage::search_result next = remaining_ == 0 ? storage::search_result{} : search();
+  const storage::search_result next = remaining() == 0 ? storage::search_result{} : search();
   if (next.what == search_outcome::none) {
-    remaining_ = 0; // damaged messages are counted, but never found
+    set_remaining(0); // damaged messages are counted, but never found
     position_ = search_ = std::max(search_, store_->totals().last + 1);
     listed_.shrink_to_fit();
   } else {
@@ -93,14 +98,22 @@ storage::search_result message_cursor::search() {
 
 void message_cursor::pass(stream_seq seq) {
   position_ = seq + 1;
-  if (remaining_ > 0) --remaining_;
+  if (remaining() > 0) set_remaining(remaining() - 1);
   if (!listed_.empty()) return listed_.pop_back();
   search_ = position_;
   search_is_match_ = false;
 }
 
+void message_cursor::count_by(std::shared_ptr<append_count> appends) {
+  const std::uint64_t count = remaining();
+  appends_ = std::move(appends);
+  appends_->is_awaited = true;
+  set_remaining(count);
+}
+
 void message_cursor::on_append(stream_seq seq) {
-  if (seq < search_ || remaining_++ > 0) return;
+  if (seq < search_) return set_remaining(remaining() - 1);
+  if (remaining() > 1) return;
   search_ = seq;
   search_is_match_ = true;
 }
@@ -109,7 +122,7 @@ void message_cursor::on_remove(stream_seq seq) {
   if (seq == search_) search_is_match_ = false;
   const bool was_left =
       seq >= search_ || std::binary_search(listed_.begin(), listed_.end(), seq, std::greater<>{});
-  if (was_left && remaining_ > 0) --remaining_;
+  if (was_left && remaining() > 0) set_remaining(remaining() - 1);
 }
 
 void message_cursor::on_remove_before(stream_seq seq) {
@@ -117,7 +130,7 @@ void message_cursor::on_remove_before(stream_seq seq) {
     if (store_->contains(listed_.back())) on_remove(listed_.back());
     listed_.pop_back();
   }
-  if (search_ >= seq || remaining_ == 0) return;
+  if (search_ >= seq || remaining() == 0) return;
   search_ = seq;
   count_from_search();
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,12 @@
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
+
+/// Counts new messages for all cursors with the same filters at once.
+struct append_count {
+  std::uint64_t messages = 0;
+  bool is_awaited = true; // one of them may have none left, and needs its on_append()
+};
 
 class message_cursor {
 public:
@@ -30,13 +37,15 @@ public:
   bool matches(std::string_view subject) const { return takes_all_ || set_.contains(subject); }
   /// Earlier messages have been delivered or passed over.
   stream_seq position() const { return position_; }
-  std::uint64_t remaining() const { return remaining_; }
+  std::uint64_t remaining() const { return appends_->messages - passed_; }
 
   /// The next message; it stays the next one until pass().
   storage::search_result peek();
   void pass(stream_seq seq);
 
-  // Changes of the stream. The first two are called for matching subjects only.
+  // Changes of the stream. The first three are about matching subjects only.
+  void count_by(std::shared_ptr<append_count> appends);
+  /// After the message was counted, if it was awaited.
   void on_append(stream_seq seq);
   void on_remove(stream_seq seq);
   void on_remove_before(stream_seq seq);
@@ -44,6 +53,7 @@ public:
 private:
   template <class F>
   void for_each_match(F&& visit) const;
+  void set_remaining(std::uint64_t count);
   void count_from_search();
   storage::search_result search();
 
@@ -56,7 +66,8 @@ private:
   std::vector<stream_seq> listed_; // of last_per_subject: before search_, the next one last
   stream_seq search_{};            // no unlisted message before it is left
   bool search_is_match_ = false;
-  std::uint64_t remaining_ = 0;
+  std::shared_ptr<append_count> appends_ = std::make_shared<append_count>();
+  std::uint64_t passed_ = 0; // so much of that count is not left; modulo 2^64
 };
 
 } // namespace troupe::jetstream
