@@ -1,8 +1,8 @@
 # Many files are compiled as one unit: most of a file's time goes into its headers and into the
 # templates that all its neighbours instantiate too.
 
-# One size wherever it fits, so that users build what CI has tested: the largest unit needs 3.3 GB.
-# With less memory, that of the preset dev.
+# One size wherever it fits, so that users build what CI has tested: the two largest units need 7 GB
+# together. With less memory, smaller ones, down to those of the preset dev.
 function(troupe_default_unit_size out)
   include(ProcessorCount)
   ProcessorCount(cores)
@@ -17,10 +17,13 @@ function(troupe_default_unit_size out)
     endif()
   endforeach()
   math(EXPR needed "6000 + 750 * ${cores}")
+  math(EXPR plenty "${needed} + 2000")
   if(mebibytes LESS needed)
     set(${out} 8 PARENT_SCOPE)
-  else()
+  elseif(mebibytes LESS plenty)
     set(${out} 128 PARENT_SCOPE)
+  else()
+    set(${out} 512 PARENT_SCOPE)
   endif()
 endfunction()
 
@@ -67,43 +70,85 @@ function(troupe_units target name)
   endforeach()
 endfunction()
 
-# A library made of every .cpp below the current folder, includes spelt from the top of the tree
-# ("protocol/bytes.hpp"). The files that ALONE names are part of no unit. COLD has patterns for the
-# start of paths: files that no ordinary message passes through, see TROUPE_COLD_OPTIONS.
+# troupe_library(NAME LINKS ... [ALONE ...] [COLD ...]): a library made of every .cpp below the current
+# folder, includes spelt from the top of the tree ("protocol/bytes.hpp"). The files that ALONE names
+# are part of no unit. COLD has patterns for the start of paths: files that no ordinary message
+# passes through, see TROUPE_COLD_OPTIONS. Sets `library` to the target that compiles them.
+#
+# Where cold code has options of its own, all folders go into one library, troupe_node, and NAME is
+# its alias: they share most of their templates, so two units take a fifth less time than five.
 function(troupe_library name)
   cmake_parse_arguments(arg "" "" "LINKS;ALONE;COLD" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
-  list(FILTER sources EXCLUDE REGEX "^main/|^main\\.cpp$")
-  list(REMOVE_ITEM sources ${arg_ALONE})
+  file(GLOB_RECURSE hot CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+  list(FILTER hot EXCLUDE REGEX "^main/|^main\\.cpp$")
   set(cold)
   foreach(pattern IN LISTS arg_COLD)
-    set(matching ${sources})
+    set(matching ${hot})
     list(FILTER matching INCLUDE REGEX "^(${pattern})")
     if(NOT matching)
       message(FATAL_ERROR "${name}: no source matches \"${pattern}\"; take it out of COLD")
     endif()
     list(APPEND cold ${matching})
-    list(REMOVE_ITEM sources ${matching})
+    list(REMOVE_ITEM hot ${matching})
   endforeach()
-  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  list(TRANSFORM cold PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  add_library(${name} STATIC)
-  troupe_units(${name} unit FILES ${sources})
-  troupe_units(${name} cold FILES ${cold} OPTIONS ${TROUPE_COLD_OPTIONS})
-  target_sources(${name} PRIVATE ${arg_ALONE})
-  target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name} PUBLIC ${arg_LINKS} Threads::Threads)
+
+  if(TROUPE_COLD_OPTIONS)
+    set(library troupe_node)
+    add_library(${name} ALIAS troupe_node)
+    list(FILTER arg_LINKS EXCLUDE REGEX "^troupe_")
+  else()
+    set(library ${name})
+    add_library(${name} STATIC)
+  endif()
+  set(library ${library} PARENT_SCOPE)
+  target_include_directories(${library} PUBLIC ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${library} PUBLIC ${arg_LINKS} Threads::Threads)
+
+  foreach(file IN LISTS arg_ALONE)
+    if(file IN_LIST cold)
+      set_property(SOURCE ${file} TARGET_DIRECTORY ${library} APPEND PROPERTY COMPILE_OPTIONS ${TROUPE_COLD_OPTIONS})
+    endif()
+  endforeach()
+  list(REMOVE_ITEM hot ${arg_ALONE})
+  list(REMOVE_ITEM cold ${arg_ALONE})
+  foreach(kind hot cold arg_ALONE)
+    list(TRANSFORM ${kind} PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  endforeach()
+  set_property(TARGET ${library} APPEND PROPERTY hot_files ${hot})
+  set_property(TARGET ${library} APPEND PROPERTY cold_files ${cold})
+  set_property(TARGET ${library} APPEND PROPERTY lone_files ${arg_ALONE})
+  if(NOT TROUPE_COLD_OPTIONS)
+    troupe_compile_library(${name})
+  endif()
 endfunction()
 
+# The hot units come first in the archive: see troupe_prefer_libraries.
+function(troupe_compile_library library)
+  foreach(kind hot cold lone)
+    get_property(${kind} TARGET ${library} PROPERTY ${kind}_files)
+  endforeach()
+  if(NOT TROUPE_COLD_OPTIONS AND NOT library STREQUAL troupe_actors) # two halves keep two cores busy
+    list(APPEND hot ${cold})
+    list(SORT hot)
+    set(cold)
+  endif()
+  troupe_units(${library} unit FILES ${hot})
+  troupe_units(${library} cold FILES ${cold} OPTIONS ${TROUPE_COLD_OPTIONS})
+  target_sources(${library} PRIVATE ${lone})
+endfunction()
+
+if(TROUPE_COLD_OPTIONS)
+  add_library(troupe_node STATIC)
+  cmake_language(DEFER CALL troupe_compile_library troupe_node)
+endif()
+
 # Of the copies of an inline function, mold and lld keep the first on their command line. That has to
-# be the best optimized: a library's, and not that of a test or of cold code further up.
+# be the best optimized: a library's, and not that of a test or of cold code.
 function(troupe_prefer_libraries target library)
   get_target_property(below ${library} LINK_LIBRARIES)
   list(FILTER below INCLUDE REGEX "^troupe_")
   foreach(one IN LISTS below)
     troupe_prefer_libraries(${target} ${one})
   endforeach()
-  if(NOT library STREQUAL troupe_config)  # all cold, and below the actors
-    target_link_options(${target} PRIVATE $<TARGET_FILE:${library}>)
-  endif()
+  target_link_options(${target} PRIVATE $<TARGET_FILE:${library}>)
 endfunction()

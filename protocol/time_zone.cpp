@@ -32,7 +32,7 @@ private:
   std::string_view data_;
 };
 
-struct counts {
+struct zone_counts {
   char version = 0;
   size_t is_utc = 0, is_standard = 0, leaps = 0, changes = 0, types = 0, text = 0;
 
@@ -41,9 +41,9 @@ struct counts {
   }
 };
 
-std::optional<counts> read_zone_header(bytes& in) {
+std::optional<zone_counts> read_zone_header(bytes& in) {
   if (!in.has(zone_header_bytes) || !in.rest().starts_with("TZif")) return {};
-  counts c;
+  zone_counts c;
   c.version = in.rest()[4];
   in.skip(20);
   for (size_t* field : {&c.is_utc, &c.is_standard, &c.leaps, &c.changes, &c.types, &c.text}) {

@@ -94,7 +94,7 @@ std::string value_text(const option_row& row, const server_options& o) {
   return "[...]";
 }
 
-error refusal(const std::string& field, const std::string& old_text, const std::string& new_text) {
+error refuse_change(const std::string& field, const std::string& old_text, const std::string& new_text) {
   return {errc::malformed,
           "config reload not supported for " + field + ": old=" + old_text + ", new=" + new_text};
 }
@@ -213,14 +213,14 @@ void keep_random_ports(const server_options& current, server_options& next) {
 /// The port for other servers and the cluster's name stay; the rest of such a block is live.
 template <class Block>
 result<void> check_link_port(const std::string& kind, const Block& before, const Block& after) {
-  if (before.host != after.host) return refusal(kind + " host", before.host, after.host);
+  if (before.host != after.host) return refuse_change(kind + " host", before.host, after.host);
   if (before.port != after.port)
-    return refusal(kind + " port", std::to_string(before.port), std::to_string(after.port));
+    return refuse_change(kind + " port", std::to_string(before.port), std::to_string(after.port));
   if constexpr (requires { before.name; })
-    if (before.name != after.name) return refusal(kind + " name", before.name, after.name);
+    if (before.name != after.name) return refuse_change(kind + " name", before.name, after.name);
   // The other servers of the cluster hear this address only when a route is made.
   if (kind == "gateway" && before.advertise != after.advertise)
-    return refusal("gateway advertise", before.advertise, after.advertise);
+    return refuse_change("gateway advertise", before.advertise, after.advertise);
   if (!after.advertise.empty())
     if (auto good = config::parse_advertise(after.advertise); !good)
       return error{errc::malformed, "invalid " + field_name(kind) + ".Advertise value of " + after.advertise
@@ -243,7 +243,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
     if (b.*limit < 0) return refuse("jetstream max memory and max store");
     if (b.*limit < a.*limit) return refuse("decreasing jetstream max memory and store");
   }
-  if (a.domain != b.domain) return refusal("JetStreamDomain", a.domain, b.domain);
+  if (a.domain != b.domain) return refuse_change("JetStreamDomain", a.domain, b.domain);
   const std::pair<const char*, bool> fixed[] = {
     {"sync_interval", a.sync_interval != b.sync_interval},
     {"strict", a.strict != b.strict},
@@ -269,11 +269,11 @@ result<void> check_special(const option_row& row, const server_options& before,
     const auto& users = after.authorization.users;
     const bool still_there = std::any_of(users.begin(), users.end(),
                                          [&](auto& user) { return user.name == gone || user.nkey == gone; });
-    if (!gone.empty() && (still_there || !now.empty())) return refusal("NoAuthUser", gone, now);
+    if (!gone.empty() && (still_there || !now.empty())) return refuse_change("NoAuthUser", gone, now);
   }
   // A listener moves, but is neither opened nor closed for good.
   if (name == "websocket" && (before.websocket.port == 0) != (after.websocket.port == 0))
-    return refusal("Websocket", value_text(row, before), value_text(row, after));
+    return refuse_change("Websocket", value_text(row, before), value_text(row, after));
   if (name == "jetstream" || name == "store_dir") return check_jetstream(before, after);
   if (name == "cluster") return check_link_port("cluster", before.cluster, after.cluster);
   if (name == "gateway") return check_link_port("gateway", before.gateway, after.gateway);
@@ -328,7 +328,7 @@ result<reload_plan> plan_reload(const server_options& current, server_options ne
   for (const config::option_change& change : config::diff(current, next)) {
     const option_row& row = *change.row;
     if (!change.live)
-      return refusal(field_name(row.name()), value_text(row, current), value_text(row, next));
+      return refuse_change(field_name(row.name()), value_text(row, current), value_text(row, next));
     if (auto ok = check_special(row, current, next); !ok) return ok.error();
     add_lines(row, current, next, plan.lines);
     mark(plan, row.name());

@@ -6,6 +6,7 @@
 
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/limits.hpp"
 #include "protocol/service_url.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -13,7 +14,6 @@ namespace troupe {
 namespace {
 
 constexpr size_t max_info_bytes = 8 * 1024;
-constexpr int64_t no_limit = -1;
 
 std::string quoted(std::string_view text) { return "\"" + std::string(text) + "\""; }
 
