@@ -71,6 +71,13 @@ class Banner(unittest.TestCase):
 
 
 class Startup(unittest.TestCase):
+    def test_takes_no_library_from_the_current_folder(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            with open(os.path.join(folder, "libz.so.1"), "wb") as f:
+                f.write(b"no library")
+            done = run_binary("-v", cwd=folder)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_listens_soon(self):
         """50 ms for a release build, the best of seven starts; another build may be on a busy machine."""
         spans = []
