@@ -50,6 +50,9 @@ class Browser:
         flags = ["--headless=new", "--remote-debugging-pipe", "--disable-gpu", "--disable-dev-shm-usage",
                  "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
                  "--disable-extensions", "--no-proxy-server", f"--window-size={width},{height}",
+                 # The browser's own pages and a spare process take two fifths of its start.
+                 "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,InitialWebUI,"
+                 "WebUIReloadButton,SpareRendererForSitePerProcess",
                  f"--user-data-dir={self.dir}", "about:blank"]
         if os.geteuid() == 0:
             flags.insert(0, "--no-sandbox")
