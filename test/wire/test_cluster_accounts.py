@@ -59,7 +59,7 @@ class Accounts(ClusterCase):
             guest.send("SUB inbox 7\r\n").fence()
 
             def asked(owner: RawClient = owner, guest: RawClient = guest) -> list[bytes]:
-                guest.send("PUB please inbox 2\r\nhi\r\n").fence()
+                guest.send("PUB please inbox 2\r\nhi\r\n").read_to_fence()  # "nobody is there", until the interest has come
                 return [op for op in owner.read_to_fence() if op.startswith((b"MSG ask.it", b"HMSG ask.it"))]
 
             request = wait_until(asked, "the question")[-1]
