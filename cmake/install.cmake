@@ -5,7 +5,8 @@
 set(private lib/troupe) # what the server finds beside itself
 
 # RPATH and not RUNPATH, so that the libraries find each other there too.
-# In the build folder too: there CMake would keep room for it by empty entries, which mean the current folder.
+# The build folder gets the same RPATH. CMake would otherwise pad it with empty entries, and the loader reads
+# those as the current folder.
 set_target_properties(troupe PROPERTIES INSTALL_RPATH "$ORIGIN/../${private}" BUILD_WITH_INSTALL_RPATH ON)
 target_link_options(troupe PRIVATE -Wl,--disable-new-dtags)
 add_dependencies(troupe troupe_manual_pages)

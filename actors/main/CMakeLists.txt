@@ -11,7 +11,7 @@ add_executable(troupe ${commit_source})
 # Every allocation and every lock passes through these.
 set(hooks ${CMAKE_CURRENT_SOURCE_DIR}/allocation_hooks.cpp ${CMAKE_CURRENT_SOURCE_DIR}/lock_hooks.cpp)
 list(REMOVE_ITEM main_sources ${hooks})
-# A target of their own, or they would wait for the manual pages, and those for the libraries.
+# A separate target, so that these files compile beside the libraries: `troupe` waits for the manual pages.
 add_library(troupe_main OBJECT)
 target_link_libraries(troupe_main PRIVATE troupe_http)
 troupe_units(troupe_main hooks FILES ${hooks})
