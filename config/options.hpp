@@ -97,6 +97,7 @@ struct server_options {
 
   // -- limits
   int32_t max_control_line = default_max_control_line_bytes;
+  int32_t max_connect_line = 0; // 0: derived, see connect_line_bound()
   int32_t max_payload = default_max_payload_bytes;
   int64_t max_pending = default_max_pending_bytes;
   int64_t max_connections = default_max_connections; // 0 or less: nobody
@@ -127,7 +128,8 @@ struct server_options {
   std::string no_auth_user;
   bool no_auth_user_is_ours = false; // not of the file: only the system account is defined
   std::string system_account;
-  bool no_system_account = false;
+  bool no_system_account = false;          // only suppresses the default, $SYS
+  std::vector<std::string> allowed_algorithms; // as protocol/auth/algorithms.hpp spells them; empty: all
   std::vector<account_options> accounts;   // in the order of their names; without $G unless named
   std::vector<subject_mapping> mappings;   // top level: those of $G
   std::vector<std::string> trusted_proxies; // public keys "U..."
@@ -163,5 +165,13 @@ struct server_options {
 
   bool operator==(const server_options&) const = default;
 };
+
+/// The name of the system account; empty: there is none.
+inline std::string system_account_of(const server_options& o) {
+  return o.system_account.empty() && !o.no_system_account ? default_system_account : o.system_account;
+}
+
+/// Bytes of a client's longest CONNECT: `max_connect_line`, or else what its logins need.
+int32_t connect_line_bound(const server_options& options);
 
 } // namespace troupe::config

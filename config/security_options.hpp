@@ -71,6 +71,7 @@ enum class ocsp_mode : uint8_t { off, automatic, always, must, never };
 struct ocsp_options {
   ocsp_mode mode = ocsp_mode::off;
   std::vector<std::string> urls;  // instead of those of the certificate
+  nanoseconds allowed_clockskew = 30s;  // how far a staple's ThisUpdate may be ahead
   bool operator==(const ocsp_options&) const = default;
 };
 

@@ -31,6 +31,7 @@ namespace troupe::cluster {
 
 struct route_settings : links::socket_settings {
   uint32_t max_control_line = default_max_control_line_bytes;
+  uint32_t max_connect_line = 0; // 0: as other lines
   nanos handshake_timeout = std::chrono::seconds(2); // of CONNECT and INFO
   nanos ping_interval = std::chrono::seconds(30);
   int64_t ping_max = 2;

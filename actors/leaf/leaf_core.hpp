@@ -32,6 +32,7 @@ using nanos = std::chrono::nanoseconds;
 
 struct leaf_settings {
   uint32_t max_control_line = default_max_control_line_bytes;
+  uint32_t max_connect_line = 0; // 0: as other lines
   nanos first_info_timeout = std::chrono::seconds(1);
   nanos login_timeout = std::chrono::seconds(2);
   nanos ping_interval = std::chrono::minutes(2);

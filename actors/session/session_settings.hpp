@@ -15,6 +15,7 @@ enum class listener_kind : uint8_t { client, websocket };
 
 struct session_settings {
   uint32_t max_control_line = default_max_control_line_bytes;
+  uint32_t max_connect_line = 0;  // 0: as max_control_line
   int64_t max_payload = default_max_payload_bytes;
   int64_t max_pending = default_max_pending_bytes;
   int64_t max_subscriptions = 0;  // per connection, 0: no limit

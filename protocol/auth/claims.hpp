@@ -32,6 +32,7 @@ struct claims_data {
   std::string name;
   int64_t not_before = 0;
   std::string subject; // public key
+  bool legacy_algorithm = false; // the token's header says "ed25519", not "ed25519-nkey"
 };
 
 using claim_strings = std::vector<std::string>;

@@ -76,6 +76,8 @@ struct parser_limits {
   int64_t max_payload = 1024 * 1024;
   /// Whether HPUB is allowed (server and CONNECT agree on headers).
   bool headers = true;
+  /// Bound of CONNECT's argument instead; 0: as of other lines. Servers never get less than that.
+  uint32_t max_connect_line = 0;
 };
 
 /// Reads one operation from the front of `in` into `out` (every field is set that its kind uses).

@@ -105,6 +105,8 @@ struct peer_parser_limits {
   bool origin_in_unsubscribe = true;
   /// Of a leaf connection: no origin, and LMSG has no size of headers.
   bool leaf_lines = false;
+  /// Bound of CONNECT's argument, if that is more than other lines may have.
+  uint32_t max_connect_line = 0;
 };
 
 /// Reads one operation from the front of `in` into `out` (every field is set that its kind uses).
