@@ -13,7 +13,7 @@ troupe_library(troupe_actors LINKS troupe_storage troupe_config troupe_protocol 
        "auth/(account_|c|operator_|signature|token_|url_|zone_)"
        "cluster/(cluster_|dial_|link_|peer_|route_(dialer|identity|role)|topology_)"
        "gateway/(gateway_(actor|report)|mesh_)"
-       "jetstream/(account_share|backup/|manager|node_|opened_|zone_|stream_(catalog|files|registry|spawn|supervisor))"
+       "jetstream/(backup/|manager/|stream/(opened_|zone_|stream_(files|spawn)))"
        "jetstream/consumer/consumer_(api|events)"
        "leaf/(leaf_(actor|login|opening|registry|remotes|report)|remote_)"
        "links/(link_trace|tls_advice)"

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/jetstream/node_storage.hpp"
+#include "actors/jetstream/manager/node_storage.hpp"
 #include "config/load.hpp"
 #include "storage/posix_file_system.hpp"
 #include "storage/tools/inspection.hpp"

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "actors/auth/operator_accounts.hpp"
-#include "actors/jetstream/manager.hpp"
+#include "actors/jetstream/manager/manager.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/feature_flags.hpp"

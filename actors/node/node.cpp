@@ -18,7 +18,7 @@
 #include "actors/auth/callout_core.hpp"
 #include "actors/auth/operator_core.hpp"
 #include "actors/auth/zone_files.hpp"
-#include "actors/jetstream/account_share.hpp"
+#include "actors/jetstream/manager/account_share.hpp"
 #include "actors/node/early_stop.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/node/signal_source.hpp"

@@ -9,7 +9,7 @@
 #include "actors/auth/account_sources.hpp"
 #include "actors/auth/url_source.hpp"
 #include "actors/auth/zone_files.hpp"
-#include "actors/jetstream/account_share.hpp"
+#include "actors/jetstream/manager/account_share.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "actors/jetstream/account_share.hpp"
+#include "actors/jetstream/manager/account_share.hpp"
 #include "actors/node/certificate_change.hpp"
 #include "actors/node/websocket_setup.hpp"
 #include "actors/observe/incidents.hpp"

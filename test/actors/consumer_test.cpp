@@ -3,7 +3,7 @@
 #include <random>
 #include <set>
 
-#include "actors/jetstream/commit_core.hpp"
+#include "actors/jetstream/commit/commit_core.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/source/source_core.hpp"

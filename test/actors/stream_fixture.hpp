@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/stream_intake.hpp"
+#include "actors/jetstream/stream/stream_intake.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 

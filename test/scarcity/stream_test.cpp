@@ -1,7 +1,7 @@
 // The hot paths of a stream allocate for many messages at once, or not at all.
 #include <string>
 
-#include "actors/jetstream/request_queue.hpp"
+#include "actors/jetstream/requests/request_queue.hpp"
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/scarcity/failing_memory.hpp"

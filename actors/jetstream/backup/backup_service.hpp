@@ -13,7 +13,7 @@
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/backup/restore_receiver.hpp"
-#include "actors/jetstream/stream_supervisor.hpp"
+#include "actors/jetstream/manager/stream_supervisor.hpp"
 
 namespace troupe::jetstream {
 

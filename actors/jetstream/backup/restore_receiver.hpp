@@ -8,7 +8,7 @@
 #include <string>
 
 #include "actors/jetstream/backup/transfer_channel.hpp"
-#include "actors/jetstream/stream_supervisor.hpp"
+#include "actors/jetstream/manager/stream_supervisor.hpp"
 
 namespace troupe::jetstream {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/jetstream/ask_streams.hpp"
+#include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/compress/s2.hpp"
 #include "protocol/jetstream/stream_rules.hpp"

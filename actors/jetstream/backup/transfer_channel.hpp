@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/jetstream/api_front.hpp"
+#include "actors/jetstream/api/api_front.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::jetstream {

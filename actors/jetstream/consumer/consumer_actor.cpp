@@ -1,6 +1,6 @@
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 
-#include "actors/jetstream/imported_service.hpp"
+#include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
 #include "protocol/jetstream/ack_subject.hpp"

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
-#include "actors/jetstream/stream_bus.hpp"
+#include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 
 namespace troupe {

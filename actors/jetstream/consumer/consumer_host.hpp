@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "actors/jetstream/stream_port.hpp"
+#include "actors/jetstream/stream/stream_port.hpp"
 #include "protocol/nuid.hpp"
 #include "storage/stream_store.hpp"
 

@@ -14,8 +14,8 @@
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
 #include "actors/jetstream/consumer/filter_groups.hpp"
-#include "actors/jetstream/stream_core.hpp"
-#include "actors/jetstream/stream_requests.hpp"
+#include "actors/jetstream/requests/stream_requests.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
 
 namespace troupe::jetstream {
 

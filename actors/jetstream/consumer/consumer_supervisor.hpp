@@ -14,7 +14,7 @@
 
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
-#include "actors/jetstream/stream_spawn.hpp"
+#include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/reactor/restart_budget.hpp"
 
 namespace troupe::jetstream {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "actors/jetstream/wall_time.hpp"
+#include "actors/jetstream/stream/wall_time.hpp"
 #include "storage/message.hpp"
 
 namespace troupe::jetstream {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "actors/jetstream/wall_time.hpp"
+#include "actors/jetstream/stream/wall_time.hpp"
 
 namespace troupe::jetstream {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "actors/jetstream/stream_port.hpp"
-#include "actors/jetstream/wall_time.hpp"
+#include "actors/jetstream/stream/stream_port.hpp"
+#include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/jetstream/pull_request.hpp"
 
 namespace troupe::jetstream {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/wall_time.hpp"
+#include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/json/reader.hpp"

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/jetstream/stream_intake.hpp"
-#include "actors/jetstream/stream_port.hpp"
+#include "actors/jetstream/stream/stream_intake.hpp"
+#include "actors/jetstream/stream/stream_port.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/source_header.hpp"

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "actors/jetstream/source/source_core.hpp"
-#include "actors/jetstream/wall_time.hpp"
+#include "actors/jetstream/stream/wall_time.hpp"
 #include "storage/consumer_log.hpp"
 
 namespace troupe::jetstream {

@@ -1,0 +1,83 @@
+#include "actors/jetstream/api/api_front.hpp"
+
+#include <chrono>
+#include <future>
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "protocol/jetstream/advisory.hpp"
+
+namespace troupe::jetstream {
+
+api_front::api_front(driver_pool& drivers, client_id id, api_identity identity,
+                     const config::jetstream_options& options)
+    : identity_(std::move(identity)), queue_(options) {
+  for (std::size_t r = 0; r < drivers.size(); ++r)
+    gates_.push_back(
+        std::make_unique<api_gate>(*this, drivers.at(static_cast<reactor_index>(r)), id));
+}
+
+void api_front::at_all_gates(node_phase phase, const std::function<void(api_gate&)>& task) {
+  if (phase == node_phase::starting) {
+    for (const auto& gate : gates_) {
+      gate->home().enter();
+      task(*gate);
+      reactor::leave();
+    }
+    return;
+  }
+  // The future becomes ready when the last holder drops the promise.
+  auto token = std::make_shared<std::promise<void>>();
+  const std::future<void> released = token->get_future();
+  for (const auto& gate : gates_)
+    gate->post([task, token](api_gate& here) mutable {
+      here.hold_until_turn_end(std::move(token));
+      task(here);
+    });
+  token.reset();
+  constexpr std::chrono::seconds patience{30};
+  if (released.wait_for(patience) != std::future_status::ready)
+    log::error("JetStream: a reactor has not answered for {} s", patience.count());
+}
+
+api_gate& api_front::gate_of(const routing::producer_ref& publisher) const {
+  return *gates_[publisher.reactor % gates_.size()];
+}
+
+api_gate& api_front::gate_of(const std::string& account, std::string_view stream) const {
+  return *gates_[std::hash<std::string>{}((account + '\n').append(stream)) % gates_.size()];
+}
+
+bool api_front::submit(api_call call, const api_request_ptr& request) {
+  if (!queue_.enter(call, *request)) return false;
+  to_manager_(request);
+  return true;
+}
+
+void api_front::respond(const api_request_ptr& request, std::string response) const {
+  gate_of(request->producer).post([request, text = std::move(response)](api_gate& gate) {
+    gate.record(request, text);
+    if (request->reply.empty()) return;
+    gate.client().publish(*request->account,
+                          {.subject = request->reply, .reply = {}, .headers = {}, .body = text});
+  });
+}
+
+void api_front::advise(const routing::account_ptr& in, api_advisory advisory) const {
+  api_gate& gate = gate_of(advisory.client.value_or(routing::producer_ref{}));
+  gate.post([in, advisory = std::move(advisory)](api_gate& here) { here.publish(*in, advisory); });
+}
+
+void api_front::advise_out_of_space(const std::string& stream) const {
+  if (!identity_.system_account) return;
+  const auto members = [server = identity_, stream](json_writer& w) {
+    w.member("server", server.server_name);
+    w.member("server_id", server.server_id);
+    w.member("stream", stream);
+    w.member("cluster", server.cluster);
+  };
+  advise(identity_.system_account,
+         {advisory_subject("SERVER.OUT_OF_STORAGE"), "server_out_of_space", members});
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,62 @@
+// The gates of all reactors, as the manager and the backups use them.
+//
+// Thread: any.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/api/api_gate.hpp"
+#include "actors/jetstream/api/api_queue.hpp"
+#include "actors/reactor/driver_pool.hpp"
+
+namespace troupe::jetstream {
+
+struct api_identity {
+  std::string server_name, server_id, cluster, domain;
+  routing::account_ptr system_account; // nullptr: there is none
+};
+
+/// At the start of the node no driver runs yet: the caller enters the reactors instead of asking
+/// them.
+enum class node_phase : std::uint8_t { starting, running };
+
+class api_front : public std::enable_shared_from_this<api_front> {
+public:
+  api_front(driver_pool& drivers, client_id id, api_identity identity,
+            const config::jetstream_options& options);
+
+  /// Before the first gate subscribes. The manager calls `queue().leave` for each request.
+  void connect(std::function<void(const api_request_ptr&)> to_manager) {
+    to_manager_ = std::move(to_manager);
+  }
+  /// Runs `task` at every gate and waits until the changed interest has left. Not on a reactor.
+  void at_all_gates(node_phase phase, const std::function<void(api_gate&)>& task);
+
+  api_gate& gate_of(const routing::producer_ref& publisher) const;
+  /// Its reactor is the home of the stream.
+  api_gate& gate_of(const std::string& account, std::string_view stream) const;
+
+  /// Passes a request to the manager. False: too many wait.
+  bool submit(api_call call, const api_request_ptr& request);
+  /// Counts, publishes and audits the response.
+  void respond(const api_request_ptr& request, std::string response) const;
+  void advise(const routing::account_ptr& in, api_advisory advisory) const;
+  void advise_out_of_space(const std::string& stream) const;
+
+  const api_identity& identity() const { return identity_; }
+  api_queue& queue() { return queue_; }
+  api_counters& counters() { return counters_; }
+
+private:
+  api_identity identity_;
+  api_queue queue_;
+  api_counters counters_;
+  std::function<void(const api_request_ptr&)> to_manager_;
+  std::vector<std::unique_ptr<api_gate>> gates_; // by reactor
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,224 @@
+#include "actors/jetstream/api/api_gate.hpp"
+
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/stream/imported_service.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/advisory.hpp"
+#include "protocol/json/syntax.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// Disjoint, and none matches CONSUMER.MSG.NEXT.<stream>.<consumer> or DIRECT.GET.<stream>.
+constexpr std::array<std::string_view, 9> gate_filters{"$JS.API.*",
+                                                       "$JS.API.*.*",
+                                                       "$JS.API.STREAM.*.>",
+                                                       "$JS.API.CONSUMER.*.*",
+                                                       "$JS.API.CONSUMER.*.*.*",
+                                                       "$JS.API.CONSUMER.CREATE.*.*.>",
+                                                       "$JS.API.CONSUMER.DURABLE.*.*.>",
+                                                       "$JS.API.CONSUMER.LEADER.*.*.>",
+                                                       "$JS.API.CONSUMER.PEER.*.*.>"};
+constexpr std::string_view system_gate_filter = "$JS.API.>";
+constexpr std::string_view audit_subject = "$JS.EVENT.ADVISORY.API";
+constexpr std::size_t most_requesters = 4096;
+
+/// The error follows the type, which has no comma.
+bool is_error_response(std::string_view response) {
+  return response.substr(response.find(',') + 1).starts_with(R"("error":)");
+}
+
+} // namespace
+
+bool is_served_by_stream(api_call call) {
+  switch (call) {
+  case api_call::stream_info:
+  case api_call::stream_purge:
+  case api_call::message_get:
+  case api_call::message_delete:
+  case api_call::consumer_create:
+  case api_call::consumer_durable_create:
+  case api_call::consumer_names:
+  case api_call::consumer_list:
+  case api_call::consumer_info:
+  case api_call::consumer_delete:
+  case api_call::consumer_pause:
+  case api_call::consumer_unpin:
+  case api_call::consumer_reset:
+    return true;
+  default:
+    return false;
+  }
+}
+
+api_gate::api_gate(api_front& front, reactor& home, client_id id)
+    : front_(front), home_(home), id_(id),
+      client_(routing::spawn_internal_client(home, "jetstream", id)) {}
+
+void api_gate::post(std::function<void(api_gate&)> task) {
+  routing::run_on(client_.handle, [this, alive = front_.shared_from_this(), task = std::move(task)](
+                                      routing::internal_client&) { task(*this); });
+}
+
+void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters) {
+  served_account& served = accounts_[account->name()];
+  served.counters = std::move(counters);
+  if (served.account) return;
+  served.account = account;
+  const auto subscribe = [&](std::string_view filter) {
+    if (auto* sub = account->shard(home_.index()).subscribe(this, filter, {}, account->name()))
+      served.subscriptions.push_back(sub);
+  };
+  if (account->is_system()) return subscribe(system_gate_filter);
+  for (const std::string_view filter : gate_filters)
+    subscribe(filter);
+}
+
+void api_gate::forget(const std::string& account) {
+  const auto gone = accounts_.extract(account);
+  if (gone)
+    gone.mapped().account->shard(home_.index()).unsubscribe_all(gone.mapped().subscriptions);
+}
+
+void api_gate::close() {
+  while (!accounts_.empty())
+    forget(accounts_.begin()->first);
+  client().quit(caf::exit_reason::user_shutdown);
+}
+
+void api_gate::hold_until_turn_end(std::shared_ptr<void> token) {
+  tokens_.push_back(std::move(token));
+  until_turn_end_ = front_.shared_from_this();
+  home_.flush_later(*this);
+}
+
+void api_gate::at_turn_end() {
+  const auto alive = std::exchange(until_turn_end_, nullptr);
+  tokens_.clear();
+}
+
+void api_gate::attach(const std::string& account, const std::string& stream, api_target* target) {
+  const auto at = accounts_.find(account);
+  if (at == accounts_.end()) return;
+  if (target != nullptr) at->second.streams[stream] = target;
+  else at->second.streams.erase(stream);
+}
+
+bool api_gate::has_interest(routing::account& in, std::string_view subject) const {
+  return in.shard(home_.index()).core().has_interest(subject);
+}
+
+bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
+  // A response is never a request, whatever reply subject the client has chosen.
+  if (m.producer.id == id_ || (m.trace != nullptr && m.trace->only())) return false;
+  const served_account& served = accounts_.find(sub.sid())->second;
+  routing::account& in = *served.account;
+  const api_subject what = parse_api_subject(m.subject);
+  const bool is_origin = &front_.gate_of(m.producer) == this;
+  if (is_origin
+      && (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore
+          || has_interest(in, audit_subject)))
+    remember_requester(in.name(), m);
+  const bool acts =
+      is_served_by_stream(what.call) ? &front_.gate_of(in.name(), what.stream) == this : is_origin;
+  const routing::shard_actor& shard = in.shard(home_.index());
+  // An account without JetStream may import the API of another one under the same subjects. If it
+  // imports INFO, clients expect no responders for the calls that it does not import.
+  if (!acts
+      || (!served.counters
+          && (is_imported_service(shard, m.subject) || is_imported_service(shard, "$JS.API.INFO"))))
+    return false;
+  ++sub.delivered;
+  dispatch(std::make_shared<const api_request>(api_request{
+      served.account, std::string(m.subject), std::string(m.reply), std::string(m.headers()),
+      std::string(m.payload.substr(m.headers().size())), m.producer}));
+  return true;
+}
+
+void api_gate::remember_requester(const std::string& account, const routing::message& m) {
+  std::string json;
+  if (const auto* session = dynamic_cast<const routing::producer*>(m.origin))
+    json = session->describe_requester({.detailed = true, .server = true, .service = {}}).json;
+  else if (m.by_service && !m.producer.is_remote())
+    json = find_header(m.headers(), "Nats-Request-Info").value_or("");
+  if (find_whole_json_value(json).what != json_extent::kind::value) return;
+  if (requesters_.size() >= most_requesters) requesters_.clear();
+  // By account too: an exporter learns no more of a client than the import shares.
+  requesters_[{value(m.producer.id), account}] = std::move(json);
+}
+
+void api_gate::dispatch(const api_request_ptr& request) {
+  const api_subject what = parse_api_subject(request->subject);
+  api_target* target = nullptr;
+  if (const auto in = accounts_.find(request->account->name());
+      in != accounts_.end() && is_served_by_stream(what.call))
+    if (const auto at = in->second.streams.find(what.stream); at != in->second.streams.end())
+      target = at->second;
+  const bool taken =
+      target != nullptr ? target->take_api_request(request) : front_.submit(what.call, request);
+  if (!taken) refuse_overload(request, what.call);
+}
+
+void api_gate::refuse_overload(const api_request_ptr& request, api_call call) {
+  front_.respond(request, error_response(call, make_api_error(api_errc::cluster_not_avail)));
+  ++refused_;
+  if (home_.now() < warn_again_) return;
+  warn_again_ = home_.now() + std::chrono::seconds(1);
+  const std::uint64_t count = std::exchange(refused_, 0);
+  log::warn("JetStream API queue limit reached, refusing {} requests", count);
+  const routing::account_ptr& system = front_.identity().system_account;
+  if (!system) return;
+  front_.advise(system, {advisory_subject("API.LIMIT_REACHED"), "api_limit_reached",
+                         [server = front_.identity().server_name, count](json_writer& w) {
+                           w.member("server", server);
+                           w.member("dropped", count);
+                         }});
+}
+
+void api_gate::record(const api_request_ptr& request, std::string_view response) {
+  const auto in = accounts_.find(request->account->name());
+  if (in == accounts_.end()) return;
+  const bool failed = is_error_response(response);
+  // As in nats-server: an audit would copy the message.
+  if (!failed && request->subject.starts_with("$JS.API.STREAM.MSG.GET.")) return;
+  if (in->second.counters)
+    for (api_counters* counters : {in->second.counters.get(), &front_.counters()}) {
+      ++counters->total;
+      if (failed) ++counters->errors;
+    }
+  if (!has_interest(*request->account, audit_subject)) return;
+  const auto members = [server = front_.identity().server_name, request,
+                        text = std::string(response)](json_writer& w) {
+    w.member("server", server);
+    w.member("subject", request->subject);
+    w.member_if("request", request->body);
+    w.member("response", text);
+  };
+  front_.advise(request->account,
+                {std::string(audit_subject), "api_audit", members, request->producer});
+}
+
+void api_gate::publish(routing::account& in, const api_advisory& advisory) {
+  const std::string id = ids_.next();
+  const advisory_head head{advisory.type, id, observe::wall_nanoseconds(),
+                           front_.identity().domain};
+  const std::string body = write_advisory(head, [&](json_writer& w) {
+    advisory.members(w);
+    if (!advisory.client) return;
+    w.key("client");
+    const auto known = requesters_.find({value(advisory.client->id), in.name()});
+    if (known != requesters_.end()) return w.raw(known->second);
+    w.begin_object();
+    w.member("acc", in.name());
+    w.end_object();
+  });
+  client().publish(in, {.subject = advisory.subject, .reply = {}, .headers = {}, .body = body});
+}
+
+} // namespace troupe::jetstream

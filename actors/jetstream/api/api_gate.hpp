@@ -1,0 +1,99 @@
+// The entrance of JetStream's API on one reactor.
+//
+// Every reactor's gate subscribes to the API, and exactly one acts on a request. For a call that a
+// stream serves, this is the gate on the stream's reactor: it knows within the same match whether
+// the stream is attached, and the request stays behind the client's earlier publishes. For all
+// other calls it is the gate on the publisher's reactor. MSG.NEXT and DIRECT.GET bypass the gates.
+//
+// Thread: its reactor; `post` from any.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/routing/internal_client.hpp"
+#include "protocol/jetstream/api_subject.hpp"
+#include "protocol/json/writer.hpp"
+#include "protocol/nuid.hpp"
+
+namespace troupe::jetstream {
+
+class api_front;
+struct api_counters;
+
+/// Whether the stream's actor answers this call, if there is such a stream.
+bool is_served_by_stream(api_call call);
+
+struct api_advisory {
+  std::string subject;
+  std::string_view type; // a literal
+  std::function<void(json_writer&)> members;
+  std::optional<routing::producer_ref> client{}; // described in the member `client`
+};
+
+class api_gate final : public routing::subscriber, private turn_hook {
+public:
+  api_gate(api_front& front, reactor& home, client_id id);
+
+  /// Runs `task` on the gate's reactor, unless the gate was closed before.
+  void post(std::function<void(api_gate&)> task);
+  routing::internal_client& client() const { return *client_.direct; }
+  reactor& home() const { return home_; }
+
+  /// Subscribes in the account. `counters`: nullptr for an account without JetStream.
+  void serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters);
+  void forget(const std::string& account);
+  void close();
+  /// Releases `token` when this turn's interest has left for the other reactors.
+  void hold_until_turn_end(std::shared_ptr<void> token);
+
+  /// nullptr: the stream takes no requests any more.
+  void attach(const std::string& account, const std::string& stream, api_target* target);
+  /// Hands the request to its stream if that is attached here, otherwise to the manager.
+  void dispatch(const api_request_ptr& request);
+  /// Counts a response and audits it.
+  void record(const api_request_ptr& request, std::string_view response);
+  void publish(routing::account& in, const api_advisory& advisory);
+
+  // subscriber
+  bool deliver(routing::subscription& sub, const routing::message& m) override;
+  void expired(routing::subscription& /*sub*/) override {}
+  client_id id() const override { return id_; }
+  connection_kind kind() const override { return connection_kind::jetstream; }
+
+private:
+  struct served_account {
+    routing::account_ptr account;
+    std::shared_ptr<api_counters> counters;
+    std::vector<routing::subscription*> subscriptions; // their sid is the account's name
+    std::map<std::string, api_target*, std::less<>> streams;
+  };
+
+  void at_turn_end() override;
+  bool has_interest(routing::account& in, std::string_view subject) const;
+  void remember_requester(const std::string& account, const routing::message& m);
+  void refuse_overload(const api_request_ptr& request, api_call call);
+
+  api_front& front_;
+  reactor& home_;
+  client_id id_;
+  routing::spawned_internal_client client_;
+  std::map<std::string, served_account, std::less<>> accounts_;
+  /// JSON by client and account, for advisories.
+  std::map<std::pair<std::uint64_t, std::string>, std::string> requesters_;
+  std::vector<std::shared_ptr<void>> tokens_;
+  std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
+  nuid ids_;
+  std::uint64_t refused_ = 0; // since the last warning
+  nanos warn_again_{};
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,87 @@
+#include "actors/jetstream/commit/commit_core.hpp"
+
+#include <algorithm>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds log_delay{20};
+constexpr std::chrono::seconds background_sync{1}, rest_after{1}, retry_full_after{1};
+constexpr std::chrono::hours longest_sync_interval{24};
+
+/// True once, when the time has come.
+bool has_come(commit_core::nanos& due, commit_core::nanos now) {
+  if (now < due) return false;
+  due = commit_core::nanos::max();
+  return true;
+}
+
+} // namespace
+
+void commit_core::touch_log(nanos now) {
+  if (log_ != nullptr) log_at_ = std::min(log_at_, now + log_delay);
+  rest_at_ = now + rest_after; // readers have buffers too
+}
+
+std::optional<commit_unit> commit_core::take_unit(nanos now) {
+  using durability = storage::stream_store::durability;
+  const bool retries = has_come(retry_at_, now), syncs = has_come(sync_at_, now);
+  const bool rests = has_come(rest_at_, now), is_awaited = !after_consumers().empty();
+  const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
+  const bool syncs_messages = syncs || is_durable, syncs_log = syncs || (is_durable && is_awaited);
+  if (rests) store_.rest();
+  if (retries && store_.is_disk_full()) store_.probe_disk();
+  commit_unit unit;
+  unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
+  const bool writes_log = has_come(log_at_, now) || is_awaited || syncs || retries;
+  if (log_ != nullptr && writes_log)
+    unit.consumers = log_->take_job(syncs_log ? durability::now : durability::later);
+  if (unit.messages && (!rests || unit.messages->last() > committed_)) rest_at_ = now + rest_after;
+  if ((unit.messages && !syncs_messages) || (unit.consumers && !syncs_log)) {
+    const nanos interval =
+        policy_.sync_interval > nanos{} ? policy_.sync_interval : background_sync;
+    sync_at_ = std::min(sync_at_, now + std::min<nanos>(interval, longest_sync_interval));
+  }
+  if (unit.messages || unit.consumers) unit.number = ++taken_;
+
+  if (unit.messages && policy_.answers_at_once) committed_ = unit.messages->last();
+  if (unit.messages && !policy_.answers_at_once) after_messages_.begin(unit.number);
+  else release(after_messages_.begin_without_job());
+  if (unit.number == 0) {
+    release(after_consumers_.begin_without_job());
+    return std::nullopt;
+  }
+  after_consumers_.begin(unit.number);
+  return unit;
+}
+
+void commit_core::on_committed(const commit_unit& unit, nanos now) {
+  finished_ = unit.number;
+  if (unit.messages) {
+    store_.committed(*unit.messages);
+    committed_ = std::max(committed_, unit.messages->last());
+    if (store_.is_disk_full()) retry_at_ = std::min(retry_at_, now + retry_full_after);
+  }
+  release(after_messages_.done(unit.number));
+  held_answers confirmations = after_consumers_.done(unit.number);
+  if (unit.consumers) log_->committed(*unit.consumers);
+  // Without room the changes are in memory only; their clients get no answer and ask again.
+  if (unit.consumers && unit.consumers->disk_is_full()) retry_at_ = now + retry_full_after;
+  else release(std::move(confirmations));
+}
+
+void commit_core::release(held_answers answers) {
+  if (ready_.empty()) ready_ = std::move(answers);
+  else ready_.append(answers);
+}
+
+held_answers commit_core::give_up() {
+  after_consumers_.give_up();
+  return after_messages_.give_up();
+}
+
+commit_core::nanos commit_core::next_due() const {
+  return std::min({log_at_, sync_at_, rest_at_, retry_at_});
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,77 @@
+// When a stream's staged changes are written and synced, and which answers may leave afterwards.
+//
+// Messages are written at the end of each turn. Deliveries and plain acks are written a little
+// later and synced within a second, since their loss only repeats a delivery; a double ack or a
+// change of a consumer is as durable as a message before it is answered.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "actors/jetstream/commit/commit_thread.hpp"
+#include "actors/jetstream/commit/held_answers.hpp"
+#include "storage/consumer_log.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+class commit_core {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  struct policy {
+    nanos sync_interval{};        // zero: before each answer
+    bool answers_at_once = false; // persist_mode async
+  };
+
+  /// `log` is nullptr for a stream in memory.
+  commit_core(storage::stream_store& store, storage::consumer_log* log, policy how)
+      : store_(store), log_(log), policy_(how), committed_(store.totals().last) {}
+
+  /// Answers that wait for the staged messages and removals, and those that wait for the consumer
+  /// log too.
+  held_answers& after_messages() { return after_messages_.open(); }
+  held_answers& after_consumers() { return after_consumers_.open(); }
+  /// The consumer log may have staged changes.
+  void touch_log(nanos now);
+  /// The next unit writes and syncs everything.
+  void flush() { sync_at_ = log_at_ = nanos::min(); }
+
+  /// At the end of a turn: the disk work that is due.
+  std::optional<commit_unit> take_unit(nanos now);
+  /// Units end in their order.
+  void on_committed(const commit_unit& unit, nanos now);
+  /// The answers that may leave now.
+  held_answers take_ready() { return std::exchange(ready_, {}); }
+  /// After a failure: the answers that waited for messages. The others are dropped.
+  held_answers give_up();
+
+  /// Readers see messages up to this one.
+  stream_seq committed() const { return committed_; }
+  /// The numbers of the last units.
+  std::uint64_t taken() const { return taken_; }
+  std::uint64_t finished() const { return finished_; }
+  bool is_idle() const { return finished_ == taken_; }
+  /// Messages are refused meanwhile. Room is looked for each second, without a message.
+  bool is_disk_full() const { return store_.is_disk_full() || retry_at_ != nanos::max(); }
+  nanos next_due() const;
+
+private:
+  void release(held_answers answers);
+
+  storage::stream_store& store_;
+  storage::consumer_log* log_;
+  policy policy_;
+  answers_by_job after_messages_, after_consumers_;
+  held_answers ready_;
+  stream_seq committed_;
+  std::uint64_t taken_ = 0, finished_ = 0;
+  nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),
+        retry_at_ = nanos::max();
+};
+
+} // namespace troupe::jetstream

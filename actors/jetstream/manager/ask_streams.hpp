@@ -1,0 +1,58 @@
+// Requests to many streams at once, from a thread that may wait.
+#pragma once
+
+#include <caf/actor_system.hpp>
+#include <caf/scoped_actor.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <span>
+
+#include "actors/jetstream/stream/stream_messages.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
+
+namespace troupe::jetstream {
+
+/// For questions. Orders wait without a limit: the catalog has to know their outcome.
+inline const caf::duration stream_patience{std::chrono::seconds(10)};
+
+/// Calls `on_answer(index, answer)` in the order of `streams`, leaving out those that have ended.
+/// False: one did not answer in time, and the rest was given up.
+template <class Answer, class Question, class F>
+bool ask_streams(caf::actor_system& system, std::span<const stream_handle> streams,
+                 const Question& question, caf::duration patience, F on_answer) {
+  // Keeps all reactors busy, and their turns short.
+  constexpr std::size_t window = 64;
+  if (streams.empty()) return true;
+  caf::scoped_actor self{system};
+  std::deque<decltype(self->request(streams[0], patience, question))> pending;
+  bool in_time = true;
+  for (std::size_t done = 0; done < streams.size() && in_time; ++done) {
+    while (pending.size() < window && done + pending.size() < streams.size())
+      pending.push_back(self->request(streams[done + pending.size()], patience, question));
+    pending.front().receive([&](const Answer& answer) { on_answer(done, answer); },
+                            [&](const caf::error& e) { in_time = e != caf::sec::request_timeout; });
+    pending.pop_front();
+  }
+  return in_time;
+}
+
+/// Returns when each stream has carried the order out or has ended.
+template <class Order>
+void order_streams(caf::actor_system& system, std::span<const stream_handle> streams,
+                   const Order& order) {
+  ask_streams<caf::unit_t>(system, streams, order, caf::infinite,
+                           [](std::size_t, const caf::unit_t&) {});
+}
+
+/// Calls `on_report(index, stream_snapshot)`.
+template <class F>
+bool report_streams(caf::actor_system& system, std::span<const stream_handle> streams,
+                    bool with_consumers, F on_report) {
+  return ask_streams<stream_snapshot_ptr>(
+      system, streams, report_stream{with_consumers}, stream_patience,
+      [&](std::size_t i, const stream_snapshot_ptr& report) { on_report(i, *report); });
+}
+
+} // namespace troupe::jetstream

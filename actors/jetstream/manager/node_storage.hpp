@@ -1,0 +1,30 @@
+// The store directory of the node and the threads that wait for its disk.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "actors/fetch/wait_pool.hpp"
+#include "actors/jetstream/commit/commit_thread.hpp"
+#include "config/options.hpp"
+#include "protocol/result.hpp"
+#include "storage/store_directory.hpp"
+
+namespace troupe::jetstream {
+
+storage::store_keys store_keys_of(const config::jetstream_options& options);
+
+struct node_storage {
+  /// Its errors keep the node from starting, or refuse a reload.
+  static result<std::shared_ptr<node_storage>> open(const config::server_options& options);
+  /// After the last stream has ended: stops the threads and unlocks the directory.
+  void close();
+
+  std::string path; // store_dir
+  std::shared_ptr<storage::file_system> disk;
+  std::unique_ptr<storage::store_directory> directory;
+  std::unique_ptr<commit_thread> commits;
+  std::unique_ptr<wait_pool> readers, compactors;
+};
+
+} // namespace troupe::jetstream

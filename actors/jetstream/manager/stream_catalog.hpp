@@ -1,0 +1,84 @@
+// The accounts and streams of the node.
+//
+// Thread: the manager changes the catalog under `mutex` and reads it without. Monitoring reads it
+// under `mutex`, so a page never waits for a manager that waits for the disk.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "actors/jetstream/api/api_queue.hpp"
+#include "actors/jetstream/manager/account_share.hpp"
+#include "actors/jetstream/manager/stream_registry.hpp"
+#include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/jetstream/stream/usage_meter.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/reactor/restart_budget.hpp"
+#include "storage/meta_format.hpp"
+
+namespace troupe::jetstream {
+
+class stream_link;
+
+struct stream_entry {
+  static constexpr std::size_t restarts_per_minute = 5;
+
+  storage::stream_meta meta; // id 0: in memory
+  stream_handle actor;       // null: offline, being restored, or its account has no JetStream
+  std::shared_ptr<stream_link> link;
+  std::string offline; // the reason
+  bool restoring = false;
+  std::string last_error;
+  restart_budget restarts{restarts_per_minute, std::chrono::minutes(1)};
+  std::chrono::steady_clock::time_point started;
+
+  /// For a stream that gives no answer.
+  std::string offline_reason() const {
+    if (restoring) return "it is being restored";
+    return offline.empty() ? "it does not answer" : offline;
+  }
+  api_error offline_error() const {
+    return make_api_error(api_errc::stream_offline_reason, offline_reason());
+  }
+};
+
+struct account_entry {
+  routing::account_ptr it; // nullptr: it has stored streams, and the node does not know it
+  account_share share;
+  std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
+  std::shared_ptr<api_counters> api = std::make_shared<api_counters>();
+  std::shared_ptr<std::atomic<std::int64_t>> consumers =
+      std::make_shared<std::atomic<std::int64_t>>(0);
+  stream_registry registry; // empty without a share
+  std::map<std::string, stream_entry, std::less<>> streams;
+
+  stream_entry* find(std::string_view stream) {
+    const auto at = streams.find(stream);
+    return at == streams.end() ? nullptr : &at->second;
+  }
+};
+
+struct stream_catalog {
+  mutable std::mutex mutex;
+  std::map<std::string, account_entry, std::less<>> accounts;
+  config::jetstream_options options; // max_memory and max_storage are those in force
+  std::int64_t max_payload = 0;
+  const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
+
+  jetstream_account_info info_of(const account_entry& account) const;
+  jetstream_server_limits server_limits() const;
+  stream_registry::rules rules_for(const jetstream_limits& account) const;
+  unknown_fields strictness() const {
+    return options.strict ? unknown_fields::refused : unknown_fields::ignored;
+  }
+  /// Without the directory and the API's counters. Takes `mutex`; see jetstream_depth for waiting.
+  result<observe::jetstream_snapshot> report(caf::actor_system& system,
+                                             const observe::jetstream_query& query) const;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,292 @@
+#include "actors/jetstream/manager/stream_supervisor.hpp"
+
+#include <caf/send.hpp>
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+#include "actors/jetstream/api/stream_link.hpp"
+#include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/processors.hpp"
+#include "storage/memory_file_system.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// Calls `work(i)` for each i below `count`, on this thread and as many others as the system gives.
+void for_each_in_parallel(std::size_t count, std::size_t threads,
+                          const std::function<void(std::size_t)>& work) {
+  std::atomic<std::size_t> next{0};
+  const auto drain = [&] {
+    for (std::size_t i = next++; i < count; i = next++)
+      work(i);
+  };
+  wait_pool helpers(threads, threads);
+  for (std::size_t n = 1; n < std::min(threads, count); ++n)
+    helpers.run(drain);
+  drain();
+}
+
+std::size_t opening_threads() {
+  return std::clamp<std::size_t>(2 * static_cast<std::size_t>(usable_processors()), 4, 32);
+}
+
+} // namespace
+
+stream_supervisor::stream_supervisor(const manager_parts& parts,
+                                     std::function<void(stream_failed)> on_failure)
+    : parts_(parts), catalog_(*parts.catalog), on_failure_(std::move(on_failure)) {
+  storage::store_directory& directory = *parts_.storage->directory;
+  for (const storage::stream_meta& meta : directory.streams()) {
+    if (meta.config.empty()) {
+      log::warn("Stream '{} > {}': removing an unfinished restore", meta.account, meta.name);
+      if (auto ok = directory.remove(meta.id); !ok) log::error("{}", ok.error().context);
+      continue;
+    }
+    storage::stream_meta& known = catalog_.accounts[meta.account].streams[meta.name].meta;
+    if (known.id != 0)
+      log::error("Stream '{} > {}' is stored twice, in {} and {}: only the newer one is opened",
+                 meta.account, meta.name, directory.directory_of(known.id),
+                 directory.directory_of(meta.id));
+    if (known.id == 0 || known.created < meta.created) known = meta;
+  }
+}
+
+void stream_supervisor::set_offline(stream_entry& stream, const std::string& reason) const {
+  log::error("Stream '{} > {}' is offline: {}", stream.meta.account, stream.meta.name, reason);
+  const std::lock_guard lock(catalog_.mutex);
+  stream.actor = nullptr;
+  stream.offline = reason;
+}
+
+result<stream_place>
+stream_supervisor::place_of(const storage::stream_meta& meta, const stream_config& config,
+                            std::shared_ptr<storage::file_system> memory) const {
+  stream_place out{parts_.storage->disk, {}};
+  out.store.stream_id = meta.id;
+  out.store.key = meta.key;
+  out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
+  if (meta.id != 0) {
+    out.store.directory = parts_.storage->directory->directory_of(meta.id);
+    return out;
+  }
+  out.files = memory ? std::move(memory) : std::make_shared<storage::memory_file_system>();
+  out.store.kind = storage::medium::memory;
+  out.store.directory = "/";
+  if (auto ok = out.files->make_directory(out.store.directory); !ok) return ok.error();
+  return out;
+}
+
+result<void> stream_supervisor::spawn(opening& what) const {
+  const storage::stream_meta& meta = what.stream->meta;
+  auto link =
+      std::make_shared<stream_link>(parts_.front, meta.account, meta.name, what.of->consumers);
+  const stream_config& config = *what.of->registry.find(meta.name);
+  const auto place = place_of(meta, config, what.files);
+  if (!place) return place.error();
+  stream_setup p;
+  p.tools = parts_.tools;
+  p.account = what.of->it;
+  p.manager = link;
+  p.files = place->files;
+  p.store = place->store;
+  p.config = config;
+  p.limits = limits_of(*what.of);
+  p.usage = std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage);
+  p.facts = parts_.facts;
+  p.facts.created = api_time::at(meta.created);
+  auto spawned = spawn_stream(link->gate().home(), std::move(p));
+  if (!spawned) return spawned.error();
+  what.open_now = std::move(spawned->open_now);
+  stream_handle& actor = spawned->handle;
+  actor->attach_functor([tell = on_failure_, system = parts_.system, account = meta.account,
+                         name = meta.name, id = actor.id()](const caf::error& why) {
+    if (why != caf::exit_reason::user_shutdown) tell({account, name, system->render(why), id});
+  });
+  const std::lock_guard lock(catalog_.mutex);
+  what.stream->actor = std::move(actor);
+  what.stream->link = std::move(link);
+  what.stream->offline.clear();
+  what.stream->started = std::chrono::steady_clock::now();
+  return {};
+}
+
+void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
+  for_each_in_parallel(streams.size(), opening_threads(), [&](std::size_t i) {
+    try {
+      if (auto ok = spawn(streams[i]); !ok) set_offline(*streams[i].stream, ok.error().context);
+    } catch (const std::exception& e) {
+      set_offline(*streams[i].stream, e.what());
+    }
+  });
+  std::vector<stream_handle> actors;
+  std::vector<opening*> asked;
+  for (opening& one : streams) {
+    if (!one.stream->actor) continue;
+    if (phase == node_phase::running) {
+      actors.push_back(one.stream->actor);
+      asked.push_back(&one);
+      continue;
+    }
+    one.open_now();
+  }
+  ask_streams<stream_info_ptr>(
+      *parts_.system, actors, open_stream{}, caf::infinite,
+      [&](std::size_t i, const stream_info_ptr& info) { asked[i]->info = info; });
+}
+
+void stream_supervisor::open_all(std::span<account_entry* const> accounts, node_phase phase) {
+  std::vector<opening> streams;
+  for (account_entry* of : accounts)
+    for (auto& [name, stream] : of->streams) {
+      const auto config = read_stream_config(stream.meta.config);
+      if (!config || config->name != name) {
+        set_offline(stream, "unsupported configuration: "
+                                + (config ? "it names another stream" : config.error().context));
+        continue;
+      }
+      {
+        const std::lock_guard lock(catalog_.mutex);
+        of->registry.put(*config);
+      }
+      if (const std::string_view missing = missing_feature(*config); !missing.empty())
+        set_offline(stream, "unsupported configuration: " + std::string(missing));
+      else streams.push_back({of, &stream});
+    }
+  open(streams, phase);
+}
+
+void stream_supervisor::finish(std::span<const stream_handle> streams, bool deleted) const {
+  order_streams(*parts_.system, streams, finish_stream{deleted});
+}
+
+void stream_supervisor::close_all(std::span<account_entry* const> accounts) {
+  std::vector<stream_handle> actors;
+  for (account_entry* of : accounts) {
+    const std::lock_guard lock(catalog_.mutex);
+    for (auto& [name, stream] : of->streams)
+      if (stream.actor) actors.push_back(std::exchange(stream.actor, nullptr));
+    std::erase_if(of->streams,
+                  [](const auto& one) { return one.second.meta.id == 0 || one.second.restoring; });
+    of->registry = {};
+    of->share.clear();
+  }
+  finish(actors, false);
+}
+
+void stream_supervisor::update_limits(const account_entry& of) const {
+  // Without a tier for one replica, stored streams can be read and take no more.
+  const jetstream_limits* limits = limits_for(of.share, 1);
+  of.usage->memory.limit = limits != nullptr ? limits->max_memory : 0;
+  of.usage->disk.limit = limits != nullptr ? limits->max_storage : 0;
+  for (const auto& [name, stream] : of.streams)
+    if (stream.actor) caf::anon_send(stream.actor, limits_of(of));
+}
+
+consumer_limits stream_supervisor::limits_of(const account_entry& of) const {
+  const jetstream_limits* limits = limits_for(of.share, 1);
+  return {limits != nullptr ? *limits : jetstream_limits{}, catalog_.server_limits(),
+          catalog_.options.default_max_consumers};
+}
+
+result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream_config& config,
+                                                 bool restoring) {
+  storage::stream_meta meta;
+  meta.account = of.it->name();
+  meta.name = config.name;
+  meta.created = observe::wall_nanoseconds();
+  const std::string json = to_json(config);
+  if (config.storage != storage_type::memory) {
+    auto made = parts_.storage->directory->create(meta.account, meta.name, restoring ? "" : json,
+                                                  meta.created);
+    if (!made) return made.error();
+    meta = std::move(*made);
+  }
+  meta.config = json;
+  const std::lock_guard lock(catalog_.mutex);
+  stream_entry& stream = of.streams[config.name];
+  stream.meta = std::move(meta);
+  stream.restoring = restoring;
+  of.registry.put(config);
+  return &stream;
+}
+
+result<stream_info_ptr> stream_supervisor::launch(account_entry& of, stream_entry& stream,
+                                                  std::shared_ptr<storage::file_system> files) {
+  result<void> stored;
+  if (stream.restoring) {
+    if (stream.meta.id != 0) stored = parts_.storage->directory->update(stream.meta);
+    const std::lock_guard lock(catalog_.mutex);
+    stream.restoring = false;
+  }
+  opening one{&of, &stream, std::move(files)};
+  if (stored) open({&one, 1}, node_phase::running);
+  if (one.info) return one.info;
+  error why = stored ? error{errc::unavailable, stream.offline} : stored.error();
+  if (why.context.empty()) why.context = "the stream failed at its start";
+  if (auto ok = remove(of, {stream.meta.name}); !ok) log::error("{}", ok.error().context);
+  return why;
+}
+
+result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entry& stream,
+                                                  const stream_config& config) {
+  storage::stream_meta changed = stream.meta;
+  changed.config = to_json(config);
+  if (changed.id != 0)
+    if (auto ok = parts_.storage->directory->update(changed); !ok) return ok.error();
+  {
+    const std::lock_guard lock(catalog_.mutex);
+    stream.meta = std::move(changed);
+    of.registry.put(config);
+  }
+  result<stream_info_ptr> out =
+      error{errc::unavailable, "the stream failed and is being restarted"};
+  ask_streams<stream_info_ptr>(*parts_.system, {&stream.actor, 1},
+                               std::make_shared<const change_stream>(change_stream{config}),
+                               caf::infinite,
+                               [&](std::size_t, const stream_info_ptr& info) { out = info; });
+  return out;
+}
+
+result<void> stream_supervisor::remove(account_entry& of, const std::vector<std::string>& names) {
+  std::vector<stream_handle> actors;
+  for (const std::string& name : names)
+    if (const stream_handle& actor = of.streams.at(name).actor) actors.push_back(actor);
+  finish(actors, true);
+  result<void> outcome;
+  for (const std::string& name : names) {
+    stream_entry& stream = of.streams.at(name);
+    if (stream.meta.id != 0 && !stream.restoring)
+      if (auto ok = parts_.storage->directory->remove(stream.meta.id); !ok) {
+        set_offline(stream, "it could not be deleted: " + ok.error().context);
+        outcome = ok;
+        continue;
+      }
+    const std::lock_guard lock(catalog_.mutex);
+    of.registry.erase(name);
+    of.streams.erase(name);
+  }
+  return outcome;
+}
+
+void stream_supervisor::restart(const stream_failed& failure) {
+  const auto of = catalog_.accounts.find(failure.account);
+  stream_entry* stream = of == catalog_.accounts.end() ? nullptr : of->second.find(failure.stream);
+  if (stream == nullptr || !stream->actor || stream->actor.id() != failure.actor) return;
+  std::unique_lock lock(catalog_.mutex);
+  stream_handle failed = std::exchange(stream->actor, nullptr);
+  stream->last_error = failure.reason;
+  const bool allowed = stream->restarts.spend(std::chrono::steady_clock::now().time_since_epoch());
+  lock.unlock();
+  parts_.storage->commits->drain();
+  failed = nullptr;
+  if (!allowed) return set_offline(*stream, "it failed too often, last with: " + failure.reason);
+  log::error("Stream '{} > {}' failed and is restarted {}: {}", failure.account, failure.stream,
+             stream->meta.id == 0 ? "without its messages" : "from storage", failure.reason);
+  opening again{&of->second, stream};
+  open({&again, 1}, node_phase::running);
+}
+
+} // namespace troupe::jetstream

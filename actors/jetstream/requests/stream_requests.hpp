@@ -1,0 +1,114 @@
+// The requests of JetStream's API that one stream answers: info, purge, reading and removing
+// messages.
+//
+// A request is worked on in steps, for two reasons: it may need a message that only the disk has,
+// and one that removes or sends much must not hold up others. Pure: answers go into a sink.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/stream/batch_limits.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
+#include "protocol/jetstream/api_request.hpp"
+#include "protocol/jetstream/api_subject.hpp"
+#include "protocol/jetstream/stream_info.hpp"
+#include "protocol/jetstream/stream_requests.hpp"
+
+namespace troupe::jetstream {
+
+/// Where answers go.
+class answer_sink {
+public:
+  /// `depends_on`: the answer says something about messages up to this one, and waits until those
+  /// are as durable as the stream promises.
+  virtual void answer(std::string_view headers, std::string_view body, stream_seq depends_on) = 0;
+
+protected:
+  ~answer_sink() = default;
+};
+
+/// What infos tell beside the store's state.
+struct stream_facts {
+  api_time created;
+  std::string domain;
+  std::optional<cluster_info> cluster;
+  std::int64_t consumers = 0;
+  std::int64_t max_direct_bytes = 0; // of all answers to a request
+  unknown_fields strict = unknown_fields::refused;
+  std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
+  std::function<void(stream_info&)> complete; // adds the mirror and the sources
+};
+
+struct info_progress {
+  stream_info_request asked;
+  std::string next_subject;
+  std::int64_t matches = 0;
+  std::vector<std::pair<std::string, std::uint64_t>> subjects; // of the page
+};
+
+struct purge_progress {
+  std::optional<keep_search> kept; // comes first, and sets `removal.before`
+  storage::purge_request removal;
+};
+
+/// Of a direct get with `batch` or `multi_last`.
+struct direct_batch_progress {
+  storage::count_request count;
+  last_per_subject_search lasts;
+  std::optional<stream_seq> up_to;
+  stream_seq next{}, last{};
+  std::uint64_t pending = 0; // messages that follow
+  std::int64_t sent = 0, sent_bytes = 0;
+};
+
+struct stream_request {
+  api_call call = api_call::unknown;
+  std::string reply;
+  std::string headers;
+  std::string body;
+  std::string key; // of DIRECT.GET: the subject that is wanted, if the request's subject names it
+
+  /// Forgets the progress. False: it holds too much memory to be kept for another request.
+  bool reuse();
+
+  // How far it has come.
+  bool is_held = false;   // one of its answers waits for a commit, so all later ones have to
+  bool is_parsed = false; // into `get`
+  message_get_request get{};
+  single_search search{};
+  read_attempts reads{};
+  std::unique_ptr<info_progress> info{};
+  std::unique_ptr<purge_progress> purge{};
+  std::unique_ptr<direct_batch_progress> batch{};
+  std::string response{}; // of a direct get
+};
+
+struct request_step {
+  enum class outcome : uint8_t { done, again, needs_read } what = outcome::done;
+  stream_seq sequence{}; // needs_read
+
+  /// The step after a search that has no value yet.
+  template <class T>
+  static request_step after(const answer<T>& unfinished) {
+    if (unfinished.needs_read) return {outcome::needs_read, *unfinished.needs_read};
+    return {outcome::again};
+  }
+};
+
+/// One step. `now`: nanoseconds since 1970.
+request_step serve(stream_request& request, stream_core& core, const stream_facts& facts,
+                   std::int64_t now, answer_sink& out);
+
+/// DIRECT.GET, the part of it that reads; direct_get.cpp.
+request_step serve_direct_get(stream_request& request, const stream_core& core,
+                              const stream_facts& facts, answer_sink& out);
+
+/// The info without subjects and deleted sequences.
+stream_info make_stream_info(const stream_core& core, const stream_facts& facts, std::int64_t now);
+
+} // namespace troupe::jetstream

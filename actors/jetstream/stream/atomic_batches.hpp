@@ -1,0 +1,55 @@
+// The atomic batches of a stream. Their messages wait in memory; the commit checks all of them and
+// then stores all of them within one write job, which the store recovers whole or not at all.
+//
+// Pure. Owned by stream_intake.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/stream/open_batches.hpp"
+#include "actors/jetstream/stream/publish_replies.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
+
+namespace troupe::jetstream {
+
+class atomic_batches {
+public:
+  atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits);
+  ~atomic_batches() { limits_.staged_bytes -= staged_bytes_; }
+
+  /// A message with `Nats-Batch-Id`. The caller answers a refusal, or repeats after `needs_read`.
+  objection publish(incoming_message& m, const reply_target& reply, std::int64_t now);
+
+  std::int64_t next_due() const { return open_.next_due(); }
+  void expire(std::int64_t now, held_answers& out);
+
+private:
+  static constexpr std::int64_t max_stream_bytes = 128 << 20, max_node_bytes = 1 << 30;
+
+  struct staged_message {
+    std::string subject, headers, body;
+  };
+  struct batch {
+    std::vector<staged_message> messages;
+    std::int64_t bytes = 0;
+  };
+
+  objection admit(const std::string& id, const batch& to, incoming_message& m, std::uint64_t seq,
+                  std::int64_t now, held_answers& out);
+  objection check_count(const incoming_message& m, std::uint64_t seq) const;
+  publish_result commit(const batch& staged, const incoming_message& last, std::int64_t now,
+                        held_answers& out);
+  void count_bytes(std::int64_t more);
+
+  stream_core& core_;
+  publish_replies& replies_;
+  batch_limits& limits_;
+  open_batches<batch> open_;
+  std::int64_t staged_bytes_ = 0;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,36 @@
+#include "actors/jetstream/stream/dedupe_table.hpp"
+
+#include "actors/jetstream/stream/wall_time.hpp"
+
+namespace troupe::jetstream {
+
+std::optional<stream_seq> dedupe_table::find(std::string_view id, std::int64_t now) const {
+  const auto at = by_id_.find(id);
+  if (at == by_id_.end() || later_by(at->second->time, window_) <= now) return std::nullopt;
+  return at->second->seq;
+}
+
+void dedupe_table::add(std::string_view id, stream_seq seq, std::int64_t now) {
+  if (window_.count() <= 0) return;
+  forget_old(now, 2);
+  const entry& added = by_time_.emplace_back(entry{std::string(id), seq, now});
+  if (by_id_.try_emplace(added.id, &added).second) return;
+  by_id_.erase(id); // its key points into the older entry
+  by_id_.emplace(added.id, &added);
+}
+
+void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
+  for (; at_most > 0 && !by_time_.empty() && later_by(by_time_.front().time, window_) <= now;
+       --at_most) {
+    const auto at = by_id_.find(by_time_.front().id);
+    if (at != by_id_.end() && at->second == &by_time_.front()) by_id_.erase(at);
+    by_time_.pop_front();
+  }
+}
+
+std::int64_t dedupe_table::next_due() const {
+  if (by_time_.empty()) return never;
+  return later_by(later_by(by_time_.front().time, window_), std::chrono::seconds(1));
+}
+
+} // namespace troupe::jetstream

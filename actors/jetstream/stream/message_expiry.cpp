@@ -1,0 +1,91 @@
+#include "actors/jetstream/stream/message_expiry.hpp"
+
+#include "protocol/jetstream/publish_headers.hpp"
+#include "protocol/subject/subject.hpp"
+
+namespace troupe::jetstream {
+
+void message_expiry::add_ttl(const storage::stream_store& store, const storage::message_view& m,
+                             std::int64_t seconds) {
+  if (seconds > never / second_ns) return;
+  // Messages that were removed before their time stay in the heap until they are the majority.
+  if (ttls_.size() > 2 * store.totals().messages + items_per_step) {
+    std::erase_if(ttls_, [&](const auto& one) { return !store.contains(one.second); });
+    std::ranges::make_heap(ttls_, std::greater{});
+  }
+  ttls_.emplace_back(later_by(m.time, std::chrono::seconds(seconds)), m.sequence);
+  std::ranges::push_heap(ttls_, std::greater{});
+}
+
+std::optional<stream_seq> message_expiry::expire(const stream_config& config,
+                                                 storage::stream_store& store, std::int64_t now,
+                                                 const remover& remove) {
+  const std::chrono::nanoseconds max_age = config.max_age;
+  if (max_age.count() <= 0) age_due_ = never;
+  if (age_due_ <= now) {
+    const bool may_hold_ttls = config.allow_msg_ttl || config.mirror || !config.sources.empty();
+    if (!may_hold_ttls)
+      if (const auto missing = cut_off_old(max_age, store, now)) return missing;
+    if (const auto missing = expire_old(max_age, store, now, remove)) return missing;
+  }
+  const auto missing = expire_ttls(store, now, remove);
+  if (next_due() > now) pause_until_ = now + millisecond_ns;
+  return missing;
+}
+
+/// Reads only the messages of a binary search.
+std::optional<stream_seq> message_expiry::cut_off_old(std::chrono::nanoseconds max_age,
+                                                      storage::stream_store& store,
+                                                      std::int64_t now) {
+  using outcome = storage::search_result::outcome;
+  const storage::search_result young = store.first_at(now - max_age.count() + 1);
+  if (young.what == outcome::needs_read) return young.sequence;
+  const storage::store_state all = store.totals();
+  const stream_seq stays = young.what == outcome::found ? young.sequence : all.last + 1;
+  if (stays > all.first) store.remove_before(stays);
+  return std::nullopt;
+}
+
+std::optional<stream_seq> message_expiry::expire_old(std::chrono::nanoseconds max_age,
+                                                     storage::stream_store& store, std::int64_t now,
+                                                     const remover& remove) {
+  for (step_budget budget; budget;) {
+    const storage::search_result oldest = store.next(any_tail, mortal_from_, 1);
+    if (oldest.what != storage::search_result::outcome::found) {
+      age_due_ = never;
+      break;
+    }
+    const auto m = store.read(oldest.sequence);
+    if (would_wait(m)) return oldest.sequence;
+    budget.spend(m);
+    if (m && later_by(m->time, max_age) > now) {
+      age_due_ = later_by(m->time, max_age);
+      break;
+    }
+    if (!m && !store.remove(oldest.sequence)) {
+      age_due_ = now + second_ns; // not damaged, but the disk does not give it now
+      break;
+    }
+    mortal_from_ = oldest.sequence + 1;
+    if (m && read_publish_headers(m->headers).ttl.what != message_ttl::kind::never) remove(*m);
+  }
+  return std::nullopt;
+}
+
+std::optional<stream_seq> message_expiry::expire_ttls(storage::stream_store& store,
+                                                      std::int64_t now, const remover& remove) {
+  for (step_budget budget; budget && ttl_due() <= now;) {
+    const stream_seq seq = ttls_.front().second;
+    const auto m = store.read(seq);
+    if (would_wait(m)) return seq;
+    budget.spend(m);
+    std::ranges::pop_heap(ttls_, std::greater{});
+    ttls_.pop_back();
+    if (m) remove(*m);
+    else if (store.contains(seq) && !store.remove(seq)) add_ttl(store, {seq, now, {}, {}, {}}, 1);
+  }
+  if (ttls_.empty()) ttls_.shrink_to_fit();
+  return std::nullopt;
+}
+
+} // namespace troupe::jetstream

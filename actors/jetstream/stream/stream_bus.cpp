@@ -1,0 +1,103 @@
+#include "actors/jetstream/stream/stream_bus.hpp"
+
+#include <utility>
+
+#include "actors/jetstream/stream/imported_service.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "protocol/rollback.hpp"
+
+namespace troupe::jetstream {
+
+bool stream_bus::has_interest(std::string_view subject) const {
+  if (account_.is_abandoned_pull(subject, reactor())) return false;
+  return shard().core().has_interest(subject) || is_imported_service(shard(), subject);
+}
+
+void stream_bus::post(notice what) {
+  notices_.push_back(std::move(what));
+  turns_.soon();
+}
+
+routing::message stream_bus::compose(std::string_view to, std::string_view headers,
+                                     std::string_view body) {
+  routing::message m;
+  m.subject = to;
+  m.payload = body;
+  m.producer = {reactor(), id_};
+  if (headers.empty()) return m;
+  m.header_bytes = static_cast<std::int32_t>(headers.size());
+  if (body.empty() || headers.data() + headers.size() == body.data())
+    m.payload = {headers.data(), headers.size() + body.size()};
+  else m.payload = joined_.assign(headers).append(body);
+  return m;
+}
+
+void stream_bus::flush_notices() {
+  if (notices_.empty()) return;
+  for (notice& one : std::exchange(notices_, {})) {
+    // The API of a domain is a mapping.
+    if (auto mapped = one.to.starts_with("$JS.") ? shard().map(one.to) : std::nullopt)
+      one.to = std::move(*mapped);
+    routing::message m = compose(one.to, one.headers, one.body);
+    m.reply = one.reply;
+    if (!shard().publish(m, nullptr) && one.wants_no_responders)
+      post({std::move(one.reply), "NATS/1.0 503\r\n\r\n"});
+  }
+}
+
+bool stream_bus::send(const routing::message& m, routing::producer* held_back) {
+  sending_ = true;
+  const rollback done([this] { sending_ = false; });
+  return shard().publish(m, held_back);
+}
+
+void stream_bus::answer(std::string_view to, std::string_view headers, std::string_view body) {
+  send(compose(to, headers, body), nullptr);
+}
+
+bool stream_bus::deliver(const delivery& what, client_id consumer, routing::producer& held_back) {
+  routing::message m = compose(what.to, what.headers, what.body);
+  m.reply = what.reply;
+  m.stream_subject = what.subject;
+  m.producer.id = consumer;
+  return send(m, &held_back);
+}
+
+void bus_subscriptions::set(const std::set<std::string>& filters) {
+  if (filters.empty() && subscriptions_.empty()) return;
+  routing::shard_actor& shard = bus_.shard();
+  std::erase_if(subscriptions_, [&](const auto& one) {
+    if (filters.contains(one.first)) return false;
+    shadows_.remove(*one.second);
+    shard.unsubscribe(one.second);
+    return true;
+  });
+  for (const std::string& filter : filters) {
+    if (subscriptions_.contains(filter)) continue;
+    if (routing::subscription* sub = shard.subscribe(this, filter, queue_, "js"))
+      follow_imports(filter, *(subscriptions_[filter] = sub));
+  }
+  if (subscriptions_.empty()) return shard.forget_links_watcher(this);
+  shard.watch_links(this, [this] {
+    for (const auto& [filter, sub] : subscriptions_)
+      follow_imports(filter, *sub);
+  });
+}
+
+void bus_subscriptions::follow_imports(const std::string& filter, routing::subscription& sub) {
+  shadows_.remove(sub);
+  shadows_.add({this, &bus_.shard(), bus_.reactor()}, sub, filter, queue_);
+}
+
+bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {
+  if (bus_.is_sending()) return false;
+  if (m.trace != nullptr) [[unlikely]] {
+    if (on_traced_) on_traced_(m);
+    if (m.trace->only()) return true; // or the publisher would get "no responders"
+  }
+  ++sub.delivered;
+  on_message_(m);
+  return true;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,84 @@
+// A stream's connection to its account: publishes and subscribes for the stream, its consumers and
+// its sources. Thread: the stream's reactor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/consumer/consumer_core.hpp"
+#include "actors/jetstream/stream/stream_port.hpp"
+#include "actors/jetstream/stream/stream_turns.hpp"
+#include "actors/routing/account.hpp"
+#include "actors/session/shadow_subscriptions.hpp"
+
+namespace troupe::jetstream {
+
+class stream_bus final : public stream_port {
+public:
+  stream_bus(routing::account& account, stream_turns& turns, client_id id)
+      : account_(account), turns_(turns), id_(id) {}
+
+  routing::shard_actor& shard() const { return account_.shard(reactor()); }
+  reactor_index reactor() const { return turns_.home().index(); }
+  client_id id() const { return id_; }
+
+  bool has_interest(std::string_view subject) const override;
+  void post(notice what) override;
+
+  // Outside of matches only.
+
+  void flush_notices();
+  void answer(std::string_view to, std::string_view headers, std::string_view body);
+  /// False if nobody took it.
+  bool deliver(const delivery& what, client_id consumer, routing::producer& held_back);
+  /// An answer or a delivery is being published. It points into the store, and its subject is a
+  /// client's choice, so this stream and its consumers must not take it.
+  bool is_sending() const { return sending_; }
+
+private:
+  routing::message compose(std::string_view to, std::string_view headers, std::string_view body);
+  bool send(const routing::message& m, routing::producer* held_back);
+
+  routing::account& account_;
+  stream_turns& turns_;
+  client_id id_;
+  std::vector<notice> notices_;
+  std::string joined_; // headers and body, unless they lie side by side
+  bool sending_ = false;
+};
+
+/// Subscriptions with one handler, which is called in the middle of a match. Like a client's, they
+/// get the streams that the account imports.
+class bus_subscriptions final : private routing::subscriber {
+public:
+  using handler = std::function<void(const routing::message&)>;
+
+  bus_subscriptions(stream_bus& bus, handler on_message, std::string_view queue = {})
+      : bus_(bus), on_message_(std::move(on_message)), queue_(queue) {}
+  bus_subscriptions(const bus_subscriptions&) = delete;
+  bus_subscriptions& operator=(const bus_subscriptions&) = delete;
+
+  /// Outside of matches. The owner sets none before it ends.
+  void set(const std::set<std::string>& filters);
+  /// Called first for each traced message, also if it is not to be delivered.
+  void trace_by(handler on_traced) { on_traced_ = std::move(on_traced); }
+
+private:
+  bool deliver(routing::subscription& sub, const routing::message& m) override;
+  void expired(routing::subscription&) override {}
+  client_id id() const override { return bus_.id(); }
+  connection_kind kind() const override { return connection_kind::jetstream; }
+  void follow_imports(const std::string& filter, routing::subscription& sub);
+
+  stream_bus& bus_;
+  handler on_message_, on_traced_;
+  std::string_view queue_;
+  std::map<std::string, routing::subscription*> subscriptions_;
+  shadow_subscriptions shadows_;
+};
+
+} // namespace troupe::jetstream

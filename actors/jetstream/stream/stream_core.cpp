@@ -1,0 +1,263 @@
+#include "actors/jetstream/stream/stream_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/headers.hpp"
+#include "protocol/subject/subject.hpp"
+#include "protocol/time_text.hpp"
+
+namespace troupe::jetstream {
+
+stream_core::stream_core(stream_config config, opened_store store,
+                         std::unique_ptr<stream_usage> usage)
+    : config_(std::move(config)), usage_(std::move(usage)), transforms_(config_),
+      ids_(config_.duplicate_window) {
+  replace(std::move(store));
+}
+
+void stream_core::replace(opened_store store) {
+  store_ = std::move(store.store);
+  ++generation_;
+  ids_ = dedupe_table(config_.duplicate_window);
+  for (const known_id& one : store.ids)
+    ids_.add(one.id, one.seq, one.time);
+  last_id_ = std::move(store.last_id);
+  begin_scan();
+  begin_trimming(); // a crash may have interrupted it
+  note_removals();
+}
+
+void stream_core::change(stream_config config, std::int64_t now) {
+  const stream_config old = std::exchange(config_, std::move(config));
+  transforms_ = stream_transforms(config_);
+  store_->set_compression(config_.compression == store_compression::s2);
+  ids_.set_window(config_.duplicate_window);
+  if (old.allow_msg_ttl != config_.allow_msg_ttl
+      || old.allow_msg_schedules != config_.allow_msg_schedules)
+    begin_scan();
+  begin_trimming();
+  trim();
+  expiry_.check_age_at(now);
+  // The response shows the effect of a lower max_age, unless that has messages to republish.
+  if (held_answers none; !transforms_.republishes()) advance(now, none);
+}
+
+void stream_core::note_removals() {
+  update_usage();
+  if (settle_due_ == never) settle_due_ = 0;
+}
+
+// Messages.
+
+publish_result stream_core::accept(incoming_message& m, std::int64_t now, held_answers& out) {
+  if (objection found = check(m, nullptr, now)) return std::move(*found);
+  return append(m, now, out);
+}
+
+objection stream_core::check(incoming_message& m, const batch_prefix* batch, std::int64_t now) {
+  if (config_.subject_transform && m.origin != message_origin::marker) transforms_.rename(m, now);
+  if (config_.retention == retention_policy::interest)
+    m.is_wanted = is_wanted_ && is_wanted_(m.subject);
+  return check_publish(checked(), m, batch, now);
+}
+
+publish_result stream_core::append(const incoming_message& m, std::int64_t now, held_answers& out) {
+  if (!m.is_wanted) store_->skip(1, now);
+  const stream_seq seq = m.is_wanted ? store_message(m, now, out) : store_->totals().last;
+  last_id_.clear();
+  if (!m.said.msg_id.empty()) {
+    last_id_ = m.said.msg_id;
+    ids_.add(last_id_, seq, now);
+  }
+  if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge) roll_up(m, seq);
+  update_usage();
+  return {m.is_wanted ? publish_result::outcome::stored : publish_result::outcome::skipped, seq};
+}
+
+stream_seq stream_core::store_message(const incoming_message& m, std::int64_t now,
+                                      held_answers& out) {
+  const auto before = transforms_.republishes() ? store_->subject(m.subject) : std::nullopt;
+  const storage::message_view stored{store_->append(m.subject, m.headers, m.body, now), now,
+                                     m.subject, m.headers, m.body};
+  if (transforms_.republishes())
+    transforms_.republish(config_, stored, before ? before->last : stream_seq{}, out);
+  if (config_.max_age.count() > 0) expiry_.check_age_at(later_by(now, config_.max_age));
+  if (config_.allow_msg_ttl && m.said.ttl.what == message_ttl::kind::seconds)
+    expiry_.add_ttl(*store_, stored, m.said.ttl.seconds);
+  if (config_.allow_msg_schedules) {
+    schedules_.note(stored, m.said.schedule, now, zones_); // the check has loaded its zone
+    schedules_.sweep(*store_);
+  }
+  // A larger surplus comes from a lowered limit and is left to trim().
+  if (config_.max_msgs_per_subject > 0)
+    trim_subject(m.subject, limit_of(config_.max_msgs_per_subject), 1);
+  if (discards_old() && !exceeds_totals_) trim_totals();
+  return stored.sequence;
+}
+
+publish_result stream_core::append_mirrored(stream_seq seq, std::int64_t time,
+                                            std::string_view subject, std::string_view headers,
+                                            std::string_view body, held_answers& out) {
+  const stream_seq next = store_->totals().last + 1;
+  if (seq < next) return {publish_result::outcome::duplicate, seq};
+  if (value(seq) >= UINT64_MAX - 1)
+    return publish_result::refusal(api_errc::stream_sequence_not_match);
+  incoming_message m{message_origin::mirror, subject, headers, body};
+  if (objection found = check(m, nullptr, time)) return std::move(*found);
+  store_->skip(seq - next, time);
+  return append(m, time, out);
+}
+
+publish_result stream_core::append_sourced(std::string_view subject, std::string_view headers,
+                                           std::string_view body, std::int64_t now,
+                                           held_answers& out) {
+  incoming_message m{message_origin::source, subject, headers, body};
+  return accept(m, now, out);
+}
+
+// Removals.
+
+answer<bool> stream_core::remove_acked(stream_seq seq, std::string_view subject) {
+  const auto gone = subject.empty() ? store_->remove(seq) : store_->remove(seq, subject);
+  if (!gone && gone.error().code == errc::unavailable) return {{}, {}, seq};
+  update_usage();
+  return {static_cast<bool>(gone), {}, {}};
+}
+
+void stream_core::roll_up(const incoming_message& m, stream_seq seq) {
+  if (m.said.rollup == rollup_kind::subject) trim_subject(m.subject, m.is_wanted ? 1 : 0, SIZE_MAX);
+  if (m.said.rollup == rollup_kind::all) {
+    store_->remove_before(seq);
+    note_removals();
+  }
+  if (m.said.schedule.next == schedule_ends && m.said.schedule.scheduler)
+    trim_subject(*m.said.schedule.scheduler, 0, SIZE_MAX);
+}
+
+void stream_core::trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most) {
+  for (; at_most > 0; --at_most) {
+    const auto there = store_->subject(subject);
+    if (!there || there->messages <= keep || !store_->remove(there->first, subject)) return;
+  }
+}
+
+/// Finds the first message that stays from the index alone, then removes all before it.
+void stream_core::trim_totals() {
+  constexpr std::size_t passed_at_once = 16 * items_per_step;
+  const storage::store_state all = store_->totals();
+  std::uint64_t messages = all.messages, bytes = all.bytes;
+  const auto exceeds = [&] {
+    return (config_.max_msgs > 0 && messages > limit_of(config_.max_msgs))
+           || (config_.max_bytes > 0 && bytes > limit_of(config_.max_bytes));
+  };
+  stream_seq stays = all.first;
+  for (; messages > 0 && exceeds() && all.messages - messages < passed_at_once;
+       --messages, ++stays) {
+    if (all.deleted > 0) stays = store_->next(any_tail, stays, 1).sequence;
+    bytes -= store_->size_of(stays);
+  }
+  exceeds_totals_ = messages > 0 && exceeds();
+  if (stays == all.first) return;
+  store_->remove_before(stays);
+  note_removals();
+}
+
+void stream_core::begin_trimming() {
+  exceeds_totals_ = discards_old();
+  subject_trim_.reset();
+  const std::uint64_t keep = limit_of(config_.max_msgs_per_subject);
+  if (keep > 0 && store_->totals().messages > keep) subject_trim_.emplace().keep = keep;
+}
+
+void stream_core::trim() {
+  if (exceeds_totals_) trim_totals();
+  if (exceeds_totals_ || !subject_trim_) return;
+  store_->purge(*subject_trim_, items_per_step);
+  if (subject_trim_->done) subject_trim_.reset();
+  note_removals();
+}
+
+// Time.
+
+std::int64_t stream_core::next_due() const {
+  if (scan_ || exceeds_totals_ || subject_trim_) return 0;
+  return std::min({settle_due_, ids_.next_due(), expiry_.next_due(), schedules_.next_due()});
+}
+
+std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& out) {
+  trim();
+  ids_.forget_old(now, items_per_step);
+  std::optional<stream_seq> missing = scan();
+  if (!missing && expiry_.next_due() <= now) {
+    missing = expiry_.expire(config_, *store_, now,
+                             [&](const storage::message_view& m) { remove_expired(m, now, out); });
+    note_removals();
+  }
+  // The rest of a scan may find that a schedule was stopped.
+  if (!missing && !scan_ && schedules_.next_due() <= now)
+    missing = schedules_.fire(*store_, zones_, now,
+                              [&](incoming_message& m) { return !accept(m, now, out).why; });
+  if (settle_due_ <= now)
+    settle_due_ = store_->settle(items_per_step) ? now + millisecond_ns : never;
+  return missing;
+}
+
+void stream_core::begin_scan() {
+  expiry_ = {};
+  schedules_ = {};
+  scan_.reset();
+  const storage::store_state all = store_->totals();
+  if (config_.allow_msg_ttl || config_.allow_msg_schedules)
+    scan_ = timer_scan{all.first, all.last, all.last_time};
+}
+
+std::optional<stream_seq> stream_core::scan() {
+  for (step_budget budget; scan_ && budget;) {
+    const storage::search_result next = store_->next(any_tail, scan_->next, 1);
+    if (next.what != storage::search_result::outcome::found || next.sequence > scan_->last) {
+      scan_.reset();
+      break;
+    }
+    const auto m = store_->read(next.sequence);
+    if (!m && m.error().code != errc::malformed) return next.sequence;
+    budget.spend(m);
+    if (m) {
+      const publish_headers said = read_publish_headers(m->headers);
+      // A message that came after the scan began has already decided on its subject's schedule.
+      const auto of = config_.allow_msg_schedules ? store_->subject(m->subject) : std::nullopt;
+      if (of && of->last <= scan_->last
+          && !schedules_.note(*m, said.schedule, scan_->last_time, zones_))
+        return stream_seq{};
+      if (config_.allow_msg_ttl && said.ttl.what == message_ttl::kind::seconds)
+        expiry_.add_ttl(*store_, *m, said.ttl.seconds);
+    }
+    scan_->next = next.sequence + 1;
+  }
+  return std::nullopt;
+}
+
+/// The last message of a subject leaves a delete marker, unless it is one.
+void stream_core::remove_expired(const storage::message_view& m, std::int64_t now,
+                                 held_answers& out) {
+  const std::string subject{m.subject};
+  const std::int64_t marker_ttl = config_.subject_delete_marker_ttl.count() / second_ns * second_ns;
+  const bool leaves_marker =
+      marker_ttl > 0 && find_header(m.headers, "Nats-Marker-Reason").value_or("").empty()
+      && find_header(m.headers, "KV-Operation") != "PURGE"
+      && store_->subject(subject).value_or(storage::subject_state{}).messages == 1;
+  const auto store_marker = [&] {
+    const std::string headers = header_builder()
+                                    .add("Nats-Marker-Reason", "MaxAge")
+                                    .add("Nats-TTL", go_duration_text(marker_ttl))
+                                    .add("Nats-Rollup", "sub")
+                                    .finish();
+    incoming_message marker{message_origin::marker, subject, headers, {}};
+    return !accept(marker, now, out).why;
+  };
+  const bool needs_room = leaves_marker && !store_marker();
+  remove_acked(m.sequence, subject);
+  if (needs_room) store_marker();
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,133 @@
+// The messages of one stream under its configuration: stores them, applies limits and rollups, and
+// removes or generates messages when their time has come.
+//
+// Place in the flow: stream_intake, mirrors and sources hand in messages and the time. The actor
+// then writes what the store has staged, and publishes `out` once that is committed.
+//
+// Pure: the store does no I/O while messages come in. Times are nanoseconds since 1970. Owned by
+// the stream's reactor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/commit/held_answers.hpp"
+#include "actors/jetstream/stream/dedupe_table.hpp"
+#include "actors/jetstream/stream/message_expiry.hpp"
+#include "actors/jetstream/stream/message_schedules.hpp"
+#include "actors/jetstream/stream/message_search.hpp"
+#include "actors/jetstream/stream/opened_store.hpp"
+#include "actors/jetstream/stream/publish_checks.hpp"
+#include "actors/jetstream/stream/stream_transforms.hpp"
+#include "actors/jetstream/stream/usage_meter.hpp"
+#include "protocol/jetstream/stream_config.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+class stream_core {
+public:
+  stream_core(stream_config config, opened_store store, std::unique_ptr<stream_usage> usage);
+
+  const stream_config& config() const { return config_; }
+  /// The new one was checked against the old one. Large removals are finished by advance().
+  void change(stream_config config, std::int64_t now);
+
+  // Messages. `out` gets the republished ones.
+
+  /// check(), then append().
+  publish_result accept(incoming_message& m, std::int64_t now, held_answers& out);
+  /// Transforms the subject and runs the publish checks. Changes only the message.
+  objection check(incoming_message& m, const batch_prefix* batch, std::int64_t now);
+  objection check_arrival(incoming_message& m) { return check_batch_arrival(checked(), m); }
+  /// Stores or skips a message that has passed check().
+  publish_result append(const incoming_message& m, std::int64_t now, held_answers& out);
+
+  /// A message of the stream that this one mirrors: keeps its sequence and time, and skips the gap
+  /// before it. `duplicate` if the stream is beyond `seq`.
+  publish_result append_mirrored(stream_seq seq, std::int64_t time, std::string_view subject,
+                                 std::string_view headers, std::string_view body,
+                                 held_answers& out);
+  /// A message of a source, with its Nats-Stream-Source header. Expectations are not checked.
+  publish_result append_sourced(std::string_view subject, std::string_view headers,
+                                std::string_view body, std::int64_t now, held_answers& out);
+  /// Removes a message that retention no longer keeps; the value is false if it was not there.
+  /// With its subject, this never needs a read.
+  answer<bool> remove_acked(stream_seq seq, std::string_view subject = {});
+  /// Under interest retention, a message is skipped unless this is true of its subject.
+  void set_interest(std::function<bool(std::string_view subject)> is_wanted) {
+    is_wanted_ = std::move(is_wanted);
+  }
+  /// The disk has no space for more than removals: messages are refused until it has.
+  void set_disk_full(bool full) { disk_is_full_ = full; }
+
+  // Time.
+
+  std::int64_t next_due() const;
+  /// One step of the work that is due. Returns the message that it needs from the disk, or 0 if it
+  /// needs a zone.
+  std::optional<stream_seq> advance(std::int64_t now, held_answers& out);
+  zone_cache& zones() { return zones_; }
+
+  // The store.
+
+  storage::stream_store& store() { return *store_; }
+  const storage::stream_store& store() const { return *store_; }
+  /// Call it after changing store() directly.
+  void note_removals();
+  /// Bytes that are staged and not committed.
+  std::uint64_t unwritten() const { return store_->totals().unwritten; }
+  /// After a failure of the disk: goes on with what is stored there.
+  void replace(opened_store store);
+  /// Counts the calls of replace(), each of which may have dropped staged messages.
+  std::uint64_t generation() const { return generation_; }
+
+private:
+  /// The stored messages whose TTLs and schedules are not known yet.
+  struct timer_scan {
+    stream_seq next{}, last{};
+    std::int64_t last_time = 0; // no schedule has fired since, or it would have stored a message
+  };
+
+  checked_stream checked() {
+    return {config_, *store_, *usage_, ids_, zones_, last_id_, disk_is_full_};
+  }
+  bool discards_old() const {
+    return config_.discard == discard_policy::old_messages
+           && (config_.max_msgs > 0 || config_.max_bytes > 0);
+  }
+  void update_usage() { usage_->set(static_cast<std::int64_t>(store_->totals().bytes)); }
+  stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
+  void roll_up(const incoming_message& m, stream_seq seq);
+  void trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most);
+  void trim_totals();
+  void begin_trimming();
+  void trim();
+  void begin_scan();
+  std::optional<stream_seq> scan();
+  void remove_expired(const storage::message_view& m, std::int64_t now, held_answers& out);
+
+  stream_config config_;
+  std::unique_ptr<storage::stream_store> store_;
+  std::unique_ptr<stream_usage> usage_;
+  std::function<bool(std::string_view)> is_wanted_;
+  stream_transforms transforms_;
+  dedupe_table ids_;
+  std::string last_id_; // of the newest message, empty: it had none
+  bool disk_is_full_ = false;
+  std::uint64_t generation_ = 0;
+
+  message_expiry expiry_;
+  message_schedules schedules_;
+  zone_cache zones_;
+  std::optional<timer_scan> scan_;
+  bool exceeds_totals_ = false;                        // max_msgs or max_bytes, possibly
+  std::optional<storage::purge_request> subject_trim_; // to max_msgs_per_subject
+  std::int64_t settle_due_ = never;
+};
+
+} // namespace troupe::jetstream

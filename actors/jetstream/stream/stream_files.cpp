@@ -1,0 +1,28 @@
+#include "actors/jetstream/stream/stream_files.hpp"
+
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "actors/observe/snapshots.hpp"
+
+namespace troupe::jetstream {
+
+result<stream_files> open_stream_files(storage::file_system& files,
+                                       const storage::store_options& options,
+                                       const stream_config& config, std::string_view label) {
+  auto messages = open_store(files, options, config.duplicate_window, observe::wall_nanoseconds());
+  if (!messages) return messages.error();
+  for (const std::string& note : messages->store->recovery().notes)
+    log::warn("{}: {}", label, note);
+  if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
+    log::info("{}: cut off {} bytes of an interrupted write", label, cut);
+  messages->store->set_compression(config.compression == store_compression::s2);
+  auto consumers = storage::consumer_log::open(files, options.directory,
+                                               messages->store->state().last, options.key);
+  if (!consumers) return consumers.error();
+  for (const std::string& note : (*consumers)->notes())
+    log::warn("{}: {}", label, note);
+  return stream_files{std::move(*messages), std::move(*consumers)};
+}
+
+} // namespace troupe::jetstream

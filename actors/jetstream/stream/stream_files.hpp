@@ -1,0 +1,24 @@
+// All that is stored of one stream: its messages and its consumers.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string_view>
+
+#include "actors/jetstream/stream/opened_store.hpp"
+#include "protocol/jetstream/stream_config.hpp"
+#include "storage/consumer_log.hpp"
+
+namespace troupe::jetstream {
+
+struct stream_files {
+  opened_store messages;
+  std::unique_ptr<storage::consumer_log> consumers;
+};
+
+/// Logs the damage that it finds, under `label`. Waits for the disk.
+result<stream_files> open_stream_files(storage::file_system& files,
+                                       const storage::store_options& options,
+                                       const stream_config& config, std::string_view label);
+
+} // namespace troupe::jetstream

@@ -1,0 +1,102 @@
+#include "actors/jetstream/stream/stream_intake.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::jetstream {
+
+stream_intake::stream_intake(stream_core& core, const stream_facts& facts)
+    : core_(core), limits_(facts.batches), replies_(core.config().name, facts.domain),
+      atomic_(core, replies_, *limits_), fast_(core, replies_, *limits_) {}
+
+void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
+  if (backlog_.empty() && !take(m, now, out)) return;
+  if (backlog_bytes_ > max_backlog_bytes)
+    return refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  backlog_.push_back(
+      {std::string(m.subject), std::string(m.reply), std::string(m.headers), std::string(m.body)});
+  backlog_bytes_ += backlog_.back().bytes();
+}
+
+std::optional<stream_seq> stream_intake::take(const published_message& published, std::int64_t now,
+                                              held_answers& out) {
+  incoming_message m{message_origin::client, published.subject, published.headers, published.body};
+  const reply_target reply{core_.config().no_ack ? std::string_view{} : published.reply, out};
+  const auto answer_with = [&](const publish_result& how) -> std::optional<stream_seq> {
+    if (how.what == publish_result::outcome::needs_read) return how.seq;
+    replies_.acknowledge(reply, how, m.counter_value);
+    return std::nullopt;
+  };
+  std::string imported;
+  std::string_view control = published.reply;
+  if (control.starts_with("_R_."))
+    control = imported = imported_fast_batch_reply(published.headers);
+  const bool is_fast = is_fast_batch_reply(control);
+  if (!is_fast && m.said.batch.id.value_or("").empty())
+    return answer_with(core_.accept(m, now, out));
+  const objection found = is_fast ? fast_.publish(m, control, {published.reply, out}, now)
+                                  : atomic_.publish(m, reply, now);
+  return found ? answer_with(*found) : std::nullopt;
+}
+
+publish_forecast stream_intake::forecast(const published_message& published, std::int64_t now) {
+  incoming_message m{message_origin::client, published.subject, published.headers, published.body};
+  const objection found = core_.check(m, nullptr, now);
+  if (found && found->why) return {.error = found->why->description};
+  if (found && found->what == publish_result::outcome::duplicate)
+    return {.error = "msgid is duplicate"};
+  return {std::string(m.subject), !m.is_wanted};
+}
+
+void stream_intake::refuse(std::string_view reply, const api_error& why, held_answers& out) {
+  if (!core_.config().no_ack) replies_.refuse({reply, out}, why);
+}
+
+std::int64_t stream_intake::next_due() const {
+  if (!backlog_.empty()) return 0;
+  return std::min(
+      {std::max(core_.next_due(), core_paused_until_), atomic_.next_due(), fast_.next_due()});
+}
+
+blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
+  blocking_work for_backlog = drain_backlog(now, out), for_core;
+  if (backlog_.empty()) { // otherwise the next message of a batch may be waiting
+    atomic_.expire(now, out);
+    fast_.expire(now);
+  }
+  if (now >= core_paused_until_) {
+    const auto missing = core_.advance(now, out);
+    if (core_reads_.is_hopeless(missing)) core_paused_until_ = now + second_ns;
+    else if (missing) for_core = load(*missing);
+  }
+  if (!for_backlog || !for_core) return for_backlog ? for_backlog : for_core;
+  return [for_backlog, for_core] {
+    for_backlog();
+    for_core();
+  };
+}
+
+blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) {
+  for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
+    const waiting_message& m = backlog_.front();
+    const auto missing = take({m.subject, m.reply, m.headers, m.body}, now, out);
+    if (backlog_reads_.is_hopeless(missing))
+      refuse(m.reply, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
+             out);
+    else if (missing) return load(*missing);
+    core_.zones().trim();
+    budget.spend(1 + m.bytes() / 1024);
+    backlog_bytes_ -= m.bytes();
+  }
+  return {};
+}
+
+blocking_work stream_intake::load(stream_seq missing) {
+  if (missing == stream_seq{}) return core_.zones().take_work();
+  return [where = core_.store().place_of(missing)] {
+    std::string buffer;
+    if (where) static_cast<void>(where->read(buffer, storage::wait_mode::may_wait));
+  };
+}
+
+} // namespace troupe::jetstream

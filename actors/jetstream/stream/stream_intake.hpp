@@ -1,0 +1,83 @@
+// The entry of published messages and of the time into a stream.
+//
+// Place in the flow: stream_actor calls publish() for each message and advance() when next_due()
+// has come. Both change the stream_core and append to `out` all that has to be published once those
+// changes are committed: PubAcks, acks of batches, republished messages and advisories.
+//
+// Pure; times are nanoseconds since 1970. Owned by the stream's reactor.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/commit/held_answers.hpp"
+#include "actors/jetstream/requests/stream_requests.hpp"
+#include "actors/jetstream/stream/atomic_batches.hpp"
+#include "actors/jetstream/stream/fast_batches.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
+
+namespace troupe::jetstream {
+
+struct published_message {
+  std::string_view subject, reply, headers, body;
+};
+
+/// What the checks make of a message, for its trace.
+struct publish_forecast {
+  std::string subject{}; // in the stream
+  bool is_skipped = false;
+  std::string error{};
+};
+
+class stream_intake {
+public:
+  stream_intake(stream_core& core, const stream_facts& facts);
+
+  void publish(const published_message& m, std::int64_t now, held_answers& out);
+  /// Stores nothing. A message of a batch is judged as if it came alone.
+  publish_forecast forecast(const published_message& published, std::int64_t now);
+  /// Answers a message that the actor cannot take.
+  void refuse(std::string_view reply, const api_error& why, held_answers& out);
+  /// The text that replaces each `stored` answer after a failure of the disk.
+  std::string refusal(const api_error& why) const { return replies_.refusal(why); }
+
+  /// When advance() has something to do; `never` if it has not. Any change may move it. Cheap.
+  std::int64_t next_due() const;
+  /// Does a bounded part of the work that is due. If it returns work, the next call has to wait
+  /// until that has run.
+  blocking_work advance(std::int64_t now, held_answers& out);
+
+private:
+  static constexpr std::size_t max_backlog_bytes = 32 << 20;
+
+  struct waiting_message {
+    std::string subject, reply, headers, body;
+    std::size_t bytes() const {
+      return sizeof(*this) + subject.size() + reply.size() + headers.size() + body.size();
+    }
+  };
+
+  /// Returns the argument for load() if the message has to wait.
+  std::optional<stream_seq> take(const published_message& published, std::int64_t now,
+                                 held_answers& out);
+  blocking_work drain_backlog(std::int64_t now, held_answers& out);
+  blocking_work load(stream_seq missing);
+
+  stream_core& core_;
+  std::shared_ptr<batch_limits> limits_;
+  publish_replies replies_;
+  atomic_batches atomic_;
+  fast_batches fast_;
+
+  /// The first one waits for a counter's value or a time zone; the others keep their order.
+  std::list<waiting_message> backlog_;
+  std::size_t backlog_bytes_ = 0;
+  read_attempts backlog_reads_, core_reads_;
+  std::int64_t core_paused_until_ = 0;
+};
+
+} // namespace troupe::jetstream

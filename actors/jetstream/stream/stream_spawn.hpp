@@ -1,0 +1,62 @@
+// From a stream's files to its actor.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/requests/stream_requests.hpp"
+#include "actors/jetstream/stream/stream_messages.hpp"
+#include "actors/jetstream/stream/usage_meter.hpp"
+#include "actors/routing/account.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe {
+class client_hub;
+class wait_pool;
+} // namespace troupe
+
+namespace troupe::jetstream {
+
+class commit_thread;
+
+/// Shared by all streams of the node.
+struct stream_tools {
+  commit_thread* commits = nullptr;
+  wait_pool* readers = nullptr;                  // for work that waits for the disk
+  wait_pool* compactors = nullptr;               // ... and takes long
+  std::vector<client_hub*> hubs;                 // by reactor; they can hold publishers back
+  std::atomic<std::uint64_t>* next_id = nullptr; // of clients; streams and consumers have one too
+  std::chrono::nanoseconds sync_interval{};      // zero: each message is durable before its PubAck
+  std::uint64_t most_waiting_messages = 100'000;
+  std::uint64_t most_waiting_bytes = 128 << 20;
+  std::int64_t max_payload = 1 << 20;
+  bool long_ack_subjects = false; // the feature flag js_ack_fc_v2
+};
+
+struct stream_setup {
+  std::shared_ptr<const stream_tools> tools;
+  routing::account_ptr account;
+  std::shared_ptr<manager_link> manager;
+  std::shared_ptr<storage::file_system> files;
+  storage::store_options store; // its directory exists, and may have a consumer log in memory too
+  stream_config config;
+  stream_facts facts;
+  consumer_limits limits;
+  std::unique_ptr<stream_usage> usage;
+};
+
+struct spawned_stream {
+  stream_handle handle;
+  /// Instead of the message `open_stream`, while no thread drives the reactor.
+  std::function<void()> open_now;
+};
+
+/// Opens or begins the stream's files. Waits for the disk; any thread.
+result<spawned_stream> spawn_stream(reactor& home, stream_setup setup);
+
+} // namespace troupe::jetstream

@@ -1,0 +1,121 @@
+#include "actors/jetstream/stream/stream_turns.hpp"
+
+#include <caf/send.hpp>
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/jetstream/stream/wall_time.hpp"
+#include "actors/observe/logger.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr unsigned runs_per_turn = 8;
+constexpr nanos longest_alarm = std::chrono::minutes(1);
+constexpr nanos pause_after_failed_read = std::chrono::seconds(1);
+
+} // namespace
+
+alarm_timer::alarm_timer(reactor& home, std::function<void()> ring)
+    : home_(home), ring_(std::move(ring)),
+      timer_([](void* self, nanos) { static_cast<alarm_timer*>(self)->ring_(); }, this) {}
+
+void alarm_timer::not_after(nanos steady) {
+  if (steady == nanos::max() || (timer_.armed() && at_ <= steady)) return;
+  at_ = std::clamp(steady, home_.now(), home_.now() + longest_alarm);
+  home_.timers().arm(timer_, at_);
+}
+
+void alarm_timer::not_after(std::int64_t wall, std::int64_t wall_now) {
+  if (wall == never) return;
+  not_after(home_.now() + std::min(nanos(std::max(wall, wall_now) - wall_now), longest_alarm));
+}
+
+stream_turns::stream_turns(reactor& home, caf::actor_control_block* stream, wait_pool& readers,
+                           call work)
+    : home_(home), stream_(stream), readers_(readers), work_(std::move(work)), pause_(home, [this] {
+        for (const call& then : std::exchange(after_pause_, {}))
+          then();
+        soon();
+      }) {}
+
+void stream_turns::schedule() {
+  if (stopped_) return;
+  if (runs_ >= runs_per_turn) return next_turn();
+  until_worked_ = stream_;
+  home_.publish_later(*this);
+}
+
+void stream_turns::await_turn_end() {
+  if (turn_end_.queued) return;
+  until_turn_end_ = stream_;
+  home_.flush_later(turn_end_);
+}
+
+void stream_turns::next_turn() {
+  goes_on_ = true;
+  await_turn_end();
+}
+
+void stream_turns::once_published(call then) {
+  after_publishing_.push_back(std::move(then));
+  await_turn_end();
+}
+
+void stream_turns::at_turn_end() {
+  const caf::strong_actor_ptr alive = std::exchange(until_worked_, nullptr);
+  if (stopped_) return;
+  ++runs_;
+  await_turn_end();
+  work_();
+}
+
+void stream_turns::end_turn() {
+  const caf::strong_actor_ptr alive = std::exchange(until_turn_end_, nullptr);
+  runs_ = 0;
+  ++number_;
+  for (const call& then : std::exchange(after_publishing_, {}))
+    then();
+  if (std::exchange(goes_on_, false) && !stopped_) courier()([] {});
+}
+
+std::function<void(stream_turns::call)> stream_turns::courier() const {
+  return [to = stream_->address()](call then) {
+    if (const auto stream = caf::actor_cast<stream_handle>(to))
+      caf::anon_send(stream, work_done{std::move(then)});
+  };
+}
+
+bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
+  return pool.run([work = std::move(work), then = std::move(then), back = courier()] {
+    work();
+    back(then);
+  });
+}
+
+void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
+  const auto read = [this, where = store.place_of(seq), then, back = courier()] {
+    std::string buffer;
+    const auto message = where ? where->read(buffer, storage::wait_mode::may_wait)
+                               : error{errc::io_failed, "its file cannot be opened"};
+    if (message || message.error().code == errc::malformed) return back(then);
+    log::error("JetStream cannot read a message, and tries again: {}", message.error().context);
+    back([this, then] { after_pause(then); });
+  };
+  if (!readers_.run(read)) after_pause(std::move(then));
+}
+
+void stream_turns::after_pause(call then) {
+  after_pause_.push_back(std::move(then));
+  pause_.not_after(home_.now() + pause_after_failed_read);
+}
+
+void stream_turns::stop() {
+  stopped_ = true;
+  pause_.cancel();
+  after_publishing_.clear();
+  after_pause_.clear();
+}
+
+} // namespace troupe::jetstream
