@@ -9,9 +9,9 @@
 #include <memory>
 
 #include "protocol/result.hpp"
-#include "storage/message_index.hpp"
-#include "storage/segment_file.hpp"
-#include "storage/stream_writer.hpp"
+#include "storage/index/message_index.hpp"
+#include "storage/segment/segment_file.hpp"
+#include "storage/segment/stream_writer.hpp"
 
 namespace troupe::storage {
 

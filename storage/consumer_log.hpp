@@ -18,10 +18,10 @@
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
-#include "storage/consumer_changes.hpp"
-#include "storage/consumer_file.hpp"
+#include "storage/consumer/consumer_changes.hpp"
+#include "storage/consumer/consumer_file.hpp"
 #include "storage/consumer_state.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {

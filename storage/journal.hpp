@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "protocol/result.hpp"
-#include "storage/file_system.hpp"
-#include "storage/shared_file.hpp"
+#include "storage/files/file_system.hpp"
+#include "storage/files/shared_file.hpp"
 
 namespace troupe::storage {
 

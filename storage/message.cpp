@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/segment_format.hpp"
+#include "storage/segment/segment_format.hpp"
 
 namespace troupe::storage {
 

@@ -13,7 +13,7 @@
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
 #include "storage/data_key.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 
 namespace troupe::storage {
 

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "protocol/result.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 #include "storage/meta_format.hpp"
 
 namespace troupe::storage {

@@ -26,13 +26,13 @@
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
 #include "storage/compaction.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
+#include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
-#include "storage/message_index.hpp"
+#include "storage/segment/stream_reader.hpp"
+#include "storage/segment/stream_recovery.hpp"
+#include "storage/segment/stream_writer.hpp"
 #include "storage/sequence_range.hpp"
-#include "storage/stream_reader.hpp"
-#include "storage/stream_recovery.hpp"
-#include "storage/stream_writer.hpp"
 #include "storage/write_job.hpp"
 
 namespace troupe::storage {

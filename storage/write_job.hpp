@@ -19,10 +19,10 @@
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
+#include "storage/files/shared_file.hpp"
 #include "storage/message.hpp"
-#include "storage/segment_file.hpp"
-#include "storage/shared_file.hpp"
+#include "storage/segment/segment_file.hpp"
 
 namespace troupe::storage {
 

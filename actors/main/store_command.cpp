@@ -8,7 +8,7 @@
 
 #include "actors/jetstream/manager/node_storage.hpp"
 #include "config/load.hpp"
-#include "storage/posix_file_system.hpp"
+#include "storage/files/posix_file_system.hpp"
 #include "storage/tools/inspection.hpp"
 #include "storage/tools/store_import.hpp"
 

@@ -8,8 +8,8 @@
 
 #include <benchmark/benchmark.h>
 
+#include "storage/files/posix_file_system.hpp"
 #include "storage/journal.hpp"
-#include "storage/posix_file_system.hpp"
 #include "storage/stream_store.hpp"
 
 namespace {

@@ -6,7 +6,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include "storage/memory_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
 #include "storage/stream_store.hpp"
 
 namespace {

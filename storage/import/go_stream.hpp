@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protocol/result.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {

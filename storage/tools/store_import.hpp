@@ -4,7 +4,7 @@
 #include <string>
 
 #include "protocol/result.hpp"
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 #include "storage/tools/inspection.hpp"
 
 namespace troupe::storage {

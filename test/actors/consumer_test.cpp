@@ -8,7 +8,7 @@
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/source/source_core.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
-#include "storage/memory_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
 

@@ -7,7 +7,7 @@
 
 #include "storage/backup/stream_restore.hpp"
 #include "storage/consumer_log.hpp"
-#include "storage/memory_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
 
 namespace {
 

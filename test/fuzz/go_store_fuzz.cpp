@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "storage/bytes.hpp"
+#include "storage/files/memory_file_system.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
 #include "storage/import/highway_hash.hpp"
-#include "storage/memory_file_system.hpp"
 
 namespace {
 

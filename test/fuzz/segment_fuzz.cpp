@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "protocol/subject/subject.hpp"
-#include "storage/memory_file_system.hpp"
-#include "storage/segment_format.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "storage/segment/segment_format.hpp"
 #include "storage/stream_store.hpp"
 
 namespace {

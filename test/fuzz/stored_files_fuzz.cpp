@@ -9,12 +9,12 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
-#include "storage/compressed_segment.hpp"
 #include "storage/consumer_log.hpp"
-#include "storage/index_builder.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "storage/index/index_builder.hpp"
 #include "storage/journal.hpp"
-#include "storage/memory_file_system.hpp"
 #include "storage/meta_format.hpp"
+#include "storage/segment/compressed_segment.hpp"
 
 namespace {
 

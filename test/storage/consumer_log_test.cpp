@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/memory_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
 #include "test/storage/consumer_model.hpp"

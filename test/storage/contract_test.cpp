@@ -2,8 +2,8 @@
 #include <memory>
 #include <string>
 
-#include "storage/memory_file_system.hpp"
-#include "storage/posix_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "storage/files/posix_file_system.hpp"
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"

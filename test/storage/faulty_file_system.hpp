@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 
 namespace troupe::storage::test {
 

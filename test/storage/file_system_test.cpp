@@ -1,4 +1,4 @@
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 
 #include <sys/stat.h>
 
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/memory_file_system.hpp"
-#include "storage/posix_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "storage/files/posix_file_system.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 #include "test/storage/temporary_directory.hpp"

@@ -1,4 +1,4 @@
-#include "storage/segment_format.hpp"
+#include "storage/segment/segment_format.hpp"
 
 #include <string>
 #include <vector>

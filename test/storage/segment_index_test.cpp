@@ -1,4 +1,4 @@
-#include "storage/segment_index.hpp"
+#include "storage/segment/segment_index.hpp"
 
 #include <map>
 #include <random>

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "storage/memory_file_system.hpp"
-#include "storage/posix_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "storage/files/posix_file_system.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 #include "test/storage/temporary_directory.hpp"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/file_system.hpp"
+#include "storage/files/file_system.hpp"
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
 #include "test/storage/stream_model.hpp"

@@ -1,4 +1,4 @@
-#include "storage/subject_table.hpp"
+#include "storage/index/subject_table.hpp"
 
 #include <map>
 #include <random>

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
-#include "storage/posix_file_system.hpp"
+#include "storage/files/posix_file_system.hpp"
 
 namespace troupe::jetstream {
 namespace {

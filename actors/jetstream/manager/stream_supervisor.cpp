@@ -10,7 +10,7 @@
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
-#include "storage/memory_file_system.hpp"
+#include "storage/files/memory_file_system.hpp"
 
 namespace troupe::jetstream {
 namespace {

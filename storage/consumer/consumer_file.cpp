@@ -1,0 +1,231 @@
+#include "storage/consumer/consumer_file.hpp"
+
+#include <sodium.h>
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "storage/consumer/consumer_changes.hpp"
+#include "storage/consumer/consumer_format.hpp"
+#include "storage/consumer/consumer_replay.hpp"
+
+namespace troupe::storage {
+namespace {
+
+/// Space is allocated in such steps. No smaller log is replaced.
+constexpr uint64_t step_bytes = 64 * 1024;
+
+uint64_t limit_after(uint64_t snapshot_bytes) { return std::max(step_bytes, 4 * snapshot_bytes); }
+
+/// A snapshot's records end here, so that damage to one costs one consumer.
+constexpr size_t snapshot_record_bytes = 64 * 1024;
+
+/// The stream has nothing behind `last`: what was delivered there is unknown to it. True if that
+/// changes anything.
+bool forget_after(consumer_state& state, stream_seq last) {
+  if (std::max(state.delivered.stream, state.ack_floor.stream) <= last) return false;
+  while (!state.pending.empty() && state.pending.back().stream > last)
+    state.pending.pop_back();
+  state.delivered.stream = std::min(state.delivered.stream, last);
+  state.ack_floor.stream = std::min(state.ack_floor.stream, last);
+  if (state.pending.empty()) state.ack_floor = state.delivered;
+  return true;
+}
+
+bool is_full(const result<void>& how) { return !how && how.error().code == errc::limit_exceeded; }
+
+} // namespace
+
+std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
+                            const data_key* key) {
+  std::string log(format::log_header_bytes, '\0');
+  consumer_changes changes;
+  std::string record;
+  const auto end_record = [&] {
+    record = changes.take(std::move(record));
+    if (record.empty()) return;
+    format::seal_log_record(record, salt, 0, key);
+    log += record;
+  };
+  for (const stored_consumer& consumer : consumers) {
+    const consumer_state& state = consumer.state;
+    changes.create(consumer.number, consumer.name, consumer.config, consumer.created);
+    changes.restart(consumer.number, state.ack_floor);
+    for (const pending_message& message : state.pending) {
+      changes.delivered(consumer.number, message);
+      if (changes.bytes() >= snapshot_record_bytes) end_record();
+    }
+    changes.advance(consumer.number, state.delivered);
+    end_record();
+  }
+  format::log_header header;
+  header.salt = salt;
+  header.cipher = key != nullptr ? 1 : 0;
+  header.snapshot_bytes = log.size();
+  log.replace(0, format::log_header_bytes, format::encode_log_header(header));
+  return log;
+}
+
+consumer_file::consumer_file(file_system& files, const std::string& directory)
+    : files_(files), directory_(directory), path_(directory + "/consumers.log") {}
+
+std::shared_ptr<consumer_file::life> consumer_file::new_life() const {
+  auto fresh = std::make_shared<life>();
+  fresh->path = path_;
+  fresh->salt = randombytes_random();
+  return fresh;
+}
+
+// Opening.
+
+result<consumer_file::opened> consumer_file::open(file_system& files, const std::string& directory,
+                                                  stream_seq last, data_key_ptr key) {
+  opened into;
+  into.file.reset(new consumer_file{files, directory});
+  into.file->key_ = std::move(key);
+  if (auto done = into.file->recover(into, last); !done) return done.error();
+  return into;
+}
+
+result<void> consumer_file::recover(opened& into, stream_seq last) {
+  now_ = new_life();
+  const auto log = read_file(files_, path_);
+  if (!log) {
+    if (log.error().code != errc::not_found) return log.error();
+    waiting_ = encode_snapshot({}, now_->salt, key_.get());
+    now_->limit = limit_after(waiting_.size());
+    return {};
+  }
+  consumer_replay replay;
+  if (auto done = replay.run(*log, key_.get()); !done)
+    return error{done.error().code, path_ + ": " + done.error().context};
+  into.consumers = replay.take();
+  for (const std::string& note : replay.notes())
+    into.notes.push_back(path_ + ": " + note);
+
+  bool is_changed = replay.is_damaged();
+  if (is_changed)
+    if (auto done = replace_file(files_, path_ + ".damaged", *log); !done) return done;
+  for (stored_consumer& consumer : into.consumers)
+    is_changed |= forget_after(consumer.state, last);
+  const format::log_header& header = replay.header();
+  if (is_changed || (key_ && header.cipher == 0)) return replace(into.consumers);
+
+  now_->end = replay.end();
+  now_->durable = replay.durable();
+  now_->allocated = replay.is_torn() ? now_->end : log->size();
+  now_->limit = limit_after(header.snapshot_bytes);
+  now_->salt = header.salt;
+  now_->named = true;
+  if (!replay.is_torn()) return {};
+  const auto handle = files_.open(path_);
+  if (!handle) return handle.error();
+  if (auto done = (*handle)->truncate(now_->end); !done) return done;
+  return (*handle)->sync_data();
+}
+
+result<void> consumer_file::replace(std::span<const stored_consumer> consumers) {
+  const std::string snapshot = encode_snapshot(consumers, now_->salt, key_.get());
+  if (auto done = replace_file(files_, path_, snapshot); !done) return done;
+  now_->end = now_->durable = now_->allocated = snapshot.size();
+  now_->limit = limit_after(snapshot.size());
+  now_->named = true;
+  return {};
+}
+
+// Jobs.
+
+result<consumer_file::written> consumer_file::write(std::string& record) {
+  if (!record.empty()) {
+    format::seal_log_record(record, now_->salt, now_->durable, key_.get());
+    waiting_ += record;
+  }
+  if (now_->named)
+    if (auto done = now_->open(files_); !done) return done.error();
+  // One that has no name yet is still to replace the last one.
+  if (now_->named && now_->end + waiting_.size() > now_->limit) {
+    const auto done = write_snapshot();
+    if (!done && !is_full(done)) return done.error();
+    if (!done) now_->limit = 2 * now_->end;
+  }
+  const auto done = append();
+  if (is_full(done)) return written{nullptr, true};
+  if (!done) return done.error();
+  return written{now_, false};
+}
+
+result<std::vector<stored_consumer>> consumer_file::read_again() {
+  std::string log(now_->end, '\0');
+  const auto got = now_->handle->read_at(log.data(), log.size(), 0, wait_mode::may_wait);
+  if (!got) return got.error();
+  log.resize(*got);
+  log += waiting_;
+  consumer_replay replay;
+  if (auto done = replay.run(log, key_.get()); !done) return done.error();
+  std::vector<stored_consumer> consumers = replay.take();
+  // The owner's states are right, but the next start would not find them.
+  if (replay.is_damaged() || replay.end() != log.size())
+    return error{errc::malformed, path_ + " was damaged while it was in use"};
+  return consumers;
+}
+
+result<void> consumer_file::write_snapshot() {
+  const auto consumers = read_again();
+  if (!consumers) return consumers.error();
+  auto next = new_life();
+  const std::string snapshot = encode_snapshot(*consumers, next->salt, key_.get());
+  next->end = next->allocated = snapshot.size();
+  next->limit = limit_after(snapshot.size());
+  auto created = files_.create(path_ + ".new");
+  if (!created) return created.error();
+  next->handle = std::move(*created);
+  const iovec piece{const_cast<char*>(snapshot.data()), snapshot.size()};
+  if (auto done = next->handle->write_at({&piece, 1}, 0); !done) {
+    (void)files_.remove(path_ + ".new");
+    return done;
+  }
+  now_ = std::move(next);
+  waiting_.clear();
+  return {};
+}
+
+result<void> consumer_file::append() {
+  if (waiting_.empty()) return {};
+  if (!now_->handle) {
+    auto created = files_.create(path_ + ".new");
+    if (!created) return created.error();
+    now_->handle = std::move(*created);
+  }
+  const uint64_t end = now_->end + waiting_.size();
+  if (end > now_->allocated) {
+    const uint64_t wanted = (end / step_bytes + 1) * step_bytes;
+    if (auto done = now_->handle->allocate(now_->allocated, wanted - now_->allocated); !done)
+      return done;
+    now_->allocated = wanted;
+  }
+  const iovec piece{waiting_.data(), waiting_.size()};
+  if (auto done = now_->handle->write_at({&piece, 1}, now_->end); !done) return done;
+  now_->end = end;
+  waiting_.clear();
+  return {};
+}
+
+result<void> consumer_file::sync(const written& what, bool now) {
+  if (!what.in || (what.in->named && !now)) return {};
+  return what.in->sync(files_);
+}
+
+result<void> consumer_file::finish(const written& what) {
+  if (!what.in) return {};
+  what.in->close_unless_permitted(files_, file_use::consumers);
+  if (what.in->named) return {};
+  if (auto done = files_.rename(path_ + ".new", path_); !done) return done;
+  what.in->named = true;
+  return files_.sync_directory(directory_);
+}
+
+} // namespace troupe::storage

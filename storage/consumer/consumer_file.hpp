@@ -1,0 +1,77 @@
+// consumers.log on the disk: read after a start, appended to and replaced by jobs.
+//
+// A file is replaced by a snapshot of its own content: written beside it, synced, then renamed. So
+// the stream's thread neither keeps states for this nor waits for a million pending messages to be
+// encoded. The first file comes into being in the same way.
+//
+// Used by one job at a time, in their order; open() before all of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "protocol/jetstream/sequence.hpp"
+#include "protocol/result.hpp"
+#include "storage/consumer_state.hpp"
+#include "storage/data_key.hpp"
+#include "storage/files/file_system.hpp"
+#include "storage/files/shared_file.hpp"
+
+namespace troupe::storage {
+
+/// The content of a log that has these consumers and nothing else.
+std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
+                            const data_key* key = nullptr);
+
+class consumer_file {
+public:
+  struct opened {
+    std::shared_ptr<consumer_file> file;
+    std::vector<stored_consumer> consumers;
+    std::vector<std::string> notes;
+  };
+  /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
+  static result<opened> open(file_system& files, const std::string& directory, stream_seq last,
+                             data_key_ptr key);
+
+  /// One life of the file, from a snapshot to the next.
+  struct life : shared_file {
+    uint64_t limit = 0; // a log of this size is replaced
+    uint32_t salt = 0;
+    bool named = false; // false while it stands beside the one that it replaces
+  };
+  struct written {
+    std::shared_ptr<life> in; // null if nothing was written
+    bool full = false;
+  };
+
+  /// Appends a record of changes, if there are any, or puts a snapshot in place of all.
+  result<written> write(std::string& record);
+  /// `now`: also if it need not be durable yet.
+  result<void> sync(const written& what, bool now);
+  /// Gives a new file its name.
+  result<void> finish(const written& what);
+
+private:
+  consumer_file(file_system& files, const std::string& directory);
+
+  std::shared_ptr<life> new_life() const;
+  result<void> recover(opened& into, stream_seq last);
+  result<void> replace(std::span<const stored_consumer> consumers);
+  result<std::vector<stored_consumer>> read_again();
+  result<void> write_snapshot();
+  result<void> append();
+
+  file_system& files_;
+  std::string directory_;
+  std::string path_;
+  data_key_ptr key_;
+  std::shared_ptr<life> now_;
+  std::string waiting_; // records that are not in the file, as they will stand there
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,228 @@
+#include "storage/files/posix_file_system.hpp"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "protocol/system_error.hpp"
+
+namespace troupe::storage {
+namespace {
+
+errc code_of(int number) {
+  switch (number) {
+  case ENOSPC:
+  case EDQUOT:
+  case EFBIG:
+    return errc::limit_exceeded;
+  case EIO:
+    return errc::io_failed;
+  case ENOENT:
+    return errc::not_found;
+  default:
+    return errc::unavailable;
+  }
+}
+
+error failure(std::string_view what, const std::string& path, int number = errno) {
+  return {code_of(number), std::string{what} + " " + path + ": " + system_error_text(number)};
+}
+
+/// Repeats a call that a signal has interrupted.
+template <class F>
+auto uninterrupted(F&& call) {
+  auto done = call();
+  while (done == -1 && errno == EINTR)
+    done = call();
+  return done;
+}
+
+struct descriptor {
+  explicit descriptor(int number) : fd(number) {}
+  ~descriptor() {
+    if (fd >= 0) ::close(fd);
+  }
+  descriptor(const descriptor&) = delete;
+  descriptor& operator=(const descriptor&) = delete;
+  int fd;
+};
+
+class posix_file final : public file {
+public:
+  posix_file(int fd, std::string path) : own_(fd), path_(std::move(path)) {}
+
+  result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
+    size_t got = 0;
+    while (got < size) {
+      const iovec piece{to + got, size - got};
+      const ssize_t n = read_once(piece, offset + got, mode);
+      if (n == 0) break;
+      if (n > 0) {
+        got += static_cast<size_t>(n);
+      } else if (errno == EAGAIN) {
+        if (got == 0) return error{errc::unavailable, "would wait"};
+        break;
+      } else {
+        return failure("reading", path_);
+      }
+    }
+    return got;
+  }
+
+  result<void> write_at(std::span<const iovec> pieces, uint64_t offset) override {
+    std::vector<iovec> rest(pieces.begin(), pieces.end());
+    for (size_t first = 0; first < rest.size();) {
+      const int count = static_cast<int>(std::min<size_t>(rest.size() - first, IOV_MAX));
+      const ssize_t n = uninterrupted(
+          [&] { return ::pwritev(own_.fd, &rest[first], count, static_cast<off_t>(offset)); });
+      if (n < 0) return failure("writing", path_);
+      offset += static_cast<uint64_t>(n);
+      auto left = static_cast<size_t>(n);
+      while (first < rest.size() && left >= rest[first].iov_len)
+        left -= rest[first++].iov_len;
+      if (left > 0) {
+        rest[first].iov_base = static_cast<char*>(rest[first].iov_base) + left;
+        rest[first].iov_len -= left;
+      }
+    }
+    return {};
+  }
+
+  result<void> sync_data() override {
+    if (uninterrupted([&] { return ::fdatasync(own_.fd); }) != 0) return failure("syncing", path_);
+    return {};
+  }
+
+  result<void> allocate(uint64_t offset, uint64_t size) override {
+    const int done = uninterrupted([&] {
+      return ::fallocate(own_.fd, 0, static_cast<off_t>(offset), static_cast<off_t>(size));
+    });
+    // Some file systems cannot: then a full disk shows when the data are written.
+    if (done != 0 && errno != EOPNOTSUPP) return failure("allocating space for", path_);
+    return {};
+  }
+
+  result<void> truncate(uint64_t size) override {
+    if (uninterrupted([&] { return ::ftruncate(own_.fd, static_cast<off_t>(size)); }) != 0)
+      return failure("truncating", path_);
+    return {};
+  }
+
+  result<uint64_t> size() override {
+    struct stat about {};
+    if (::fstat(own_.fd, &about) != 0) return failure("looking at", path_);
+    return static_cast<uint64_t>(about.st_size);
+  }
+
+private:
+  ssize_t read_once(const iovec& piece, uint64_t offset, wait_mode mode) {
+    const auto at = static_cast<off_t>(offset);
+    if (mode == wait_mode::no_wait) {
+      const ssize_t n =
+          uninterrupted([&] { return ::preadv2(own_.fd, &piece, 1, at, RWF_NOWAIT); });
+      if (n >= 0 || errno != EOPNOTSUPP) return n;
+      // A file system that does not know the flag: most of them are in memory anyway.
+    }
+    return uninterrupted([&] { return ::preadv(own_.fd, &piece, 1, at); });
+  }
+
+  descriptor own_;
+  std::string path_;
+};
+
+result<std::shared_ptr<file>> open_file(const std::string& path, int flags) {
+  const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
+  if (fd < 0) return failure((flags & O_CREAT) != 0 ? "creating" : "opening", path);
+  return std::shared_ptr<file>{std::make_shared<posix_file>(fd, path)};
+}
+
+} // namespace
+
+result<std::shared_ptr<file>> posix_file_system::create(const std::string& path) {
+  return open_file(path, O_RDWR | O_CREAT | O_TRUNC);
+}
+
+result<std::shared_ptr<file>> posix_file_system::open(const std::string& path) {
+  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR);
+}
+
+result<void> posix_file_system::rename(const std::string& from, const std::string& to) {
+  if (::rename(from.c_str(), to.c_str()) != 0) return failure("renaming " + from + " to", to);
+  return {};
+}
+
+result<void> posix_file_system::remove(const std::string& path) {
+  if (std::remove(path.c_str()) != 0) return failure("removing", path);
+  return {};
+}
+
+result<std::vector<directory_entry>> posix_file_system::list(const std::string& directory) {
+  DIR* const opened = ::opendir(directory.c_str());
+  if (opened == nullptr) return failure("listing", directory);
+  const std::unique_ptr<DIR, int (*)(DIR*)> closer{opened, &::closedir};
+  std::vector<directory_entry> entries;
+  errno = 0;
+  while (const dirent* entry = ::readdir(opened)) {
+    const std::string name = entry->d_name;
+    if (name == "." || name == "..") continue;
+    struct stat about {};
+    const bool known = ::fstatat(::dirfd(opened), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
+    entries.push_back({name, known && S_ISDIR(about.st_mode)});
+    errno = 0;
+  }
+  if (errno != 0) return failure("listing", directory);
+  std::sort(entries.begin(), entries.end(),
+            [](const directory_entry& a, const directory_entry& b) { return a.name < b.name; });
+  return entries;
+}
+
+result<void> posix_file_system::make_directory(const std::string& path) {
+  if (::mkdir(path.c_str(), 0700) == 0) {
+    const size_t slash = path.find_last_not_of('/');
+    const size_t parent = path.rfind('/', slash);
+    if (parent == std::string::npos) return sync_directory(".");
+    return sync_directory(parent == 0 ? "/" : path.substr(0, parent));
+  }
+  if (errno == EEXIST) {
+    struct stat about {};
+    if (::stat(path.c_str(), &about) == 0 && S_ISDIR(about.st_mode)) return {};
+    return failure("creating", path, EEXIST);
+  }
+  const size_t parent = path.rfind('/');
+  if (errno != ENOENT || parent == std::string::npos || parent == 0)
+    return failure("creating", path);
+  if (auto done = make_directory(path.substr(0, parent)); !done) return done;
+  return parent + 1 == path.size() ? result<void>{} : make_directory(path);
+}
+
+result<void> posix_file_system::sync_directory(const std::string& path) {
+  const descriptor opened{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (opened.fd < 0) return failure("opening", path);
+  if (uninterrupted([&] { return ::fsync(opened.fd); }) != 0) return failure("syncing", path);
+  return {};
+}
+
+result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {
+  const int flags = access_ == file_access::read_only ? O_RDONLY : O_RDWR | O_CREAT;
+  auto held = std::make_shared<descriptor>(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+  if (held->fd < 0) return failure("opening", path);
+  if (uninterrupted([&] { return ::flock(held->fd, LOCK_EX | LOCK_NB); }) == 0)
+    return std::shared_ptr<void>{std::move(held)};
+  if (errno == EWOULDBLOCK)
+    return error{errc::unavailable, path + " is locked: another process uses this folder"};
+  return failure("locking", path);
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,35 @@
+// The real disk. Folders are made with mode 0700 and files with 0600: messages are nobody else's.
+//
+// Any thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "storage/files/file_system.hpp"
+
+namespace troupe::storage {
+
+enum class file_access : uint8_t { read_write, read_only };
+
+class posix_file_system final : public file_system {
+public:
+  /// How open() and lock() open their files.
+  explicit posix_file_system(file_access access = file_access::read_write) : access_(access) {}
+
+  result<std::shared_ptr<file>> create(const std::string& path) override;
+  result<std::shared_ptr<file>> open(const std::string& path) override;
+  result<void> rename(const std::string& from, const std::string& to) override;
+  result<void> remove(const std::string& path) override;
+  result<std::vector<directory_entry>> list(const std::string& directory) override;
+  result<void> make_directory(const std::string& path) override;
+  result<void> sync_directory(const std::string& path) override;
+  result<std::shared_ptr<void>> lock(const std::string& path) override;
+
+private:
+  file_access access_;
+};
+
+} // namespace troupe::storage

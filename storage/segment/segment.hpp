@@ -1,0 +1,62 @@
+// One segment of a stream, as its store knows it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "storage/files/shared_file.hpp"
+#include "storage/segment/segment_format.hpp"
+#include "storage/segment/segment_index.hpp"
+
+namespace troupe::storage {
+
+struct segment {
+  segment(const format::segment_header& header, std::string path)
+      : number(header.number), last_number(header.last_number), salt(header.salt),
+        file(std::make_shared<shared_file>()), index(header.first), last_time(header.last_time),
+        is_encrypted(header.cipher != 0), is_compressed(header.codec != 0),
+        is_copy(header.complete_bytes != 0) {
+    file->path = std::move(path);
+  }
+
+  /// The file has so many bytes, all durable.
+  void set_stored(uint64_t size) {
+    end = written = durable = file->end = file->durable = file->allocated = size;
+  }
+  bool has_encrypted_records() const { return is_encrypted && !is_compressed; }
+  /// Another thread may read its file as a whole.
+  bool is_settled() const { return file && durable >= end && !is_damaged; }
+
+  uint64_t number;
+  uint64_t last_number; // greater than `number` for a copy of several
+  uint64_t salt = 0;
+  std::shared_ptr<shared_file> file;      // null once it is removed; its slots may still lead on
+  std::shared_ptr<storage::file> unnamed; // a copy, until it has its name
+  segment_index index;
+
+  uint64_t end = 0;     // of what is staged
+  uint64_t written = 0; // up to here the file may be read
+  uint64_t durable = 0; // up to here it survives a power cut
+
+  uint64_t messages = 0;
+  uint64_t bytes = 0;             // of its messages, as they are accounted
+  uint64_t record_bytes = 0;      // the same with removed ones that still lie in the file
+  uint64_t live_record_bytes = 0; // of its messages, as they are stored
+  int64_t last_time = 0;
+
+  size_t erasures = 0;     // how often bytes in it were overwritten
+  bool is_damaged = false; // cannot be copied
+  bool has_summary = false;
+  bool is_encrypted, is_compressed, is_copy;
+};
+
+/// Where a stream begins and ends; each frame carries it.
+struct stream_marks {
+  stream_seq next{1}; // what the next message gets
+  stream_seq live{1}; // the first message; `next` if there is none
+  int64_t last_time = 0;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,252 @@
+// The compaction that copies the live messages of neighbouring segments into one. Removals of
+// messages in earlier segments come along as long as those messages still lie on the disk.
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "storage/compaction.hpp"
+#include "storage/segment/compressed_segment.hpp"
+#include "storage/segment/segment_walk.hpp"
+
+namespace troupe::storage {
+namespace {
+
+constexpr size_t copy_frame_bytes = 64 * 1024;
+/// So many small neighbours are joined, even if little is wasted.
+constexpr size_t many_segments = 8;
+
+/// Removed messages, and the frames and removals around them.
+uint64_t wasted(const segment& in) {
+  if (in.is_copy && in.record_bytes == in.bytes) return 0;
+  return in.end - std::min(in.end, in.live_record_bytes);
+}
+
+/// Which neighbours from `begin` on are worth a copy: one behind the last of them, or `begin`.
+size_t end_of_run(const message_index& index, size_t begin, const copy_options& options) {
+  const auto& segments = index.segments;
+  uint64_t used = 0, freed = 0;
+  size_t end = begin, next = begin;
+  for (; next + 1 < segments.size(); ++next) {
+    const segment& in = *segments[next];
+    if (!in.is_settled() || !segments[begin]->index.reaches(segments[next + 1]->index.first()))
+      break;
+    used += in.end;
+    freed += wasted(in);
+    if (next > begin && used - freed > options.segment_bytes / 4 * 3) break;
+    if (2 * freed >= used || (options.compress && !in.is_compressed)) end = next + 1;
+  }
+  return end == begin && next - begin >= many_segments ? next : end;
+}
+
+class segment_copy final : public compaction {
+public:
+  segment_copy(stream_files files, const message_index& index, size_t begin, size_t end,
+               const copy_options& options)
+      : files_(std::move(files)), end_(index.segments[end]->index.first()) {
+    const auto& segments = index.segments;
+    header_.stream_id = options.stream_id;
+    header_.number = segments[begin]->number;
+    header_.last_number = segments[end - 1]->last_number;
+    header_.first = segments[begin]->index.first();
+    header_.cipher = files_.key ? 1 : 0;
+    header_.codec = options.compress ? 1 : 0;
+    frame_.salt = header_.salt = options.salt;
+    frame_.next = frame_.live = index.marks.live;
+    clean_ = {{{}, value(index.marks.live)}, {header_.first, end_ - header_.first}};
+    for (size_t i = 0; i < begin; ++i) {
+      const segment& in = *segments[i];
+      if (in.record_bytes == in.bytes && !in.is_damaged)
+        clean_.push_back({in.index.first(), segments[i + 1]->index.first() - in.index.first()});
+    }
+    join_ranges(clean_);
+    for (size_t i = begin; i < end; ++i)
+      add_source(segments[i], index.marks.live);
+  }
+
+  result<void> run() override {
+    out_.assign(format::header_bytes, '\0');
+    for (source& from : sources_)
+      if (auto done = copy(from); !done) {
+        from.is_damaged = done.error().code == errc::malformed;
+        return done.error().code == errc::not_found ? result<void>{} : done; // removed meanwhile
+      }
+    add_removals(format::record_kind::removal, removed_);
+    add_removals(format::record_kind::erasure, erased_);
+    frame_.next = end_;
+    frame_.closes_segment = true;
+    close_frame();
+    header_.complete_bytes = out_.size();
+    format::encode_header(header_, out_.data());
+    const std::string bytes =
+        header_.codec != 0 ? compress_segment(out_, files_.key.get()) : std::move(out_);
+    auto created = files_.system->create(new_path());
+    if (!created) return created.error();
+    if (auto done = write_part(**created, 0, bytes); !done) return done;
+    if (auto done = (*created)->sync_data(); !done) return done;
+    handle_ = std::move(*created);
+    return {};
+  }
+
+  void install(message_index& index, stream_writer& writer) const override {
+    auto& segments = index.segments;
+    const auto at = std::find(segments.begin(), segments.end(), sources_.front().in);
+    bool is_usable = handle_ && at != segments.end();
+    for (const source& from : sources_) {
+      const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
+      from.in->is_damaged = from.is_damaged && is_unchanged;
+      is_usable = is_usable && is_unchanged;
+    }
+    if (!is_usable) return writer.discard(new_path());
+    *at = merged(index);
+    writer.replace(new_path(), *at);
+    for (const source& from : sources_) {
+      if (from.number != header_.number) writer.discard(from.in->file->path);
+      writer.discard(files_.summary_path(from.number));
+      from.in->file = nullptr;
+    }
+    segments.erase(at + 1, at + static_cast<ptrdiff_t>(sources_.size()));
+  }
+
+private:
+  struct item {
+    stream_seq sequence{};
+    uint32_t offset = 0; // in the old file, later in the copy
+    uint32_t size = 0;   // in the copy
+  };
+  struct source {
+    std::shared_ptr<segment> in; // for the store's thread
+    uint64_t number = 0;
+    size_t erasures = 0;
+    std::vector<item> live;
+    bool is_damaged = false;
+  };
+
+  std::string new_path() const { return files_.segment_path(header_.number) + ".tmp"; }
+
+  void add_source(const std::shared_ptr<segment>& in, stream_seq live) {
+    source& from = sources_.emplace_back(source{in, in->number, in->erasures, {}, false});
+    from.live.reserve(in->messages);
+    const segment_index& index = in->index;
+    for (size_t slot = index.find_from(live); slot < index.slots(); ++slot)
+      if (index.live(slot))
+        from.live.push_back({index.sequence(slot), static_cast<uint32_t>(index.offset(slot)), 0});
+  }
+
+  result<void> copy(source& from) {
+    const auto file = find_segment(files_, from.number);
+    if (!file) return file.error();
+    auto bytes = load_segment(files_, *file);
+    if (!bytes) return bytes.error();
+    if (from.number == header_.number) header_.last_time = file->header.last_time;
+    const data_key* const key = file->has_encrypted_records() ? files_.key.get() : nullptr;
+    auto next = from.live.begin();
+    for (segment_walk walk{*bytes, file->header}; walk.next();) {
+      if (walk.what == segment_walk::item::frame_end) continue;
+      if (walk.what == segment_walk::item::damage)
+        return error{errc::malformed, file->path + ": damaged at " + std::to_string(walk.offset)};
+      if (next == from.live.end() || next->offset != walk.offset) add_other(walk);
+      else if (format::open_message(walk.record, &(*bytes)[walk.offset], key))
+        add_message(walk.record.message, *next++);
+      else if (walk.record.kind == format::record_kind::skip) ++next; // erased: install() refuses
+    }
+    if (next == from.live.end()) return {};
+    return error{errc::malformed, file->path + ": messages are missing"};
+  }
+
+  void add_message(const message_view& message, item& place) {
+    if (body_.size() + message.body.size() > copy_frame_bytes && !body_.empty()) close_frame();
+    const size_t at = body_.size();
+    format::append_record(body_, format::record_kind::message, message,
+                          header_.codec == 0 ? files_.key.get() : nullptr);
+    place.offset = static_cast<uint32_t>(out_.size() + format::frame_bytes + at);
+    place.size = static_cast<uint32_t>(body_.size() - at);
+    frame_.next = message.sequence + 1;
+    ++frame_.records;
+  }
+
+  /// Skips are dropped: frames say where the stream goes on.
+  void add_other(const segment_walk& walk) {
+    using format::record_kind;
+    const record_kind kind = walk.record.kind;
+    if (kind >= record_kind::optional) {
+      body_.append(walk.bytes);
+      ++frame_.records;
+    }
+    if (kind != record_kind::removal && kind != record_kind::erasure) return;
+    auto& all = kind == record_kind::removal ? removed_ : erased_;
+    if (const auto ranges = format::decode_ranges(walk.record.message.body))
+      for (const sequence_range& range : *ranges)
+        if (range.first < header_.first) all.push_back(range);
+  }
+
+  void add_removals(format::record_kind kind, std::vector<sequence_range>& ranges) {
+    join_ranges(ranges);
+    const std::string kept = format::encode_ranges(subtract_ranges(ranges, clean_));
+    if (kept.empty()) return;
+    format::append_record(body_, kind, {end_ - 1, 0, {}, {}, kept}, nullptr);
+    ++frame_.records;
+  }
+
+  void close_frame() {
+    format::append_frame(out_, frame_, body_);
+    frame_.records = 0;
+    body_.clear();
+  }
+
+  std::shared_ptr<segment> merged(const message_index& index) const {
+    auto fresh = std::make_shared<segment>(header_, files_.segment_path(header_.number));
+    fresh->set_stored(header_.complete_bytes);
+    fresh->unnamed = handle_;
+    for (const source& from : sources_) {
+      const segment_index& old = from.in->index;
+      fresh->messages += from.in->messages;
+      fresh->bytes += from.in->bytes;
+      fresh->last_time = std::max(fresh->last_time, from.in->last_time);
+      auto item = from.live.begin();
+      for (size_t slot = 0; slot < old.slots(); ++slot) {
+        const stream_seq sequence = old.sequence(slot);
+        if (item != from.live.end() && item->sequence == sequence) {
+          fresh->index.push(sequence, item->offset, item->size, old.has_headers(slot));
+          fresh->record_bytes += index.accounted({from.in.get(), slot});
+          const size_t place = fresh->index.slots() - 1;
+          if (!old.live(slot)) fresh->index.remove(place, old.is_bridge(slot));
+          else if (sequence >= index.marks.live) fresh->live_record_bytes += item->size;
+          fresh->index.lead(place, old.next_of_subject(slot));
+          ++item;
+        } else if (old.is_bridge(slot)) {
+          fresh->index.push_bridge(sequence, old.next_of_subject(slot));
+        }
+      }
+    }
+    fresh->index.seal();
+    return fresh;
+  }
+
+  stream_files files_;
+  stream_seq end_; // where the next segment begins
+  std::vector<source> sources_;
+  std::vector<sequence_range> clean_; // no removed message of these will lie on the disk
+  std::vector<sequence_range> removed_, erased_;
+  format::segment_header header_;
+  format::frame_header frame_;
+  std::string out_, body_;
+  std::shared_ptr<file> handle_;
+};
+
+} // namespace
+
+std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_index& index,
+                                      const copy_options& options) {
+  if (index.is_unsettled()) return nullptr;
+  const auto& segments = index.segments;
+  for (size_t begin = 0; begin + 1 < segments.size(); ++begin) {
+    if (segments[begin + 1]->index.first() <= index.marks.live) continue;
+    if (const size_t end = end_of_run(index, begin, options); end > begin)
+      return std::make_shared<segment_copy>(files, index, begin, end, options);
+  }
+  return nullptr;
+}
+
+} // namespace troupe::storage

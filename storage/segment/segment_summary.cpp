@@ -1,0 +1,236 @@
+#include "storage/segment/segment_summary.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/compress/crc32c.hpp"
+#include "storage/bytes.hpp"
+#include "storage/index/subject_table.hpp"
+#include "storage/segment/segment_walk.hpp"
+
+namespace troupe::storage {
+namespace {
+
+/// With format and lowest reader.
+constexpr std::string_view summary_magic{"TRPIDX\r\n\1\0\1\0", 12};
+
+class segment_scan {
+public:
+  segment_scan(std::string& bytes, const segment_file& segment, const data_key* key)
+      : bytes_(bytes), segment_(segment), key_(segment.has_encrypted_records() ? key : nullptr),
+        walk_(bytes, segment.header) {
+    out_.marks = {segment.header.first, {}, segment.header.last_time};
+    out_.newest = segment.header.last_time;
+  }
+
+  result<segment_summary> run() {
+    using format::record_kind;
+    while (walk_.next()) {
+      if (walk_.what == segment_walk::item::frame_end) {
+        advance(walk_.frame->next);
+        out_.marks.live = std::max(out_.marks.live, walk_.frame->live);
+        out_.is_closed = walk_.frame->closes_segment;
+        continue;
+      }
+      const bool is_record = walk_.what == segment_walk::item::record;
+      const record_kind kind = walk_.record.kind;
+      if (is_record && kind > record_kind::encrypted && kind < record_kind::optional)
+        return error{errc::unavailable, segment_.path
+                                            + ": the file has records that this release does not "
+                                              "know; a newer one wrote it"};
+      if (!is_record || !add_record())
+        out_.damage.push_back({walk_.offset, walk_.bytes.size(), walk_.claimed, {}});
+    }
+    out_.end = walk_.end();
+    join_ranges(out_.removed);
+    join_ranges(out_.erased);
+    encode_subjects();
+    encode_messages();
+    return std::move(out_);
+  }
+
+private:
+  struct scanned_message {
+    uint32_t sequence; // from the segment's first
+    uint32_t offset;
+    uint32_t size; // twice, and 1 for headers
+    uint32_t lead;
+  };
+  /// Neighbouring messages with the same subject.
+  struct subject_run {
+    uint32_t name_at, name_size; // in names_
+    uint32_t first, last;        // in messages_
+  };
+
+  /// The first sequence behind a damage shows how much is missing.
+  void advance(stream_seq to) {
+    to = std::max(to, out_.marks.next);
+    for (; measured_ < out_.damage.size(); ++measured_)
+      out_.damage[measured_].lost = {out_.marks.next, to - out_.marks.next};
+    out_.marks.next = to;
+  }
+
+  /// False if it makes no sense.
+  bool add_record() {
+    using format::record_kind;
+    format::record& record = walk_.record;
+    const message_view& message = record.message;
+    if (record.kind >= record_kind::optional) return true;
+    if (record.kind == record_kind::removal || record.kind == record_kind::erasure)
+      return add_removal(record);
+    if (message.sequence < out_.marks.next) return false;
+    if (record.kind != record_kind::skip && !add_message(record)) return false;
+    advance(message.sequence);
+    out_.marks.next = message.sequence + 1;
+    out_.marks.last_time = message.time;
+    return true;
+  }
+
+  bool add_removal(const format::record& record) {
+    const auto ranges = format::decode_ranges(record.message.body);
+    const stream_seq next = record.message.sequence + 1;
+    if (!ranges || (!ranges->empty() && end_of(ranges->back()) > next)) return false;
+    advance(next);
+    out_.removed.insert(out_.removed.end(), ranges->begin(), ranges->end());
+    if (record.kind == format::record_kind::erasure)
+      out_.erased.insert(out_.erased.end(), ranges->begin(), ranges->end());
+    return true;
+  }
+
+  bool add_message(format::record& record) {
+    const message_view& message = record.message;
+    const uint64_t distance = message.sequence - segment_.header.first;
+    if (distance > UINT32_MAX || walk_.offset >= segment_index::max_offset
+        || !format::open_message(record, &bytes_[walk_.offset], key_))
+      return false;
+    const bool has_headers = !message.headers.empty();
+    out_.newest = std::max(out_.newest, message.time);
+    if (has_headers) out_.newest_with_headers = std::max(out_.newest_with_headers, message.time);
+    const auto number = static_cast<uint32_t>(messages_.size());
+    messages_.push_back({static_cast<uint32_t>(distance), static_cast<uint32_t>(walk_.offset),
+                         static_cast<uint32_t>(2 * record.size + (has_headers ? 1 : 0)), 0});
+    if (!runs_.empty() && name_of(runs_.back()) == message.subject) {
+      link(std::exchange(runs_.back().last, number), number);
+      return true;
+    }
+    runs_.push_back({static_cast<uint32_t>(names_.size()),
+                     static_cast<uint32_t>(message.subject.size()), number, number});
+    names_.append(message.subject);
+    return true;
+  }
+
+  std::string_view name_of(const subject_run& run) const {
+    return {names_.data() + run.name_at, run.name_size};
+  }
+
+  void link(uint32_t from, uint32_t to) {
+    messages_[from].lead = messages_[to].sequence - messages_[from].sequence;
+  }
+
+  void encode_subjects() {
+    std::stable_sort(runs_.begin(), runs_.end(), [&](const subject_run& a, const subject_run& b) {
+      return name_of(a) < name_of(b);
+    });
+    std::string_view before;
+    for (auto run = runs_.begin(); run != runs_.end();) {
+      const std::string_view name = name_of(*run);
+      const uint32_t first = run->first;
+      uint32_t last = run->last, count = last - first + 1;
+      for (++run; run != runs_.end() && name_of(*run) == name; ++run) {
+        link(std::exchange(last, run->last), run->first);
+        count += run->last - run->first + 1;
+      }
+      const size_t shared = common_bytes(std::exchange(before, name), name);
+      format::put_number(out_.subjects, shared);
+      format::put_sized(out_.subjects, name.substr(shared));
+      format::put_number(out_.subjects, count);
+      format::put_number(out_.subjects, messages_[first].sequence);
+      format::put_number(out_.subjects, messages_[last].sequence - messages_[first].sequence);
+    }
+  }
+
+  void encode_messages() {
+    uint32_t next = 0, end = 0;
+    for (const scanned_message& m : messages_) {
+      for (const uint32_t field : {m.sequence - next, m.offset - end, m.size, m.lead})
+        format::put_number(out_.messages, field);
+      next = m.sequence + 1;
+      end = m.offset + m.size / 2;
+    }
+  }
+
+  std::string& bytes_;
+  const segment_file& segment_;
+  const data_key* key_;
+  segment_walk walk_;
+  segment_summary out_;
+  size_t measured_ = 0; // damages whose loss is known
+  std::vector<scanned_message> messages_;
+  std::vector<subject_run> runs_;
+  std::string names_;
+};
+
+/// Ties a summary to one life of one segment.
+std::string summary_head(const segment_file& segment) {
+  std::string head{summary_magic};
+  format::put_fixed(head, segment.header.salt);
+  format::put_fixed(head, segment.header.first);
+  format::put_fixed(head, segment.size);
+  format::put_fixed(head, segment.header.cipher);
+  return head;
+}
+
+} // namespace
+
+result<segment_summary> scan_segment(std::string& bytes, const segment_file& segment,
+                                     const data_key* key) {
+  return segment_scan{bytes, segment, key}.run();
+}
+
+std::string encode_summary(const segment_summary& summary, const segment_file& segment,
+                           const data_key* key) {
+  const std::string head = summary_head(segment);
+  std::string out = head;
+  for (const uint64_t number : {summary.end, value(summary.marks.next), value(summary.marks.live)})
+    format::put_number(out, number);
+  for (const int64_t time : {summary.marks.last_time, summary.newest, summary.newest_with_headers})
+    format::put_fixed(out, time);
+  format::put_sized(out, format::encode_ranges(summary.removed));
+  format::put_sized(out, format::encode_ranges(summary.erased));
+  format::put_sized(out, summary.messages);
+  format::put_sized(out, summary.subjects);
+  if (key != nullptr) key->encrypt_from(out, head.size(), head);
+  format::put_fixed(out, crc32c(out));
+  return out;
+}
+
+std::optional<segment_summary> decode_summary(std::string bytes, const segment_file& segment,
+                                              const data_key* key) {
+  const std::string head = summary_head(segment);
+  format::byte_reader whole{bytes};
+  const std::string_view summed = whole.bytes(bytes.size() - sizeof(uint32_t));
+  if (!summed.starts_with(head) || whole.fixed<uint32_t>() != crc32c(summed)) return std::nullopt;
+  format::byte_reader in{summed.substr(head.size())};
+  if (key != nullptr && !key->decrypt({&bytes[head.size()], in.rest().size()}, head))
+    return std::nullopt;
+  segment_summary summary;
+  summary.is_closed = true;
+  summary.end = in.number();
+  summary.marks.next = stream_seq{in.number()};
+  summary.marks.live = stream_seq{in.number()};
+  for (int64_t* time : {&summary.marks.last_time, &summary.newest, &summary.newest_with_headers})
+    *time = in.fixed<int64_t>();
+  for (auto* ranges : {&summary.removed, &summary.erased}) {
+    auto read = format::decode_ranges(in.sized());
+    if (!read) return std::nullopt;
+    *ranges = std::move(*read);
+  }
+  summary.messages = in.sized();
+  summary.subjects = in.sized();
+  if (!in.ok() || summary.end > segment.size || summary.marks.next < segment.header.first
+      || summary.marks.next > format::max_sequence)
+    return std::nullopt;
+  return summary;
+}
+
+} // namespace troupe::storage

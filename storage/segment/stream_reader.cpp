@@ -1,0 +1,128 @@
+#include "storage/segment/stream_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/segment/compressed_segment.hpp"
+
+namespace troupe::storage {
+
+result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
+  for (const open_file& one : open_)
+    if (one.known == in.file.get() && !one.of.expired()) return one.handle;
+  auto opened = in.unnamed ? in.unnamed : files_.system->open(in.file->path);
+  if (!opened) return opened;
+  if (in.is_compressed)
+    *opened = expanding_file(*opened, in.end, in.is_encrypted ? files_.key : nullptr);
+  if (open_.size() == max_open_files) open_.erase(open_.begin());
+  if (auto permit = files_.system->permit(file_use::reading))
+    open_.push_back({in.file, in.file.get(), *opened, std::move(permit)});
+  return opened;
+}
+
+void stream_reader::close_removed() {
+  std::erase_if(open_, [](const open_file& one) { return one.of.expired(); });
+}
+
+result<place> stream_reader::place_of(stream_seq sequence) {
+  const auto at = index_.find(sequence);
+  if (!at) return error{errc::not_found, "no message found"};
+  const uint64_t offset = at.in->index.offset(at.slot);
+  const size_t size = at.in->index.size(at.slot);
+  const data_key_ptr key = at.in->has_encrypted_records() ? files_.key : nullptr;
+  if (const auto* near = writer_.recent(*at.in, offset, size))
+    return place{near->data, offset - near->offset, size, sequence, key};
+  auto from = file_of(*at.in);
+  if (!from) return from.error();
+  return place{*from, offset, size, sequence, key};
+}
+
+result<message_view> stream_reader::read(stream_seq sequence) {
+  const auto at = index_.find(sequence);
+  if (!at) return error{errc::not_found, "no message found"};
+  const uint64_t offset = at.in->index.offset(at.slot);
+  const size_t size = at.in->index.size(at.slot);
+  const data_key* const key = at.in->has_encrypted_records() ? files_.key.get() : nullptr;
+  if (const auto* near = writer_.recent(*at.in, offset, size))
+    return read_message({near->data->data.get() + (offset - near->offset), size}, sequence, key,
+                        buffer_);
+  const auto bytes = fetch(*at.in, offset, size);
+  if (!bytes) return bytes.error();
+  return read_message(*bytes, sequence, key, buffer_);
+}
+
+bool stream_reader::follows_single_read(position begin, size_t size) {
+  for (position& end : single_ends_)
+    if (begin - end < min_window_bytes / 4) {
+      end = 0;
+      return true;
+    }
+  if (single_ends_.size() < max_windows) single_ends_.push_back(begin + size);
+  else single_ends_[oldest_single_++ % max_windows] = begin + size;
+  return false;
+}
+
+/// A window is abandoned if all others could have had several turns since its last one.
+size_t stream_reader::free_window() {
+  const auto oldest =
+      std::min_element(windows_.begin(), windows_.end(),
+                       [](const window& a, const window& b) { return a.used < b.used; });
+  if (windows_.size() == max_windows
+      || (!windows_.empty() && searches_ - oldest->used > 8 * windows_.size()))
+    return static_cast<size_t>(oldest - windows_.begin());
+  windows_.emplace_back();
+  return windows_.size() - 1;
+}
+
+/// The window that has the record, or else the one to read it into.
+stream_reader::window& stream_reader::window_for(const segment& in, uint64_t offset, size_t size) {
+  const auto holds = [&](const window& w) {
+    return w.reaches(in, offset, 0) && w.reaches(in, offset + size, 1);
+  };
+  if (!windows_.empty() && holds(windows_[last_window_])) return windows_[last_window_];
+  if (holds(single_) || size > max_window_bytes / 2) return single_;
+  size_t found = windows_.size();
+  for (size_t i = 0; i < windows_.size(); ++i) {
+    if (!windows_[i].reaches(in, offset, min_window_bytes / 4)) continue;
+    found = i;
+    if (holds(windows_[i])) break;
+  }
+  if (found == windows_.size()) {
+    if (!follows_single_read(in.salt + offset, size)) return single_;
+    found = free_window();
+    windows_[found].bytes.clear();
+  }
+  last_window_ = found;
+  windows_[found].used = ++searches_;
+  return windows_[found];
+}
+
+result<std::string_view> stream_reader::fetch(const segment& in, uint64_t offset, size_t size) {
+  window& w = window_for(in, offset, size);
+  if (w.reaches(in, offset, 0) && w.reaches(in, offset + size, 1))
+    return std::string_view{w.bytes}.substr(offset - w.offset, size);
+  const auto from = file_of(in);
+  if (!from) return from.error();
+  uint64_t end = offset + size;
+  if (&w != &single_)
+    end =
+        offset + std::clamp(2 * std::max(size, w.bytes.size()), min_window_bytes, max_window_bytes);
+  // The rest of a chunk has been expanded anyway.
+  if (in.is_compressed && &w != &single_)
+    end += compressed_chunk_bytes - 1 - (end - 1) % compressed_chunk_bytes;
+  w.bytes.resize(std::max(offset + size, std::min(end, in.written)) - offset);
+  const auto got = (*from)->read_at(w.bytes.data(), w.bytes.size(), offset, wait_mode::no_wait);
+  w.bytes.resize(got ? *got : 0);
+  w.salt = in.salt;
+  w.number = in.number;
+  w.offset = offset;
+  if (!got) return got.error();
+  if (*got < size) {
+    // Waiting does not help if the file was cut short: that is damage.
+    const auto stored = (*from)->size();
+    if (!stored || offset + size <= *stored) return error{errc::unavailable, "would wait"};
+  }
+  return std::string_view{w.bytes}.substr(0, size);
+}
+
+} // namespace troupe::storage

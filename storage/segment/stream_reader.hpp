@@ -1,0 +1,82 @@
+// Reads records on the store's thread without waiting, from blocks or from what the system has
+// cached.
+//
+// A read close behind an earlier one belongs to somebody who reads in order. Each such reader gets
+// a window, which grows while it reads on; any other read fetches its own record only.
+//
+// Owned by its store.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/files/file_system.hpp"
+#include "storage/index/message_index.hpp"
+#include "storage/message.hpp"
+#include "storage/segment/segment_file.hpp"
+#include "storage/segment/stream_writer.hpp"
+
+namespace troupe::storage {
+
+class stream_reader {
+public:
+  stream_reader(const stream_files& files, const message_index& index, const stream_writer& writer)
+      : files_(files), index_(index), writer_(writer) {}
+
+  /// Errors of place::read(), and `not_found`. The views live until the next call.
+  result<message_view> read(stream_seq sequence);
+  result<place> place_of(stream_seq sequence);
+  /// Closes the files of segments that are gone, so that their space is free.
+  void close_removed();
+
+private:
+  static constexpr size_t min_window_bytes = 4 * 1024;
+  static constexpr size_t max_window_bytes = 64 * 1024;
+  static constexpr size_t max_windows = 256;
+  static constexpr size_t max_open_files = 64;
+
+  /// An offset plus its segment's salt: records of different files are far apart.
+  using position = uint64_t;
+  struct window {
+    uint64_t salt = 0;
+    uint64_t number = 0;
+    uint64_t offset = 0;
+    uint64_t used = 0; // on the clock of searches_
+    std::string bytes;
+
+    bool reaches(const segment& in, uint64_t at, size_t beyond) const {
+      return at - offset < bytes.size() + beyond && salt == in.salt && number == in.number;
+    }
+  };
+  struct open_file {
+    std::weak_ptr<shared_file> of;
+    const shared_file* known = nullptr;
+    std::shared_ptr<file> handle;
+    open_permit permit;
+  };
+
+  result<std::shared_ptr<file>> file_of(const segment& in);
+  result<std::string_view> fetch(const segment& in, uint64_t offset, size_t size);
+  window& window_for(const segment& in, uint64_t offset, size_t size);
+  size_t free_window();
+  bool follows_single_read(position begin, size_t size);
+
+  const stream_files& files_;
+  const message_index& index_;
+  const stream_writer& writer_;
+  std::string buffer_; // for a decrypted record
+  window single_;      // the last record that was read alone
+  std::vector<window> windows_;
+  size_t last_window_ = 0;
+  uint64_t searches_ = 0;
+  std::vector<position> single_ends_; // a ring
+  size_t oldest_single_ = 0;
+  std::vector<open_file> open_; // the oldest first
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,153 @@
+#include "storage/segment/stream_recovery.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "storage/index/index_builder.hpp"
+#include "storage/segment/segment_summary.hpp"
+#include "storage/segment/segment_tail.hpp"
+#include "storage/segment/segment_walk.hpp"
+
+namespace troupe::storage {
+namespace {
+
+class stream_recovery {
+public:
+  stream_recovery(const stream_files& files, open_mode mode, message_index& index,
+                  const message_visitor& known)
+      : files_(files), mode_(mode), index_(index), builder_(index), known_(known) {}
+
+  result<recovery_report> run() {
+    auto found = repair_tail(files_);
+    if (!found) return found.error();
+    report_.cut_bytes = found->cut_bytes;
+    report_.is_vouched = found->is_vouched;
+    if (found->segments.empty()) return std::move(report_);
+    index_.marks.live = index_.marks.next = found->segments.front().header.first;
+    for (segment_file& file : found->segments) {
+      if (files_.key && mode_ == open_mode::serve && (file.header.cipher == 0 || !file.has_header))
+        if (auto done = encrypt_segment(files_, file); !done) return done.error();
+      if (auto done = add_segment(file); !done) return done.error();
+    }
+    builder_.finish(live_);
+    join_ranges(erased_);
+    report_damage();
+    if (auto done = erase_again(); !done) return done.error();
+    report_.needs_new_segment |= index_.segments.back()->is_damaged;
+    return std::move(report_);
+  }
+
+private:
+  result<void> add_segment(segment_file& file) {
+    const stream_seq next = index_.marks.next;
+    const bool is_in_order = file.has_header && file.header.first >= next;
+    if (!is_in_order) {
+      report_.notes.push_back(file.path
+                              + (file.has_header ? ": begins before the segment in front of it ends"
+                                                 : ": the header is damaged"));
+      file.header.first = next;
+      file.header.last_time = index_.marks.last_time;
+    }
+    if (file.header.first > next) report_.lost.push_back({next, file.header.first - next});
+
+    const auto in = std::make_shared<segment>(file.header, file.path);
+    in->is_damaged = !is_in_order;
+    auto summary = summary_of(file, *in);
+    if (!summary) return summary.error();
+    in->set_stored(file.is_compressed() ? file.size : summary->end);
+    builder_.add(in, *summary);
+    live_ = std::max(live_, summary->marks.live);
+    for (const segment_damage& damage : summary->damage)
+      damage_.emplace_back(in.get(), damage);
+    if (!damage_.empty() || !report_.lost.empty())
+      removed_.insert(removed_.end(), summary->removed.begin(), summary->removed.end());
+    erased_.insert(erased_.end(), summary->erased.begin(), summary->erased.end());
+    report_.needs_new_segment = summary->is_closed || file.is_compressed() || in->end != file.size;
+    const int64_t newest = summary->newest_with_headers;
+    if (!known_.visit || newest == segment_summary::never || newest < known_.since) return {};
+    return visit_messages(file);
+  }
+
+  result<segment_summary> summary_of(const segment_file& file, segment& in) {
+    if (mode_ == open_mode::serve)
+      if (auto stored = read_file(*files_.system, files_.summary_path(in.number)))
+        if (auto summary = decode_summary(std::move(*stored), file, files_.key.get())) {
+          in.has_summary = true;
+          return std::move(*summary);
+        }
+    auto bytes = load_segment(files_, file);
+    if (!bytes) return bytes.error();
+    return scan_segment(*bytes, file, files_.key.get());
+  }
+
+  result<void> visit_messages(const segment_file& file) {
+    auto bytes = load_segment(files_, file);
+    if (!bytes) return bytes.error();
+    const data_key* const key = file.has_encrypted_records() ? files_.key.get() : nullptr;
+    for (segment_walk walk{*bytes, file.header}; walk.next();) {
+      const message_view& message = walk.record.message;
+      if (walk.what == segment_walk::item::record && !message.headers.empty()
+          && message.time >= known_.since
+          && format::open_message(walk.record, &(*bytes)[walk.offset], key))
+        known_.visit(message);
+    }
+    return {};
+  }
+
+  void report_damage() {
+    for (const auto& [in, damage] : damage_) {
+      if (damage.claimed && in_ranges(erased_, *damage.claimed)) {
+        unerased_.push_back({in->number, damage.offset, damage.size, *damage.claimed});
+        continue;
+      }
+      in->is_damaged = true;
+      report_.lost.push_back(damage.lost);
+      report_.notes.push_back(in->file->path + ": damaged at " + std::to_string(damage.offset)
+                              + " to " + std::to_string(damage.offset + damage.size));
+    }
+    removed_.push_back({{}, value(live_)});
+    join_ranges(removed_);
+    join_ranges(report_.lost);
+    report_.lost = subtract_ranges(report_.lost, removed_);
+    if (!report_.lost.empty() && report_.notes.empty())
+      report_.notes.push_back(files_.directory + ": a segment is missing or was cut short");
+  }
+
+  /// A crash may have come between a removal and the overwriting of its bytes, or in the middle of
+  /// that. Overwritten messages have no bytes in the index.
+  result<void> erase_again() {
+    for (const sequence_range& range : erased_)
+      index_.visit_slots(range, [&](segment& in, size_t slot) {
+        const segment_index& index = in.index;
+        if (index.size(slot) == 0) return;
+        in.has_summary = false;
+        unerased_.push_back(
+            {in.number, index.offset(slot), index.size(slot), index.sequence(slot)});
+      });
+    for (const message_bytes& message : unerased_)
+      if (auto done = erase(files_, message); !done) return done;
+    return {};
+  }
+
+  const stream_files& files_;
+  open_mode mode_;
+  message_index& index_;
+  index_builder builder_;
+  const message_visitor& known_;
+  recovery_report report_;
+  stream_seq live_{};
+  std::vector<std::pair<segment*, segment_damage>> damage_;
+  std::vector<sequence_range> removed_; // since the first damage: they are not lost
+  std::vector<sequence_range> erased_;
+  std::vector<message_bytes> unerased_;
+};
+
+} // namespace
+
+result<recovery_report> recover_stream(const stream_files& files, open_mode mode,
+                                       message_index& index, const message_visitor& known) {
+  return stream_recovery{files, mode, index, known}.run();
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,45 @@
+// Opens the segments of a stream after a start and rebuilds its index.
+//
+// Damage to what was confirmed is never cut off: the readable records around it stay, and the
+// sequences in between are reported as lost.
+//
+// Waits for the disk. Safe on any bytes.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "storage/index/message_index.hpp"
+#include "storage/segment/segment_file.hpp"
+#include "storage/sequence_range.hpp"
+
+namespace troupe::storage {
+
+/// What open() found on the disk.
+struct recovery_report {
+  std::vector<sequence_range> lost; // damaged messages that had been confirmed
+  uint64_t cut_bytes = 0;           // of writes that a crash interrupted
+  std::vector<std::string> notes;   // for the log: each damage with its file and offset
+  bool needs_new_segment = false;   // the last one is damaged or full
+  bool is_vouched = true;           // a frame says that the last job is durable
+};
+
+/// Told of each message with headers that is not older than `since`, in their order, also of those
+/// that were removed meanwhile but still lie on the disk. Views live until it returns.
+struct message_visitor {
+  int64_t since = 0;
+  std::function<void(const message_view&)> visit;
+};
+
+enum class open_mode : uint8_t {
+  serve,   // trusts the summaries of full segments; encrypts plain segments if there is a key
+  inspect, // checks every record, and converts nothing
+};
+
+/// Leaves the index without segments if there are none on the disk.
+result<recovery_report> recover_stream(const stream_files& files, open_mode mode,
+                                       message_index& index, const message_visitor& known);
+
+} // namespace troupe::storage

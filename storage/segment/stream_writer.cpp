@@ -1,0 +1,336 @@
+#include "storage/segment/stream_writer.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::storage {
+namespace {
+
+std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
+  std::sort(sequences.begin(), sequences.end());
+  std::vector<sequence_range> ranges;
+  for (const stream_seq s : sequences)
+    extend_ranges(ranges, s);
+  return ranges;
+}
+
+} // namespace
+
+stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
+                             message_index& index)
+    : files_(std::move(files)), options_(std::move(options)), index_(index) {
+  if (index_.segments.empty()) begin_segment();
+  else told_ = index_.marks;
+}
+
+// Encoding.
+
+void stream_writer::rotate() {
+  if (!frame_open_) open_frame(0);
+  close_frame(frame_end::segment);
+  active().index.seal();
+  sealing_.push_back(index_.segments.back());
+  begin_segment();
+}
+
+void stream_writer::begin_segment() {
+  format::segment_header header;
+  header.stream_id = options_.stream_id;
+  header.number = header.last_number = index_.segments.empty() ? 1 : active().last_number + 1;
+  header.first = index_.marks.next;
+  header.last_time = index_.marks.last_time;
+  header.salt = options_.random();
+  header.cipher = files_->key ? 1 : 0;
+  cover_ = !index_.segments.empty();
+  const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
+  index_.segments.push_back(fresh);
+  creating_.push_back(fresh);
+  told_durable_ = told_end_ = 0;
+
+  add_block(format::header_bytes);
+  block& in = *pieces_.back().data;
+  format::encode_header(header, in.data.get());
+  in.used = fresh->end = format::header_bytes;
+  unwritten_ += format::header_bytes;
+}
+
+void stream_writer::add_block(size_t at_least) {
+  std::shared_ptr<block> data;
+  if (!spare_.empty() && spare_.back()->capacity >= at_least) {
+    data = std::move(spare_.back());
+    spare_.pop_back();
+    data->used = 0;
+  } else {
+    data = std::make_shared<block>(std::max(at_least, next_block_));
+    next_block_ = std::min(2 * next_block_, max_block_bytes);
+  }
+  pieces_.push_back({index_.segments.back(), active().end, std::move(data), 0});
+}
+
+char* stream_writer::reserve(size_t size, stream_seq sequence) {
+  if ((active().end + format::frame_bytes + size > options_.segment_bytes
+       && active().end > format::header_bytes)
+      || !active().index.reaches(sequence))
+    rotate();
+  if (frame_open_) {
+    const block& in = *pieces_.back().data;
+    if (in.used - frame_at_ + size > max_frame_bytes || in.used + size > in.capacity)
+      close_frame(frame_end::frame);
+  }
+  if (!frame_open_) open_frame(size);
+  block& in = *pieces_.back().data;
+  char* const at = in.data.get() + in.used;
+  in.used += size;
+  active().end += size;
+  unwritten_ += size;
+  ++frame_records_;
+  return at;
+}
+
+void stream_writer::open_frame(size_t room) {
+  const size_t needed = format::frame_bytes + room;
+  if (pieces_.empty() || pieces_.back().data->capacity - pieces_.back().data->used < needed)
+    add_block(needed);
+  block& in = *pieces_.back().data;
+  frame_open_ = true;
+  frame_records_ = 0;
+  frame_at_ = in.used;
+  in.used += format::frame_bytes;
+  active().end += format::frame_bytes;
+  unwritten_ += format::frame_bytes;
+}
+
+void stream_writer::close_frame(frame_end ends) {
+  if (!frame_open_) return;
+  frame_open_ = false;
+  const block& in = *pieces_.back().data;
+  format::frame_header frame;
+  frame.body_bytes = static_cast<uint32_t>(in.used - frame_at_ - format::frame_bytes);
+  frame.records = frame_records_;
+  frame.durable = static_cast<uint32_t>(durable_offset());
+  frame.salt = active().salt;
+  frame.next = index_.marks.next;
+  frame.live = index_.marks.live;
+  cover_ = frame.is_continued = ends != frame_end::job;
+  frame.closes_segment = ends == frame_end::segment;
+  format::encode_frame(frame, in.data.get() + frame_at_);
+  if (frame_records_ > 0 || marks_changed()) told_end_ = active().end;
+  told_ = index_.marks;
+  told_durable_ = active().durable;
+}
+
+/// 1 says that only the segments before this one are durable.
+uint64_t stream_writer::durable_offset() const {
+  const auto& segments = index_.segments;
+  const uint64_t own = segments.back()->durable;
+  if (own > 0 || segments.size() < 2) return own;
+  const segment& before = *segments[segments.size() - 2];
+  return before.durable >= before.end ? 1 : 0;
+}
+
+uint64_t stream_writer::append(format::record_kind kind, const message_view& message) {
+  const data_key* const key = kind == format::record_kind::message ? files_->key.get() : nullptr;
+  const size_t size = format::record_size(message, key);
+  has_messages_ |= kind == format::record_kind::message;
+  char* const at = reserve(size, message.sequence);
+  format::encode_record(kind, message, at, key);
+  return active().end - size;
+}
+
+void stream_writer::erase(segment& in, size_t slot) {
+  ++in.erasures;
+  in.has_summary = false;
+  const stream_seq sequence = in.index.sequence(slot);
+  erased_.push_back(sequence);
+  erases_.push_back({in.number, in.index.offset(slot), in.index.size(slot), sequence});
+}
+
+void stream_writer::put_removals(format::record_kind kind, std::vector<stream_seq>& sequences) {
+  if (sequences.empty()) return;
+  const std::string body = format::encode_ranges(as_ranges(sequences));
+  append(kind, {index_.marks.next - 1, 0, {}, {}, body});
+  sequences.clear();
+}
+
+void stream_writer::put_removals() {
+  std::erase_if(removed_, [&](stream_seq s) { return s < index_.marks.live; });
+  put_removals(format::record_kind::removal, removed_);
+  put_removals(format::record_kind::erasure, erased_);
+}
+
+bool stream_writer::marks_changed() const {
+  return told_.next != index_.marks.next || told_.live != index_.marks.live;
+}
+
+// Jobs.
+
+void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in) {
+  rename(copy, in->file->path);
+  renamed_ = std::move(in);
+}
+
+std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
+  put_removals();
+  if (index_.messages() == 0 && active().end > options_.segment_bytes / 4) rotate();
+  if (!frame_open_ && (marks_changed() || cover_)) {
+    reserve(0, index_.marks.next);
+    frame_records_ = 0;
+  }
+  close_frame(frame_end::job);
+  if (changes_files()) rename_job_ = jobs_ + 1;
+
+  auto job = std::make_shared<write_job>();
+  open_job ends;
+  add_writes(*job, ends);
+  if (std::exchange(probes_, false)) step_of(*job, ends, index_.segments.back());
+  job->probes_ = is_full_;
+  job->has_messages_ = std::exchange(has_messages_, false);
+  add_removals(*job);
+  if (sync || !job->removals_.empty() || !job->erases_.empty() || !creating_.empty())
+    add_syncs(*job, ends);
+  drop_removed_files();
+  if (job->writes_.empty() && job->syncs_.empty() && job->removals_.empty()
+      && job->renames_.empty())
+    return nullptr;
+
+  job->files_ = files_;
+  job->active_ = active().file.get();
+  job->number_ = ends.number = ++jobs_;
+  job->last_ = index_.marks.next - 1;
+  job->limit_ = options_.segment_bytes;
+  job->bytes_ = ends.bytes;
+  open_jobs_.push_back(std::move(ends));
+  return job;
+}
+
+write_job::write_step& stream_writer::step_of(write_job& job, open_job& ends,
+                                              const std::shared_ptr<segment>& in) {
+  for (write_job::write_step& step : job.writes_)
+    if (step.target == in->file) return step;
+  write_job::write_step& step = job.writes_.emplace_back();
+  step.target = in->file;
+  step.end = in->end;
+  ends.ends.push_back({in, in->end, false});
+  if (std::find(unsynced_.begin(), unsynced_.end(), in) == unsynced_.end()) unsynced_.push_back(in);
+  return step;
+}
+
+void stream_writer::add_writes(write_job& job, open_job& ends) {
+  auto at = pieces_.end();
+  while (at != pieces_.begin() && std::prev(at)->sent < std::prev(at)->data->used)
+    --at;
+  for (; at != pieces_.end(); ++at) {
+    write_job::write_step& step = step_of(job, ends, at->in);
+    const size_t size = at->data->used - at->sent;
+    if (step.pieces.empty()) step.offset = at->offset + at->sent;
+    step.pieces.push_back({at->data->data.get() + at->sent, size});
+    step.blocks.push_back(at->data);
+    at->sent = at->data->used;
+    ends.bytes += size;
+  }
+  for (const auto& in : creating_)
+    step_of(job, ends, in).create = true;
+  for (const auto& in : std::exchange(sealing_, {}))
+    if (in->file) step_of(job, ends, in).seal = true;
+}
+
+void stream_writer::add_removals(write_job& job) {
+  job.erases_ = std::exchange(erases_, {});
+  job.renames_ = std::exchange(renames_, {});
+  job.removals_ = std::exchange(removals_, {});
+  const auto& segments = index_.segments;
+  for (size_t i = 0; i + 1 < segments.size(); ++i) {
+    if (segments[i + 1]->index.first() > index_.marks.live) break;
+    if (!segments[i]->file) continue;
+    job.removals_.push_back(segments[i]->file->path);
+    job.removals_.push_back(files_->summary_path(segments[i]->number));
+  }
+}
+
+/// Only now: what this job removes is synced, too. A crash may come before it is gone, and a
+/// damaged segment in front would cast doubt on those behind it.
+void stream_writer::drop_removed_files() {
+  const auto& segments = index_.segments;
+  for (size_t i = 0; i + 1 < segments.size(); ++i) {
+    if (segments[i + 1]->index.first() > index_.marks.live) break;
+    segments[i]->file = nullptr;
+  }
+  index_.drop_ghosts();
+}
+
+void stream_writer::add_syncs(write_job& job, open_job& ends) {
+  for (const auto& in : std::exchange(unsynced_, {})) {
+    const auto known = std::find_if(ends.ends.begin(), ends.ends.end(),
+                                    [&](const job_end& end) { return end.in == in; });
+    if (known != ends.ends.end()) known->synced = true;
+    else ends.ends.push_back({in, in->end, true});
+    if (in->file) job.syncs_.push_back(in->file);
+  }
+  job.sync_directory_ = !std::exchange(creating_, {}).empty();
+}
+
+void stream_writer::committed(write_job& job) {
+  while (!open_jobs_.empty() && open_jobs_.front().number <= job.number()) {
+    for (const job_end& end : open_jobs_.front().ends) {
+      end.in->written = std::max(end.in->written, end.end);
+      if (end.synced) end.in->durable = std::max(end.in->durable, end.end);
+    }
+    unwritten_ -= open_jobs_.front().bytes;
+    open_jobs_.pop_front();
+  }
+  if (rename_job_ != 0 && rename_job_ <= job.number() && renames_.empty()) {
+    rename_job_ = 0;
+    if (renamed_) std::exchange(renamed_, nullptr)->unnamed = nullptr;
+  }
+  if (job.full_ || (job.probes_ && !job.writes_.empty())) is_full_ = job.full_;
+  job.writes_.clear(); // lets go of the blocks
+  job.syncs_.clear();
+  trim(options_.recent_bytes);
+  if (std::exchange(rests_after_job_, false)) release();
+}
+
+void stream_writer::trim(size_t keep_bytes) {
+  size_t held = 0;
+  for (const piece& p : pieces_)
+    held += p.data->used;
+  while (pieces_.size() > 1) {
+    piece& oldest = pieces_.front();
+    if (held <= keep_bytes || oldest.offset + oldest.data->used > oldest.in->written) break;
+    held -= oldest.data->used;
+    if (oldest.data.use_count() == 1 && oldest.data->capacity == max_block_bytes
+        && spare_.size() < max_spare_blocks)
+      spare_.push_back(std::move(oldest.data));
+    pieces_.pop_front();
+  }
+}
+
+void stream_writer::rest() {
+  cover_ = cover_ || (told_durable_ < told_end_ && told_end_ <= active().durable);
+  rests_after_job_ = cover_;
+  release();
+}
+
+void stream_writer::release() {
+  spare_.clear();
+  next_block_ = min_block_bytes;
+  if (frame_open_ || !open_jobs_.empty() || unwritten_ > 0) return;
+  pieces_.clear();
+  active().file->close();
+}
+
+const stream_writer::piece* stream_writer::recent(const segment& in, uint64_t offset,
+                                                  size_t size) const {
+  auto at = std::upper_bound(pieces_.begin(), pieces_.end(), std::pair{in.number, offset},
+                             [](const auto& wanted, const piece& p) {
+                               return wanted < std::pair{p.in->number, p.offset};
+                             });
+  if (at == pieces_.begin()) return nullptr;
+  --at;
+  // A copy has its segment's number, but not its offsets.
+  if (at->in.get() != &in || offset + size > at->offset + at->data->used) return nullptr;
+  return &*at;
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,152 @@
+// Turns what happens to a stream into records, frames and write jobs.
+//
+// Records are encoded into blocks as they will stand in the file, so a job only refers to them. A
+// block takes the records of many jobs and stays as long as somebody reads from it.
+//
+// Owned by its store. Does no I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "storage/index/message_index.hpp"
+#include "storage/message.hpp"
+#include "storage/segment/segment.hpp"
+#include "storage/segment/segment_format.hpp"
+#include "storage/write_job.hpp"
+
+namespace troupe::storage {
+
+struct writer_options {
+  uint64_t stream_id = 0;
+  size_t segment_bytes = 0;
+  size_t recent_bytes = 0;
+  std::function<uint64_t()> random;
+};
+
+class stream_writer {
+public:
+  stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
+                message_index& index);
+
+  /// Encodes a record behind the last one and returns its offset in the last segment.
+  uint64_t append(format::record_kind kind, const message_view& message);
+
+  /// Leaves the last segment as it is, and begins a new one.
+  void begin_segment();
+
+  /// A message that was removed from the middle; a frame only tells what the first one is.
+  void removed(stream_seq sequence) { removed_.push_back(sequence); }
+  /// Overwrites its bytes once the removal is durable.
+  void erase(segment& in, size_t slot);
+
+  /// The next job gives the copy the name of its segment.
+  void replace(const std::string& copy, std::shared_ptr<segment> in);
+  void rename(const std::string& from, const std::string& to) { renames_.emplace_back(from, to); }
+  void discard(const std::string& path) { removals_.push_back(path); }
+  /// True until these, and erasures, have happened.
+  bool is_replacing() const { return changes_files() || rename_job_ != 0; }
+
+  /// Null if there is nothing to do.
+  std::shared_ptr<write_job> take_job(bool sync);
+  void committed(write_job& job);
+  void rest();
+  /// The next job notes how far the stream is durable.
+  void vouch() { cover_ = true; }
+  /// The next job looks for room, even if it has nothing to write.
+  void probe_disk() { is_full_ = probes_ = true; }
+  bool is_disk_full() const { return is_full_; }
+
+  /// A block and where it stands in its segment.
+  struct piece {
+    std::shared_ptr<segment> in;
+    uint64_t offset = 0;
+    std::shared_ptr<block> data;
+    size_t sent = 0; // given to jobs
+  };
+  /// Null unless the record is still in memory.
+  const piece* recent(const segment& in, uint64_t offset, size_t size) const;
+  uint64_t unwritten() const { return unwritten_; }
+
+private:
+  static constexpr size_t min_block_bytes = 4 * 1024;
+  static constexpr size_t max_block_bytes = 256 * 1024;
+  static constexpr size_t max_frame_bytes = 64 * 1024;
+  static constexpr size_t max_spare_blocks = 4;
+
+  struct job_end {
+    std::shared_ptr<segment> in;
+    uint64_t end = 0;
+    bool synced = false;
+  };
+  struct open_job {
+    uint64_t number = 0;
+    uint64_t bytes = 0;
+    std::vector<job_end> ends;
+  };
+
+  segment& active() { return *index_.segments.back(); }
+  bool changes_files() const { return !renames_.empty() || !removals_.empty() || !erases_.empty(); }
+  void rotate();
+  void add_block(size_t at_least);
+  char* reserve(size_t size, stream_seq sequence);
+  void open_frame(size_t room);
+  enum class frame_end : uint8_t { frame, segment, job };
+  void close_frame(frame_end ends);
+  uint64_t durable_offset() const;
+  void put_removals();
+  void put_removals(format::record_kind kind, std::vector<stream_seq>& sequences);
+  bool marks_changed() const;
+
+  void add_writes(write_job& job, open_job& ends);
+  write_job::write_step& step_of(write_job& job, open_job& ends,
+                                 const std::shared_ptr<segment>& in);
+  void add_syncs(write_job& job, open_job& ends);
+  void add_removals(write_job& job);
+  void drop_removed_files();
+  void release();
+  void trim(size_t keep_bytes);
+
+  std::shared_ptr<const stream_files> files_;
+  writer_options options_;
+  message_index& index_;
+
+  std::deque<piece> pieces_; // in the order of the files; the last one is appended to
+  std::vector<std::shared_ptr<block>> spare_;
+  size_t next_block_ = min_block_bytes;
+
+  bool frame_open_ = false;
+  size_t frame_at_ = 0; // in the last block
+  uint32_t frame_records_ = 0;
+  stream_marks told_; // by the last frame
+  uint64_t told_durable_ = 0;
+  uint64_t told_end_ = 0;        // of the last frame that said something new
+  bool rests_after_job_ = false; // that job only vouches for a stream at rest
+  bool cover_ = false;           // the next job needs a frame, even without records
+  bool is_full_ = false, probes_ = false;
+  bool has_messages_ = false; // of the next job
+
+  std::vector<stream_seq> removed_;
+  std::vector<stream_seq> erased_;
+  std::vector<message_bytes> erases_;
+  std::vector<std::pair<std::string, std::string>> renames_;
+  std::vector<std::string> removals_;
+  std::vector<std::shared_ptr<segment>> sealing_;
+  std::vector<std::shared_ptr<segment>> creating_;
+  std::vector<std::shared_ptr<segment>> unsynced_;
+
+  std::deque<open_job> open_jobs_;
+  uint64_t jobs_ = 0;
+  uint64_t rename_job_ = 0; // the last one that renames, discards or erases
+  std::shared_ptr<segment> renamed_;
+  uint64_t unwritten_ = 0;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,75 @@
+// The compaction that stores the summaries of full segments.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "storage/compaction.hpp"
+#include "storage/segment/segment_summary.hpp"
+
+namespace troupe::storage {
+namespace {
+
+class summary_writing final : public compaction {
+public:
+  struct source {
+    std::shared_ptr<segment> in; // for the store's thread
+    uint64_t number = 0;
+    size_t erasures = 0;
+    result<void> how = error{errc::unavailable, "not written"};
+  };
+  static constexpr size_t max_sources = 8;
+
+  summary_writing(stream_files files, std::vector<source> sources)
+      : files_(std::move(files)), sources_(std::move(sources)) {}
+
+  result<void> run() override {
+    for (source& from : sources_) {
+      from.how = write(from.number);
+      if (!from.how && from.how.error().code != errc::not_found) return from.how;
+    }
+    return {};
+  }
+
+  void install(message_index&, stream_writer& writer) const override {
+    for (const source& from : sources_) {
+      const std::string path = files_.summary_path(from.number);
+      const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
+      from.in->is_damaged = is_unchanged && !from.how && from.how.error().code == errc::malformed;
+      from.in->has_summary = is_unchanged && from.how;
+      if (from.in->has_summary) writer.rename(path + ".tmp", path);
+      else writer.discard(path + ".tmp");
+    }
+  }
+
+private:
+  /// Without a sync: a torn summary is not used.
+  result<void> write(uint64_t number) const {
+    const auto file = find_segment(files_, number);
+    if (!file) return file.error();
+    auto bytes = load_segment(files_, *file);
+    if (!bytes) return bytes.error();
+    const auto summary = scan_segment(*bytes, *file, files_.key.get());
+    if (!summary || !file->has_header || !summary->damage.empty())
+      return error{errc::malformed, file->path + " is damaged"};
+    const auto created = files_.system->create(files_.summary_path(number) + ".tmp");
+    if (!created) return created.error();
+    return write_part(**created, 0, encode_summary(*summary, *file, files_.key.get()));
+  }
+
+  stream_files files_;
+  std::vector<source> sources_;
+};
+
+} // namespace
+
+std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index) {
+  std::vector<summary_writing::source> sources;
+  for (const auto& in : index.segments)
+    if (!in->has_summary && in != index.segments.back() && in->is_settled()
+        && sources.size() < summary_writing::max_sources)
+      sources.push_back({in, in->number, in->erasures});
+  if (sources.empty()) return nullptr;
+  return std::make_shared<summary_writing>(files, std::move(sources));
+}
+
+} // namespace troupe::storage
