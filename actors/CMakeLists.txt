@@ -11,12 +11,12 @@ troupe_library(troupe_actors LINKS troupe_storage troupe_config troupe_protocol 
   ALONE ${unchecked} reactor/socket_progress.cpp
   COLD fetch/ node/ observe/ ocsp/ system/
        "auth/(account_|c|operator_|signature|token_|url_|zone_)"
-       "cluster/(cluster_|dial_|link_|peer_|route_(dialer|identity|role)|topology_)"
+       "cluster/(cluster_|dial_|peer_|route_role|topology_)"
        "gateway/(gateway_(actor|report)|mesh_)"
        "jetstream/(backup/|manager/|stream/(opened_|zone_|stream_(files|spawn)))"
        "jetstream/consumer/consumer_(api|events)"
        "leaf/(leaf_(actor|login|opening|registry|remotes|report)|remote_)"
-       "links/(link_trace|tls_advice)"
+       "links/(link_(history|listener|trace|workers)|route_|tls_advice)"
        "reactor/(listening_|mailbox_|own_|pe|processors|tls_(choice|context|files|flaws|server_name))"
        "routing/(latency_|message_trace|remote_latency)"
        "session/(account_census|costly_work|gather|websocket_policy|.*_report|.*_trace)")

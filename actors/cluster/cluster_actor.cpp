@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "actors/auth/certificate_map.hpp"
-#include "actors/cluster/route_identity.hpp"
 #include "actors/cluster/route_role.hpp"
+#include "actors/links/route_identity.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "actors/reactor/tls_transport.hpp"
@@ -41,19 +41,19 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
   topology_.start(home().now());
   arm();
   return {
-      [this](const dialed_route_ptr& route) { on_dialed(*route); },
-      [this](const handshake_stepped& done) {
+      [this](const links::dialed_route_ptr& route) { on_dialed(*route); },
+      [this](const links::handshake_stepped& done) {
         if (route_link* const link = link_of(done.link)) link->step_done();
       },
-      [this](const login_checked& done) {
+      [this](const links::login_checked& done) {
         if (route_link* const link = link_of(done.link)) link->authorized(done.accepted);
       },
       [this](const cluster_rules_ptr& rules) { apply(*rules); },
-      [this](const accounts_changed&) {
+      [this](const links::accounts_changed&) {
         refresh_at_ = home().now(); // by the timer: once for all that come in one turn
         arm();
       },
-      [this](const lame_duck_begins&) { topology_.leave(); },
+      [this](const links::lame_duck_begins&) { topology_.leave(); },
       [this](const connected_gateways& now) { topology_.set_gateways(now.clusters); },
       [this](const stop_cluster&) { stop(); },
       [this](const cluster_query&) {
@@ -101,7 +101,7 @@ route_link* cluster_actor::link_of(link_id id) {
 
 void cluster_actor::add_link(link_id id, int fd, const std::string& host,
                              std::vector<std::string> names) {
-  auto socket = make_link_transport(fd, parts_.rules.tls, std::move(names));
+  auto socket = links::make_link_transport(fd, parts_.rules.tls, std::move(names));
   auto& link = links_[id];
   link = std::make_unique<route_link>(*this, *parts_.directory, id, std::move(socket), host,
                                       parts_.rules.route);
@@ -131,7 +131,7 @@ peer_connect cluster_actor::login(const route_address& to) const {
   return who;
 }
 
-void cluster_actor::report_failure(const dialed_route& route) {
+void cluster_actor::report_failure(const links::dialed_route& route) {
   const auto [attempt, reached] = topology_.dials().attempt_of(route.link);
   const int64_t every = reached ? parts_.rules.redial_reports : parts_.rules.dial_reports;
   const bool is_due = attempt == 1 || attempt % std::max<int64_t>(every, 1) == 0;
@@ -140,7 +140,7 @@ void cluster_actor::report_failure(const dialed_route& route) {
   else log::debug("Error trying to connect to route (attempt {}): {}", attempt, route.failure);
 }
 
-void cluster_actor::on_dialed(const dialed_route& route) {
+void cluster_actor::on_dialed(const links::dialed_route& route) {
   if (stopping_ || !dialing_.contains(route.link)) {
     if (route.fd >= 0) ::close(route.fd);
     return;
@@ -155,7 +155,7 @@ void cluster_actor::on_dialed(const dialed_route& route) {
   }
   log::info("Route connection created ({})", route.address);
   add_link(route.link, route.fd, host_of(route.address),
-           names_of_server(parts_.rules.topology, route.address));
+           links::names_of_server(parts_.rules.topology.routes, route.address));
 }
 
 void cluster_actor::run_elsewhere(route_link& link, std::function<void()> step) {
@@ -252,7 +252,8 @@ uint64_t cluster_actor::random(uint64_t bound) {
 login_verdict cluster_actor::authorize(route_link& link, const peer_connect& who) {
   const tls_context_ptr& context = parts_.rules.tls;
   const config::tls_options* const tls = context ? &context->options() : nullptr;
-  const topology_settings& rules = parts_.rules.topology;
+  const topology_settings& cluster = parts_.rules.topology;
+  const links::login_rules rules{cluster.user, cluster.pass, cluster.routes};
   if (checks_hash(rules, tls)) return parts_.workers->check_hash(ctrl(), link.id(), rules, who);
   const certificate_identity* const shown = link.tls() ? link.tls()->identity.get() : nullptr;
   if (may_be_route(rules, tls, who, shown)) return login_verdict::accepted;

@@ -15,11 +15,12 @@
 #include <vector>
 
 #include "actors/cluster/cluster_report.hpp"
-#include "actors/cluster/link_history.hpp"
-#include "actors/cluster/link_listener.hpp"
-#include "actors/cluster/link_workers.hpp"
 #include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
+#include "actors/links/link_history.hpp"
+#include "actors/links/link_listener.hpp"
+#include "actors/links/link_workers.hpp"
+#include "actors/links/node_notices.hpp"
 #include "actors/observe/counters.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/reactor/tls_context.hpp"
@@ -50,7 +51,7 @@ struct cluster_parts {
   cluster_rules rules;
   int listener = -1; // a listening socket, taken over
   links::link_directory_ptr directory;
-  link_workers* workers = nullptr; // outlive the actor
+  links::link_workers* workers = nullptr; // outlive the actor
   cluster_listeners listeners;
   /// Hears what clients are to be told whenever servers come or go.
   std::function<void(const cluster_view_ptr&)> on_change;
@@ -60,16 +61,14 @@ struct cluster_parts {
 struct connected_gateways {
   std::vector<peer_info> clusters;
 };
-struct accounts_changed {};
-/// The node takes no more clients and will end: the other servers send theirs elsewhere.
-struct lame_duck_begins {};
 struct stop_cluster {};
 
 using cluster_handle =
-    caf::typed_actor<caf::reacts_to<dialed_route_ptr>, caf::reacts_to<handshake_stepped>,
-                     caf::reacts_to<login_checked>, caf::reacts_to<cluster_rules_ptr>,
-                     caf::reacts_to<accounts_changed>, caf::reacts_to<lame_duck_begins>,
-                     caf::reacts_to<connected_gateways>, caf::reacts_to<stop_cluster>,
+    caf::typed_actor<caf::reacts_to<links::dialed_route_ptr>,
+                     caf::reacts_to<links::handshake_stepped>, caf::reacts_to<links::login_checked>,
+                     caf::reacts_to<cluster_rules_ptr>, caf::reacts_to<links::accounts_changed>,
+                     caf::reacts_to<links::lame_duck_begins>, caf::reacts_to<connected_gateways>,
+                     caf::reacts_to<stop_cluster>,
                      // For the monitoring pages.
                      caf::replies_to<cluster_query>::with<cluster_report_ptr>,
                      caf::replies_to<interest_slice>::with<interest_report_ptr>,
@@ -117,8 +116,8 @@ private:
   void add_link(link_id id, int fd, const std::string& host, std::vector<std::string> names = {});
   void apply(const cluster_rules& rules);
   peer_connect login(const route_address& to) const;
-  void on_dialed(const dialed_route& route);
-  void report_failure(const dialed_route& route);
+  void on_dialed(const links::dialed_route& route);
+  void report_failure(const links::dialed_route& route);
   void stop();
   actor_report_ptr describe();
   /// At the end of each event: tells what changed, and wakes in time for what comes next.
@@ -129,9 +128,9 @@ private:
   static void timer_fired(void* self, nanos now);
 
   cluster_parts parts_;
-  link_listener listener_;
+  links::link_listener listener_;
   topology_core topology_;
-  link_history history_;
+  links::link_history history_;
   link_map links_;
   std::map<link_id, route_address> dialing_;      // until the connection is open
   std::vector<std::unique_ptr<route_link>> over_; // until nobody can call them any more
@@ -147,6 +146,4 @@ private:
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::connected_gateways)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::cluster_rules_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::accounts_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::lame_duck_begins)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::stop_cluster)

@@ -13,7 +13,7 @@ namespace {
 /// Places in the index of subjects that are looked at for one slice; less where each becomes text.
 constexpr size_t looked_at = 4096;
 
-void add_history(observe::route_snapshot& to, const link_history::record* known) {
+void add_history(observe::route_snapshot& to, const links::link_history::record* known) {
   if (known == nullptr) return;
   to.losses = known->losses;
   to.last_error = known->last_error;
@@ -53,8 +53,9 @@ observe::sub_snapshot sub_of(const route_link& link, const std::string& account,
 
 } // namespace
 
-observe::cluster_snapshot report_cluster(const topology_core& topology, const link_history& history,
-                                         const link_map& links, nanos now) {
+observe::cluster_snapshot report_cluster(const topology_core& topology,
+                                         const links::link_history& history, const link_map& links,
+                                         nanos now) {
   observe::cluster_snapshot out;
   out.name = topology.self().cluster;
   for (const auto& [id, remote] : topology.peers().all())

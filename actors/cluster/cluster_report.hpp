@@ -12,9 +12,9 @@
 #include <optional>
 #include <vector>
 
-#include "actors/cluster/link_history.hpp"
 #include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
+#include "actors/links/link_history.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/session/session_messages.hpp"
 
@@ -41,8 +41,9 @@ using interest_report_ptr = std::shared_ptr<interest_report>;
 
 using link_map = std::map<link_id, std::unique_ptr<route_link>>;
 
-observe::cluster_snapshot report_cluster(const topology_core& topology, const link_history& history,
-                                         const link_map& links, nanos now);
+observe::cluster_snapshot report_cluster(const topology_core& topology,
+                                         const links::link_history& history, const link_map& links,
+                                         nanos now);
 interest_report report_interest(const interest_slice& wanted,
                                 const links::link_directory& directory, const link_map& routes);
 /// The same as a part of the tree of actors: the routes, and where one is missing.

@@ -259,11 +259,11 @@ void route_core::on_deadline(nanos now) {
   }
   if (state_ != state::open) return;
   switch (heartbeat_.on_deadline(now)) {
-  case heartbeat_core::step::wait:
+  case links::heartbeat_core::step::wait:
     return;
-  case heartbeat_core::step::ping:
+  case links::heartbeat_core::step::ping:
     return port_.send(ping_line);
-  case heartbeat_core::step::stale:
+  case links::heartbeat_core::step::stale:
     return end(closed_reason::stale_connection, err_text::stale_connection);
   }
 }

@@ -17,11 +17,10 @@
 #include <string>
 #include <string_view>
 
-#include "actors/cluster/heartbeat_core.hpp"
 #include "actors/cluster/topology.hpp"
-#include "actors/links/socket_settings.hpp"
+#include "actors/links/heartbeat_core.hpp"
+#include "actors/links/link_settings.hpp"
 #include "protocol/client/error_text.hpp"
-#include "protocol/limits.hpp"
 #include "protocol/peer/compression.hpp"
 #include "protocol/peer/documents.hpp"
 #include "protocol/peer/encoder.hpp"
@@ -29,17 +28,9 @@
 
 namespace troupe::cluster {
 
-struct route_settings : links::socket_settings {
-  uint32_t max_control_line = default_max_control_line_bytes;
-  uint32_t max_connect_line = 0; // 0: as other lines
-  nanos handshake_timeout = std::chrono::seconds(2); // of CONNECT and INFO
-  nanos ping_interval = std::chrono::seconds(30);
-  int64_t ping_max = 2;
-  int64_t max_payload = int64_t{64} * 1024 * 1024; // of a message from a peer, with its headers
+struct route_settings : links::link_settings {
   compression_settings compression{.mode = compression_mode::off};
 };
-
-enum class login_verdict : uint8_t { refused, accepted, pending };
 
 /// What a route needs from its surroundings.
 class route_port {
@@ -134,7 +125,7 @@ private:
 
   route_port& port_;
   const route_settings& settings_;
-  heartbeat_core heartbeat_;
+  links::heartbeat_core heartbeat_;
   peer_parser_limits limits_;
   state state_ = state::silent;
   bool dialed_ = false;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/links/link_values.hpp"
 #include "protocol/client/error_text.hpp"
 #include "protocol/peer/documents.hpp"
 
@@ -16,8 +17,9 @@ namespace troupe::cluster {
 
 using nanos = std::chrono::nanoseconds;
 
-/// A connection to another server, unique in the life of a node.
-enum class link_id : uint64_t {};
+using links::link_id;
+using links::login_verdict;
+using links::route_address;
 
 /// A route's place among those to the same server: in the pool, or the one that is dedicated to an
 /// account.
@@ -25,12 +27,6 @@ struct route_slot {
   std::string account;
   int32_t index = 0;
   auto operator<=>(const route_slot&) const = default;
-};
-
-struct route_address {
-  std::string address; // host:port
-  std::string user, pass;
-  bool operator==(const route_address&) const = default;
 };
 
 struct topology_settings {

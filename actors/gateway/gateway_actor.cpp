@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/cluster/route_identity.hpp"
+#include "actors/links/route_identity.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "actors/reactor/tls_transport.hpp"
@@ -33,11 +33,11 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
   listener_.open(home(), this);
   apply(parts_.rules);
   return {
-      [this](const cluster::dialed_route_ptr& outcome) { on_dialed(*outcome); },
-      [this](const cluster::handshake_stepped& step) {
+      [this](const links::dialed_route_ptr& outcome) { on_dialed(*outcome); },
+      [this](const links::handshake_stepped& step) {
         if (gateway_link* const link = link_of(step.link)) link->step_done();
       },
-      [this](const cluster::login_checked& verdict) {
+      [this](const links::login_checked& verdict) {
         if (gateway_link* const link = link_of(verdict.link)) link->authorized(verdict.accepted);
       },
       [this](const cluster_peers& peers) { mesh_.set_peers(peers.all); },
@@ -46,11 +46,11 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
         arm();
       },
       [this](const gateway_rules_ptr& rules) { apply(rules); },
-      [this](const cluster::accounts_changed&) {
+      [this](const links::accounts_changed&) {
         refresh_at_ = home().now();
         arm();
       },
-      [this](const cluster::lame_duck_begins&) { mesh_.leave(); },
+      [this](const links::lame_duck_begins&) { mesh_.leave(); },
       [this](const stop_gateways&) { stop(); },
       [this](const gateway_query& query) { return report(query); },
       [this](const filter_slice& wanted) {
@@ -103,7 +103,7 @@ const tls_context_ptr& gateway_actor::tls_towards(const std::string& cluster) co
 }
 
 void gateway_actor::open_link(gateway_link_parts link, const tls_context_ptr& tls) {
-  auto settings = std::make_shared<cluster::route_settings>(parts_.rules->link);
+  auto settings = std::make_shared<links::link_settings>(parts_.rules->link);
   if (tls) settings->tls_timeout = tls->options().timeout;
   link.settings = std::move(settings);
   gateway_owner& owner = *this;
@@ -115,7 +115,7 @@ void gateway_actor::open_link(gateway_link_parts link, const tls_context_ptr& tl
 void gateway_actor::on_accepted(int fd, const std::string& host) {
   if (links_.size() >= most_gateway_links) return void(::close(fd));
   const tls_context_ptr& tls = parts_.rules->tls;
-  open_link({parts_.next_id(), cluster::make_link_transport(fd, tls, {}), host, {}, {}}, tls);
+  open_link({parts_.next_id(), links::make_link_transport(fd, tls, {}), host, {}, {}}, tls);
 }
 
 link_id gateway_actor::dial(const remote_cluster& remote, const route_address& to) {
@@ -125,7 +125,7 @@ link_id gateway_actor::dial(const remote_cluster& remote, const route_address& t
   return id;
 }
 
-void gateway_actor::on_dialed(const cluster::dialed_route& outcome) {
+void gateway_actor::on_dialed(const links::dialed_route& outcome) {
   auto wanted = dialing_.extract(outcome.link);
   if (wanted.empty()) {
     if (outcome.fd >= 0) ::close(outcome.fd);
@@ -142,16 +142,14 @@ void gateway_actor::on_dialed(const cluster::dialed_route& outcome) {
             outcome.address);
   const tls_context_ptr& tls = tls_towards(remote.name);
   target.with_tls = tls != nullptr;
-  cluster::topology_settings known;
-  known.routes = remote.listed;
-  auto socket =
-      cluster::make_link_transport(outcome.fd, tls, names_of_server(known, outcome.address));
+  auto socket = links::make_link_transport(outcome.fd, tls,
+                                           links::names_of_server(remote.listed, outcome.address));
   open_link({outcome.link, std::move(socket), host_of(outcome.address), {}, std::move(target)},
             tls);
 }
 
 void gateway_actor::log_failure(const remote_cluster& remote,
-                                const cluster::dialed_route& outcome) const {
+                                const links::dialed_route& outcome) const {
   const std::string text =
       fmt::format("Error connecting to {} gateway {} ({}) (attempt {}): {}",
                   remote.configured ? "explicit" : "implicit", go_quote(remote.name),
@@ -170,9 +168,7 @@ void gateway_actor::run_elsewhere(link_id link, std::function<void()> step) {
 /// By the rules of routes, with the addresses of all configured clusters as the known ones.
 login_verdict gateway_actor::authorize(const gateway_link& link, const peer_connect& who) {
   const gateway_rules& rules = *parts_.rules;
-  cluster::topology_settings login;
-  login.user = rules.mesh.user;
-  login.pass = rules.mesh.pass;
+  links::login_rules login{rules.mesh.user, rules.mesh.pass, {}};
   for (const auto& [name, addresses] : rules.mesh.clusters)
     login.routes.insert(login.routes.end(), addresses.begin(), addresses.end());
   const config::tls_options* const tls = rules.tls ? &rules.tls->options() : nullptr;

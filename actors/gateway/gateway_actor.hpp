@@ -4,6 +4,9 @@
 // Pinned to the links' reactor. Ends by `stop_gateways`, once its connections are closed.
 #pragma once
 
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_actor.hpp>
+
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,15 +14,19 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/cluster_actor.hpp"
 #include "actors/gateway/gateway_report.hpp"
+#include "actors/links/link_directory.hpp"
+#include "actors/links/link_listener.hpp"
+#include "actors/links/link_workers.hpp"
+#include "actors/links/node_notices.hpp"
+#include "actors/reactor/pinned_actor.hpp"
 
 namespace troupe::gateway {
 
 /// The gateway block; a reload sends another.
 struct gateway_rules {
   mesh_settings mesh;
-  cluster::route_settings link;
+  links::link_settings link;
   tls_context_ptr tls;                               // nullptr: the port takes no TLS
   std::map<std::string, tls_context_ptr> remote_tls; // of clusters with a tls block of their own
   // One in so many failed attempts is logged as an error: before the first connection, and after.
@@ -31,7 +38,7 @@ struct gateway_parts {
   gateway_rules_ptr rules;
   int listener = -1; // taken over
   links::link_directory_ptr directory;
-  cluster::link_workers* workers = nullptr; // outlive the actor
+  links::link_workers* workers = nullptr; // outlive the actor
   std::function<link_id()> next_id;
   std::function<void(std::vector<peer_info>)> gossip_to_routes;
 };
@@ -48,13 +55,13 @@ struct stop_gateways {};
 
 using gateway_handle = caf::typed_actor<
     // From the threads of `link_workers`.
-    caf::reacts_to<cluster::dialed_route_ptr>, caf::reacts_to<cluster::handshake_stepped>,
-    caf::reacts_to<cluster::login_checked>,
+    caf::reacts_to<links::dialed_route_ptr>, caf::reacts_to<links::handshake_stepped>,
+    caf::reacts_to<links::login_checked>,
     // From the cluster actor.
     caf::reacts_to<cluster_peers>, caf::reacts_to<route_gossip>,
     // From the node.
-    caf::reacts_to<gateway_rules_ptr>, caf::reacts_to<cluster::accounts_changed>,
-    caf::reacts_to<cluster::lame_duck_begins>, caf::reacts_to<stop_gateways>,
+    caf::reacts_to<gateway_rules_ptr>, caf::reacts_to<links::accounts_changed>,
+    caf::reacts_to<links::lame_duck_begins>, caf::reacts_to<stop_gateways>,
     // For the monitoring pages.
     caf::replies_to<gateway_query>::with<gateway_report_ptr>,
     caf::replies_to<filter_slice>::with<filter_report_ptr>,
@@ -91,8 +98,8 @@ private:
   const tls_context_ptr& tls_towards(const std::string& cluster) const;
   void apply(gateway_rules_ptr rules);
   void on_accepted(int fd, const std::string& host);
-  void on_dialed(const cluster::dialed_route& outcome);
-  void log_failure(const remote_cluster& remote, const cluster::dialed_route& outcome) const;
+  void on_dialed(const links::dialed_route& outcome);
+  void log_failure(const remote_cluster& remote, const links::dialed_route& outcome) const;
   void open_link(gateway_link_parts link, const tls_context_ptr& tls);
   gateway_report_ptr report(gateway_query query) const;
   actor_report_ptr describe();
@@ -100,7 +107,7 @@ private:
   void on_timer(nanos now);
 
   gateway_parts parts_;
-  cluster::link_listener listener_;
+  links::link_listener listener_;
   mesh_core mesh_;
   gateway_links links_;
   std::map<link_id, dial_target> dialing_;

@@ -18,7 +18,7 @@ std::string quoted_part(std::string_view text) {
 
 } // namespace
 
-gateway_core::gateway_core(gateway_port& port, const cluster::route_settings& settings,
+gateway_core::gateway_core(gateway_port& port, const links::link_settings& settings,
                            std::optional<dial_target> target)
     : port_(port), settings_(settings), target_(std::move(target)),
       state_(target_ ? state::expects_info : state::expects_connect),
@@ -244,7 +244,7 @@ void gateway_core::end(closed_reason why, std::string_view err) {
 
 /// The heartbeat is not told of input: a busy link needs a current round trip too.
 void gateway_core::on_deadline(nanos now) {
-  using step = cluster::heartbeat_core::step;
+  using step = links::heartbeat_core::step;
   if (now < deadline()) return;
   if (is_open()) {
     const step next = heartbeat_.on_deadline(now);

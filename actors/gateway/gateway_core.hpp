@@ -8,23 +8,30 @@
 // inbound one, and interest flows back.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 
-#include "actors/cluster/route_core.hpp"
 #include "actors/gateway/optimistic_interest.hpp"
+#include "actors/links/heartbeat_core.hpp"
+#include "actors/links/link_settings.hpp"
+#include "actors/links/link_values.hpp"
+#include "protocol/client/error_text.hpp"
+#include "protocol/peer/documents.hpp"
+#include "protocol/peer/encoder.hpp"
+#include "protocol/peer/parser.hpp"
 
 namespace troupe::gateway {
 
-using cluster::login_verdict;
-using cluster::nanos;
+using links::login_verdict;
+using nanos = std::chrono::nanoseconds;
 
 /// The far end of an outbound connection.
 struct dial_target {
   std::string cluster;
-  cluster::route_address to;
+  links::route_address to;
   bool with_tls = false;
 };
 
@@ -52,7 +59,7 @@ protected:
 class gateway_core {
 public:
   /// Without a `target` the connection is inbound.
-  gateway_core(gateway_port& port, const cluster::route_settings& settings,
+  gateway_core(gateway_port& port, const links::link_settings& settings,
                std::optional<dial_target> target);
 
   /// The socket is ready. `self` is this server's INFO.
@@ -99,10 +106,10 @@ private:
   void refuse(closed_reason why, const std::string& text);
 
   gateway_port& port_;
-  const cluster::route_settings& settings_;
+  const links::link_settings& settings_;
   const std::optional<dial_target> target_;
   state state_;
-  cluster::heartbeat_core heartbeat_;
+  links::heartbeat_core heartbeat_;
   peer_parser_limits limits_;
   std::string own_cluster_, claimed_cluster_;
   std::vector<std::string> greeted_urls_;

@@ -34,7 +34,7 @@ struct gateway_link_parts {
   link_id id{};
   std::unique_ptr<transport> socket;
   std::string host;
-  std::shared_ptr<const cluster::route_settings> settings;
+  std::shared_ptr<const links::link_settings> settings;
   std::optional<dial_target> target; // none: inbound
 };
 
@@ -85,7 +85,7 @@ private:
 
   gateway_owner& owner_;
   const link_id id_;
-  const std::shared_ptr<const cluster::route_settings> kept_settings_; // across reloads
+  const std::shared_ptr<const links::link_settings> kept_settings_; // across reloads
   gateway_core core_;
   std::string last_error_;
 };

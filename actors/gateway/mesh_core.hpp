@@ -5,6 +5,7 @@
 // connection to each other cluster, and accepts one from each server of those clusters.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,13 +14,15 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/cluster/topology.hpp"
+#include "actors/links/link_values.hpp"
+#include "protocol/client/error_text.hpp"
+#include "protocol/peer/documents.hpp"
 
 namespace troupe::gateway {
 
-using cluster::link_id;
-using cluster::nanos;
-using cluster::route_address;
+using links::link_id;
+using links::route_address;
+using nanos = std::chrono::nanoseconds;
 
 /// Bounds on gossip. Configured clusters and addresses are not limited.
 inline constexpr size_t most_clusters = 256, most_cluster_urls = 128;

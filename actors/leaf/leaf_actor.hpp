@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/link_listener.hpp"
 #include "actors/leaf/leaf_registry.hpp"
 #include "actors/leaf/leaf_remotes.hpp"
+#include "actors/links/link_listener.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/client_hub.hpp"
 
@@ -91,7 +91,7 @@ private:
   void on_timer(nanos now);
 
   leaf_parts parts_;
-  cluster::link_listener listener_;
+  links::link_listener listener_;
   leaf_registry registry_;
   leaf_remotes remotes_;
   std::map<uint64_t, std::unique_ptr<leaf_link>> links_;

@@ -363,9 +363,9 @@ void leaf_core::on_deadline(nanos now) {
     return end(closed_reason::authentication_expired, err_text::user_expired);
   if (now >= bounds_.account_expires)
     return end(closed_reason::authentication_expired, err_text::account_expired);
-  const cluster::heartbeat_core::step step = heartbeat_.on_deadline(now);
-  if (step == cluster::heartbeat_core::step::ping) port_.send(ping_line);
-  if (step == cluster::heartbeat_core::step::stale)
+  const links::heartbeat_core::step step = heartbeat_.on_deadline(now);
+  if (step == links::heartbeat_core::step::ping) port_.send(ping_line);
+  if (step == links::heartbeat_core::step::stale)
     end(closed_reason::stale_connection, err_text::stale_connection);
 }
 

@@ -18,8 +18,8 @@
 #include <string>
 #include <string_view>
 
-#include "actors/cluster/heartbeat_core.hpp"
 #include "actors/leaf/leaf_permissions.hpp"
+#include "actors/links/heartbeat_core.hpp"
 #include "protocol/client/error_text.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/peer/compression.hpp"
@@ -160,7 +160,7 @@ private:
 
   leaf_port& port_;
   leaf_settings settings_;
-  cluster::heartbeat_core heartbeat_;
+  links::heartbeat_core heartbeat_;
   leaf_permissions permissions_;
   leaf_peer peer_;
   leaf_bounds bounds_;

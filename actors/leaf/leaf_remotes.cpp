@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "actors/cluster/route_dialer.hpp"
+#include "actors/links/route_dialer.hpp"
 #include "actors/observe/logger.hpp"
 
 namespace troupe::leaf {
@@ -33,8 +33,8 @@ struct leaf_remotes::dial_job {
     if (!login) return login.error();
     origin.login = std::move(*login);
     const result<int> fd =
-        rules.proxy ? cluster::connect_route(rules.proxy->address, rules.options.proxy.timeout)
-                    : cluster::connect_route(url.address, rules.options.dial_timeout);
+        rules.proxy ? links::connect_route(rules.proxy->address, rules.options.proxy.timeout)
+                    : links::connect_route(url.address, rules.options.dial_timeout);
     if (!fd)
       return error{fd.error().code,
                    (rules.proxy ? "failed to connect to proxy: " : "") + fd.error().context};

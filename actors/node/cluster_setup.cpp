@@ -146,9 +146,9 @@ peer_info peer_info_of(const server_info& client) {
   return self;
 }
 
-std::vector<cluster::route_address> addresses_of(const std::vector<std::string>& urls,
-                                                 const std::string& whom) {
-  std::vector<cluster::route_address> out;
+std::vector<links::route_address> addresses_of(const std::vector<std::string>& urls,
+                                               const std::string& whom) {
+  std::vector<links::route_address> out;
   for (const std::string& text : urls) {
     const auto url = read_route_url(text);
     // The text itself is not logged: it may hold a password.

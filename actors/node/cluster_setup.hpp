@@ -20,12 +20,12 @@ bool has_routes(const config::server_options& options);
 peer_info peer_info_of(const server_info& client);
 
 /// Logs and skips URLs without a port. `whom` is for that line: "route".
-std::vector<cluster::route_address> addresses_of(const std::vector<std::string>& urls,
-                                                 const std::string& whom);
+std::vector<links::route_address> addresses_of(const std::vector<std::string>& urls,
+                                               const std::string& whom);
 
 /// From a cluster or gateway block with its defaults.
 template <class Block>
-void set_link_limits(cluster::route_settings& link, const Block& own,
+void set_link_limits(links::link_settings& link, const Block& own,
                      const config::server_options& options) {
   link.handshake_timeout = own.auth_timeout;
   link.ping_interval = own.ping_interval;
@@ -72,7 +72,7 @@ private:
   // Kept until the reactors have stopped: whoever drops the last one ends the actor on its own
   // thread.
   cluster::cluster_handle actor_;
-  cluster::link_workers workers_; // end first, since their jobs know the actor
+  links::link_workers workers_; // end first, since their jobs know the actor
   std::string name_, listens_at_;
   uint16_t port_ = 0;
   // Both pass to the actor in `open`.

@@ -36,7 +36,7 @@ public:
 
 private:
   gateway::gateway_handle actor_;
-  cluster::link_workers workers_; // end first, since their jobs know the actor
+  links::link_workers workers_; // end first, since their jobs know the actor
   gateway::gateway_rules_ptr first_rules_;
   int listener_ = -1; // until `open`
   uint16_t port_ = 0;

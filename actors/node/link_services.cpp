@@ -84,14 +84,14 @@ void link_services::reload(const node_policy& policy) const {
 
 /// Either actor refreshes the directory that they share.
 void link_services::accounts_changed() const {
-  if (routes) caf::anon_send(routes->handle(), cluster::accounts_changed{});
-  else if (gateways) caf::anon_send(gateways->handle(), cluster::accounts_changed{});
+  if (routes) caf::anon_send(routes->handle(), links::accounts_changed{});
+  else if (gateways) caf::anon_send(gateways->handle(), links::accounts_changed{});
 }
 
 void link_services::enter_lame_duck() const {
   leafs->enter_lame_duck();
-  if (gateways) caf::anon_send(gateways->handle(), cluster::lame_duck_begins{});
-  if (routes) caf::anon_send(routes->handle(), cluster::lame_duck_begins{});
+  if (gateways) caf::anon_send(gateways->handle(), links::lame_duck_begins{});
+  if (routes) caf::anon_send(routes->handle(), links::lame_duck_begins{});
 }
 
 void link_services::close() const {

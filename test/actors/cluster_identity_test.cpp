@@ -1,22 +1,22 @@
 // Who may be a route, by login or by certificate, and what a server's certificate may be called.
-#include "actors/cluster/route_identity.hpp"
+#include "actors/links/route_identity.hpp"
 #include "actors/links/tls_advice.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
-using namespace troupe::cluster;
+using namespace troupe::links;
 
 namespace {
 
-bool by_certificate(const topology_settings& rules, const config::tls_options& tls,
+bool by_certificate(const login_rules& rules, const config::tls_options& tls,
                     const std::string& dns_name) {
   certificate_identity shown;
   shown.dns_names = {dns_name};
   return may_be_route(rules, &tls, peer_connect{}, &shown);
 }
 
-topology_settings with_routes(std::vector<std::string> addresses) {
-  topology_settings rules;
+login_rules with_routes(std::vector<std::string> addresses) {
+  login_rules rules;
   for (std::string& address : addresses)
     rules.routes.push_back({std::move(address), {}, {}});
   return rules;
@@ -25,7 +25,7 @@ topology_settings with_routes(std::vector<std::string> addresses) {
 } // namespace
 
 TEST_CASE("route identity: a certificate names a server of the configured routes", "[cluster]") {
-  const topology_settings rules = with_routes({"10.0.0.1:1", "A.west.example:1"});
+  const login_rules rules = with_routes({"10.0.0.1:1", "A.west.example:1"});
   config::tls_options tls;
   tls.verify_and_check_known_urls = true;
   CHECK(by_certificate(rules, tls, "a.WEST.example"));
@@ -37,7 +37,7 @@ TEST_CASE("route identity: a certificate names a server of the configured routes
 }
 
 TEST_CASE("route identity: a certificate stands for the cluster's user alone", "[cluster]") {
-  topology_settings rules;
+  login_rules rules;
   config::tls_options tls;
   tls.verify_and_map = true;
   CHECK_FALSE(by_certificate(rules, tls, ""));
@@ -58,11 +58,10 @@ TEST_CASE("route identity: a certificate stands for the cluster's user alone", "
 }
 
 TEST_CASE("route identity: only addresses may have certificates of other names", "[cluster]") {
-  const topology_settings rules =
-      with_routes({"a.example:1", "10.0.0.1:1", "[::1]:1", "b.example:2"});
+  const login_rules rules = with_routes({"a.example:1", "10.0.0.1:1", "[::1]:1", "b.example:2"});
   using names = std::vector<std::string>;
-  CHECK(names_of_server(rules, "c.example:1") == names{"c.example"});
-  CHECK(names_of_server(rules, "[fe80::2]:1") == names{"fe80::2", "a.example", "b.example"});
+  CHECK(names_of_server(rules.routes, "c.example:1") == names{"c.example"});
+  CHECK(names_of_server(rules.routes, "[fe80::2]:1") == names{"fe80::2", "a.example", "b.example"});
 }
 
 TEST_CASE("tls advice: what the other side complains of is not taken for this side's",

@@ -14,7 +14,7 @@ constexpr link_id first{1}, second{2}, third{3};
 } // namespace
 
 TEST_CASE("link history: an address where nobody answers keeps the last reason", "[cluster]") {
-  link_history history;
+  links::link_history history;
   history.dialed(first, "a:1");
   history.complained(first, "connection refused");
   history.ended(first, closed_reason::client_closed);
@@ -25,7 +25,7 @@ TEST_CASE("link history: an address where nobody answers keeps the last reason",
 }
 
 TEST_CASE("link history: losses are those of a server, whoever dialed", "[cluster]") {
-  link_history history;
+  links::link_history history;
   history.dialed(first, "a:1");
   history.admitted(first, "n2");
   CHECK(history.of_link(first)->address == "a:1");
@@ -38,7 +38,7 @@ TEST_CASE("link history: losses are those of a server, whoever dialed", "[cluste
 }
 
 TEST_CASE("link history: a needless connection is no loss", "[cluster]") {
-  link_history history;
+  links::link_history history;
   history.dialed(first, "a:1");
   history.admitted(first, "n2");
   history.ended(first, closed_reason::duplicate_route);
@@ -47,7 +47,7 @@ TEST_CASE("link history: a needless connection is no loss", "[cluster]") {
 }
 
 TEST_CASE("link history: an address belongs to the server that answers there now", "[cluster]") {
-  link_history history;
+  links::link_history history;
   history.dialed(first, "a:1");
   history.admitted(first, "old");
   history.ended(first, closed_reason::client_closed);
@@ -58,7 +58,7 @@ TEST_CASE("link history: an address belongs to the server that answers there now
 }
 
 TEST_CASE("link history: the oldest without a connection makes room", "[cluster]") {
-  link_history history(2);
+  links::link_history history(2);
   history.admitted(first, "stays");
   history.dialed(second, "b:1");
   history.ended(second, closed_reason::client_closed);

@@ -39,7 +39,7 @@ struct scripted_gateway final : gateway_port {
   }
   void log_error(std::string_view) override {}
 
-  cluster::route_settings settings;
+  links::link_settings settings;
   gateway_core core;
   peer_info self;
   login_verdict verdict = login_verdict::accepted; // for the right password

@@ -14,7 +14,7 @@ namespace {
 
 const cluster::route_settings simulated_route;
 
-peer_connect login_of(const peer_info& self, const cluster::route_address& to) {
+peer_connect login_of(const peer_info& self, const links::route_address& to) {
   peer_connect who;
   who.user = to.user;
   who.name = self.server_id;
@@ -123,7 +123,7 @@ bool simulated_server::is_up() const { return world.servers[node].get() == this;
 
 uint64_t simulated_server::random(uint64_t bound) { return world.below(bound); }
 
-void simulated_server::dial(link_id link, const cluster::route_address& to) {
+void simulated_server::dial(link_id link, const links::route_address& to) {
   world.last_dial = world.now;
   world.after(nanos(world.below(3'000'000)), [this, link, to = to.address] {
     if (is_up()) world.connect(node, link, to);
@@ -177,7 +177,7 @@ void cluster_simulation::start(size_t node) {
   s.self.auth_required = true;
   s.self.lnoc = s.self.lnocu = s.self.ln = true;
   s.user = "route";
-  for (cluster::route_address& to : s.routes)
+  for (links::route_address& to : s.routes)
     to.user = "route";
   servers[node] = std::make_unique<simulated_server>(*this, node, std::move(s));
   servers[node]->core.start(now);

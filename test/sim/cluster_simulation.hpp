@@ -18,8 +18,8 @@
 
 namespace troupe::test {
 
-using cluster::link_id;
 using cluster::route_slot;
+using links::link_id;
 
 class cluster_simulation;
 class simulated_server;
@@ -35,8 +35,8 @@ public:
   void send(std::string_view bytes) override;
   void close(closed_reason reason) override;
   void compress(compression_mode) override {}
-  cluster::login_verdict authorize(const peer_connect& who) override {
-    using cluster::login_verdict;
+  links::login_verdict authorize(const peer_connect& who) override {
+    using links::login_verdict;
     return who.user == "route" ? login_verdict::accepted : login_verdict::refused;
   }
   void connected(const peer_connect& who) override;
@@ -80,7 +80,7 @@ class simulated_server final : public cluster::topology_port {
 public:
   simulated_server(cluster_simulation& world, size_t node, cluster::topology_settings settings);
 
-  void dial(link_id link, const cluster::route_address& to) override;
+  void dial(link_id link, const links::route_address& to) override;
   void admit(link_id link, const route_slot& slot) override;
   void close(link_id link, closed_reason why, std::string_view err) override;
   void probe(link_id link) override;

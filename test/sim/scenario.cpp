@@ -28,9 +28,9 @@ size_t take(uint64_t& choice, size_t bound) {
 }
 
 /// Who dials whom at first: a seed server, each other, in a circle, or somebody at random.
-std::vector<cluster::route_address> routes_of(cluster_simulation& world, uint64_t shape,
-                                              size_t node, size_t size) {
-  std::vector<cluster::route_address> out;
+std::vector<links::route_address> routes_of(cluster_simulation& world, uint64_t shape, size_t node,
+                                            size_t size) {
+  std::vector<links::route_address> out;
   const auto dial = [&](size_t to) {
     out.push_back({"node" + std::to_string(to) + ":6222", {}, {}});
   };

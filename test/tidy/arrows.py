@@ -21,7 +21,8 @@ ALLOWED = {
     "protocol/raft": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/auth": ["protocol/subject", "protocol/json", "protocol/headers"],
     # Memory and intent. ALL_OF stands for a folder with everything below it.
-    "storage": ["ALL_OF protocol"],
+    "storage": ["ALL_OF protocol", "storage/files"],
+    "storage/files": ["ALL_OF protocol"],
     "config": ["ALL_OF protocol"],
     # Behaviour: node -> jetstream, cluster -> raft, session -> auth, routing -> reactor -> observe.
     "actors": ["ALL_OF protocol", "ALL_OF storage", "ALL_OF config"],
@@ -34,12 +35,12 @@ ALLOWED = {
     "actors/session": ["actors/routing", "actors/auth", "actors/ocsp"],
     "actors/raft": ["actors/routing", "actors/auth"],
     "actors/links": ["actors/session"],
-    "actors/gateway": ["actors/cluster"],
-    "actors/leaf": ["actors/cluster"],
+    "actors/gateway": ["actors/links"],
+    "actors/leaf": ["actors/links"],
     "actors/cluster": ["actors/links", "actors/raft"],
     "actors/jetstream": ["actors/session", "actors/raft"],
     "actors/system": ["actors/session"],
-    "actors/node": ["actors/gateway", "actors/jetstream", "actors/leaf", "actors/system"],
+    "actors/node": ["actors/cluster", "actors/gateway", "actors/jetstream", "actors/leaf", "actors/system"],
     "actors/main": ["actors/node", "http"],
     # The window.
     "http": ["actors/observe", "actors/reactor"],

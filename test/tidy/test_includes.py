@@ -67,6 +67,7 @@ class Includes(Rules):
         self.assertNotIn("protocol/client", arrows.reachable("protocol/subject"))
         self.assertNotIn("actors/session", arrows.reachable("actors/routing"))
         self.assertNotIn("actors/session", arrows.reachable("http"))
+        self.assertNotIn("actors/cluster", arrows.reachable("actors/gateway") | arrows.reachable("actors/leaf"))
         self.assertEqual(arrows.part_of("actors/auth/auth_core.hpp"), "actors/auth")
 
 

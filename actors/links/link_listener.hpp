@@ -8,7 +8,7 @@
 
 #include "actors/reactor/reactor.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 class link_listener final : private io_handler {
 public:
@@ -38,4 +38,4 @@ private:
   uint32_t slot_ = 0;
 };
 
-} // namespace troupe::cluster
+} // namespace troupe::links

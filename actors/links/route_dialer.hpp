@@ -10,7 +10,7 @@
 #include "actors/fetch/wait_pool.hpp"
 #include "protocol/result.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 /// Blocks until host:port is connected, for `patience` at each of its addresses.
 result<int> connect_route(const std::string& address,
@@ -29,4 +29,4 @@ private:
   wait_pool threads_{16, 1024};
 };
 
-} // namespace troupe::cluster
+} // namespace troupe::links

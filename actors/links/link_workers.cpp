@@ -1,14 +1,13 @@
-#include "actors/cluster/link_workers.hpp"
+#include "actors/links/link_workers.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
 #include <utility>
 
-#include "actors/cluster/route_identity.hpp"
 #include "actors/reactor/tls_transport.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 void link_workers::dial(const caf::strong_actor_ptr& owner, link_id link,
                         const std::string& address) {
@@ -28,7 +27,7 @@ void link_workers::run_step(const caf::strong_actor_ptr& owner, link_id link,
 }
 
 login_verdict link_workers::check_hash(const caf::strong_actor_ptr& owner, link_id link,
-                                       const topology_settings& rules, const peer_connect& who) {
+                                       const login_rules& rules, const peer_connect& who) {
   const auto job = [rules, who, link, to = caf::actor_cast<caf::actor>(owner)] {
     caf::anon_send(to, login_checked{link, may_be_route(rules, nullptr, who, nullptr)});
   };
@@ -43,4 +42,4 @@ std::unique_ptr<transport> make_link_transport(int fd, const tls_context_ptr& tl
   return make_tls_client_transport(tls, std::move(names), std::move(socket), tls_steps::elsewhere);
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -13,9 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/cluster/topology.hpp"
+#include "actors/links/link_values.hpp"
+#include "protocol/client/error_text.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 class link_history {
 public:
@@ -55,4 +56,4 @@ private:
   std::vector<std::shared_ptr<record>> records_; // oldest first
 };
 
-} // namespace troupe::cluster
+} // namespace troupe::links

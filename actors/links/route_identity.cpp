@@ -1,4 +1,4 @@
-#include "actors/cluster/route_identity.hpp"
+#include "actors/links/route_identity.hpp"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@
 #include "protocol/host_port.hpp"
 #include "protocol/text.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 namespace {
 
 /// A `*` stands for a whole first label and nothing else.
@@ -40,12 +40,12 @@ bool goes_by_certificate(const config::tls_options* tls) {
 
 } // namespace
 
-bool checks_hash(const topology_settings& rules, const config::tls_options* tls) {
+bool checks_hash(const login_rules& rules, const config::tls_options* tls) {
   return !goes_by_certificate(tls) && is_bcrypt_hash(rules.pass);
 }
 
-bool may_be_route(const topology_settings& rules, const config::tls_options* tls,
-                  const peer_connect& who, const certificate_identity* shown) {
+bool may_be_route(const login_rules& rules, const config::tls_options* tls, const peer_connect& who,
+                  const certificate_identity* shown) {
   if (goes_by_certificate(tls)) {
     if (shown == nullptr) return false;
     return (tls->verify_and_check_known_urls && names_known_server(*shown, rules.routes))
@@ -58,10 +58,11 @@ bool may_be_route(const topology_settings& rules, const config::tls_options* tls
   return same_secret(rules.pass, who.pass) && known;
 }
 
-std::vector<std::string> names_of_server(const topology_settings& rules, std::string_view address) {
+std::vector<std::string> names_of_server(const std::vector<route_address>& routes,
+                                         std::string_view address) {
   std::vector<std::string> names{host_of(address)};
   if (!is_ip_address(names[0])) return names;
-  for (const route_address& route : rules.routes) {
+  for (const route_address& route : routes) {
     std::string host = host_of(route.address);
     if (!is_ip_address(host) && std::ranges::find(names, host) == names.end())
       names.push_back(std::move(host));
@@ -69,4 +70,4 @@ std::vector<std::string> names_of_server(const topology_settings& rules, std::st
   return names;
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -1,4 +1,4 @@
-#include "actors/cluster/route_dialer.hpp"
+#include "actors/links/route_dialer.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -14,7 +14,7 @@
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 namespace {
 
 /// A socket, or -1 with errno.
@@ -65,4 +65,4 @@ void route_dialer::dial(const std::string& address, const callback& done) {
   if (!runs) done(error{errc::unavailable, "dial tcp " + address + ": no thread is free for it"});
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -1,9 +1,9 @@
-#include "actors/cluster/link_history.hpp"
+#include "actors/links/link_history.hpp"
 
 #include <algorithm>
 #include <utility>
 
-namespace troupe::cluster {
+namespace troupe::links {
 namespace {
 
 constexpr size_t longest_error = 256; // a peer's text
@@ -67,4 +67,4 @@ const link_history::record* link_history::of_address(std::string_view address) c
   return it == records_.end() ? nullptr : it->get();
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

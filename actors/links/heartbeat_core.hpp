@@ -8,7 +8,7 @@
 #include <chrono>
 #include <cstdint>
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 class heartbeat_core {
 public:
@@ -50,4 +50,4 @@ private:
   nanos next_ = nanos::max(), last_in_{}, sent_{}, round_trip_{};
 };
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -1,4 +1,4 @@
-#include "actors/cluster/link_listener.hpp"
+#include "actors/links/link_listener.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -12,7 +12,7 @@
 #include "actors/reactor/listening_socket.hpp"
 #include "protocol/system_error.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 link_listener::~link_listener() {
   if (fd_ >= 0) ::close(fd_);
@@ -51,4 +51,4 @@ void link_listener::on_io(uint32_t) {
   }
 }
 
-} // namespace troupe::cluster
+} // namespace troupe::links

@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/route_core.hpp"
-#include "actors/cluster/route_dialer.hpp"
+#include "actors/links/route_dialer.hpp"
+#include "actors/links/route_identity.hpp"
 #include "actors/reactor/tls_context.hpp"
 #include "actors/reactor/transport.hpp"
 
-namespace troupe::cluster {
+namespace troupe::links {
 
 /// A connection that this server has opened, or why it could not.
 struct dialed_route {
@@ -41,7 +41,7 @@ public:
   void run_step(const caf::strong_actor_ptr& owner, link_id link, std::function<void()> step);
   /// `refused`, and no message, if too many checks are waiting.
   login_verdict check_hash(const caf::strong_actor_ptr& owner, link_id link,
-                           const topology_settings& rules, const peer_connect& who);
+                           const login_rules& rules, const peer_connect& who);
 
 private:
   route_dialer dialer_;
@@ -53,8 +53,8 @@ private:
 std::unique_ptr<transport> make_link_transport(int fd, const tls_context_ptr& tls,
                                                std::vector<std::string> names);
 
-} // namespace troupe::cluster
+} // namespace troupe::links
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::dialed_route_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::handshake_stepped)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::login_checked)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::dialed_route_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::handshake_stepped)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::login_checked)

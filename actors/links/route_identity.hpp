@@ -1,0 +1,40 @@
+// Whether another server may be a route or a gateway: by its name and password, or by its
+// certificate.
+//
+// Pure. Source of the rules: nats-server's isRouterAuthorized and doTLSHandshake.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/links/link_values.hpp"
+#include "config/security_options.hpp"
+#include "protocol/auth/distinguished_name.hpp"
+#include "protocol/peer/documents.hpp"
+
+namespace troupe::links {
+
+/// What a server that connects has to show.
+struct login_rules {
+  std::string user, pass; // both empty: nothing
+  std::vector<route_address>
+      routes; // the configured ones: a certificate may name one of their hosts
+};
+
+/// A server that has connected. `tls`: the rules of certificates, nullptr without TLS; `shown`: who
+/// its certificate is of, nullptr without one. Takes long if `checks_hash`.
+bool may_be_route(const login_rules& rules, const config::tls_options* tls, const peer_connect& who,
+                  const certificate_identity* shown);
+
+/// Whether the answer of `may_be_route` depends on a hashed password, and on nothing else but the
+/// user.
+bool checks_hash(const login_rules& rules, const config::tls_options* tls);
+
+/// What the certificate of the server at `address` may be issued to. Addresses that are learned
+/// from other servers are mostly numbers, and certificates name hosts: then the host of any
+/// configured route will do.
+std::vector<std::string> names_of_server(const std::vector<route_address>& routes,
+                                         std::string_view address);
+
+} // namespace troupe::links
