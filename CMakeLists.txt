@@ -1,5 +1,5 @@
 # Troupe: one library per folder, and the arrows between the folders. A folder links only what it may
-# include, so a wrong include fails here, except in a release build: see troupe_library.
+# include, so a call against the arrows fails here.
 cmake_minimum_required(VERSION 3.25)
 project(troupe VERSION 0.1.0 LANGUAGES CXX)
 

@@ -54,13 +54,19 @@ endif()
 # Stacks and profiles need only the table of symbols. For lines too: -DCMAKE_CXX_FLAGS=-g1.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
 set(TROUPE_TEST_OPTIONS -O0)
-if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # For code that runs at a start, a reload or an operator's request, and mostly calls libraries.
-  # g++ compiles faster at -Og than at -O0, but cannot tell there what is initialized.
-  set(TROUPE_COLD_OPTIONS -Og -Wno-maybe-uninitialized)
-  set(TROUPE_TEST_OPTIONS ${TROUPE_COLD_OPTIONS})
-  # Two passes less, for the time of the build.
-  add_compile_options(-fno-schedule-insns2 -fno-ipa-icf)
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  # Some compilers define _FORTIFY_SOURCE themselves.
+  add_compile_options(-fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  add_link_options(LINKER:-z,relro LINKER:-z,now)
+  set(TROUPE_TEST_OPTIONS -Og -fno-stack-protector)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # g++ compiles faster at -Og than at -O0, but cannot tell there what is initialized.
+    list(APPEND TROUPE_TEST_OPTIONS -Wno-maybe-uninitialized)
+  endif()
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  # g++ clears a routing::message by `rep stos`, which is slow to start, for each message.
+  add_compile_options($<$<CONFIG:Release>:-mmemset-strategy=vector_loop:256:noalign,libcall:-1:noalign>)
 endif()
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)

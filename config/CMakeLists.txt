@@ -1,7 +1,7 @@
 # Intent: nats.conf and flags -> checked options. OpenSSL hashes the digest.
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 # Those that are alone name the enumerators of their table without a prefix.
-troupe_library(troupe_config LINKS troupe_protocol OpenSSL::Crypto ALONE option_table.cpp option_blocks.cpp COLD .)
+troupe_library(troupe_config LINKS troupe_protocol OpenSSL::Crypto ALONE option_table.cpp option_blocks.cpp)
 
 # Manual pages and completions, written from the same tables that the server reads its options with.
 set(manual ${CMAKE_CURRENT_BINARY_DIR}/manual)

@@ -1,5 +1,5 @@
 # The monitoring window: snapshots -> JSON over HTTP.
-troupe_library(troupe_http LINKS troupe_actors COLD .)
+troupe_library(troupe_http LINKS troupe_actors)
 
 # The dashboard's files become a source file.
 set(ui_files ${CMAKE_CURRENT_BINARY_DIR}/ui_files.cpp)
@@ -8,4 +8,4 @@ add_custom_command(OUTPUT ${ui_files}
   COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR}/ui -DOUT=${ui_files}
     -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
   DEPENDS ${ui_parts} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
-troupe_generated(${library} ${ui_files})
+troupe_generated(troupe_http ${ui_files})

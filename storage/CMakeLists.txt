@@ -1,1 +1,1 @@
-troupe_library(troupe_storage LINKS troupe_protocol COLD backup/ import/ tools/ meta_format store_directory)
+troupe_library(troupe_storage LINKS troupe_protocol)

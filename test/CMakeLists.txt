@@ -2,6 +2,7 @@
 # drive a running node, the repository's rules and the fuzz corpora.
 #
 # Labels: unit, wire, clients, deploy, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
+# `deploy/test --ci` leaves out the fuzzers, and the tests that have the label `thorough` too.
 # A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.
 
@@ -33,7 +34,7 @@ function(troupe_leave_out_cores list)
 endfunction()
 
 function(troupe_unit_tests folder)
-  cmake_parse_arguments(arg "" "" "LINKS;WITH" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LINKS;WITH" ${ARGN}) # BY_PREFIX is passed on
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
   if(TROUPE_SANITIZE MATCHES "thread")
     troupe_leave_out_cores(sources)
@@ -49,8 +50,8 @@ function(troupe_unit_tests folder)
   set(searches ${sources})
   list(FILTER searches INCLUDE REGEX "model_test|index_test|s2_[a-z_]*test|scarcity/|sim/")
   list(REMOVE_ITEM sources ${searches})
-  troupe_units(${name} ${folder}_searches APART FILES ${arg_WITH} ${searches} OPTIONS -O1)
-  troupe_units(${name} ${folder} APART FILES ${sources} OPTIONS ${TROUPE_TEST_OPTIONS})
+  troupe_unit(${name} ${folder}_searches APART FILES ${arg_WITH} ${searches} OPTIONS -O1)
+  troupe_units(${name} ${arg_UNPARSED_ARGUMENTS} APART OPTIONS ${TROUPE_TEST_OPTIONS} FILES ${sources})
   troupe_prefer_libraries(${name} ${arg_LINKS})
   if(TROUPE_FUZZ)
     target_compile_options(${name} PRIVATE -fno-sanitize=fuzzer-no-link)
@@ -83,6 +84,13 @@ function(troupe_after_go_server test source)
   endif()
 endfunction()
 
+# The wire modules in which memory errors are likeliest: hostile input, links, stores, stops.
+string(JOIN "|" TROUPE_RISKY_MODULES
+       attacks parser headers ".*_hostile" monitor_requests proxy_protocol websocket claims
+       cluster cluster_compression gateway leaf leaf_transport reload_links
+       jetstream consumers mirrors backup disk_faults "store_.*"
+       stop lifecycle failures)
+
 # The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,
 # which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
 function(troupe_sanitized_wire_tests)
@@ -98,7 +106,11 @@ function(troupe_sanitized_wire_tests)
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
+    set(labels wire)
+    if(TROUPE_SANITIZE MATCHES "address" AND NOT module MATCHES "^test_(${TROUPE_RISKY_MODULES})$")
+      list(APPEND labels thorough)
+    endif()
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
   endforeach()
@@ -120,7 +132,7 @@ target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
 
-troupe_unit_tests(actors LINKS troupe_actors)
+troupe_unit_tests(actors BY_PREFIX LINKS troupe_actors)
 troupe_unit_tests(http LINKS troupe_http)
 if(TROUPE_SANITIZE MATCHES "thread")
   troupe_sanitized_wire_tests()

@@ -8,14 +8,10 @@ add_custom_target(troupe_commit
           -P ${PROJECT_SOURCE_DIR}/cmake/commit.cmake
   BYPRODUCTS ${commit_source} VERBATIM)
 add_executable(troupe ${commit_source})
-# Every allocation and every lock passes through these.
-set(hooks ${CMAKE_CURRENT_SOURCE_DIR}/allocation_hooks.cpp ${CMAKE_CURRENT_SOURCE_DIR}/lock_hooks.cpp)
-list(REMOVE_ITEM main_sources ${hooks})
 # A separate target, so that these files compile beside the libraries: `troupe` waits for the manual pages.
 add_library(troupe_main OBJECT)
 target_link_libraries(troupe_main PRIVATE troupe_http)
-troupe_units(troupe_main hooks FILES ${hooks})
-troupe_units(troupe_main cold FILES ${main_sources} ${PROJECT_SOURCE_DIR}/actors/main.cpp OPTIONS ${TROUPE_COLD_OPTIONS})
+troupe_unit(troupe_main main FILES ${main_sources} ${PROJECT_SOURCE_DIR}/actors/main.cpp)
 add_dependencies(troupe troupe_commit)
 # Who waits for a lock: lock_hooks.cpp. A sanitizer has hooks of its own there.
 if(NOT TROUPE_SANITIZE)
@@ -23,5 +19,4 @@ if(NOT TROUPE_SANITIZE)
   target_compile_definitions(troupe_main PRIVATE TROUPE_WRAPS_LOCKS)
 endif()
 target_link_libraries(troupe PRIVATE troupe_main troupe_http)
-troupe_prefer_libraries(troupe troupe_actors)
 set_target_properties(troupe PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
