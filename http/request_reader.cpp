@@ -1,121 +1,136 @@
+// Beast's results depend on how its input is cut: it reports some errors only when more follows. So
+// the reader gives it whole lines, whatever the socket delivered.
 #include "http/request_reader.hpp"
 
+// Beast 1.74 asserts that five bytes of a last chunk have come, which a client can disprove.
+#define BOOST_DISABLE_ASSERTS
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
 #include <algorithm>
-#include <charconv>
+#include <limits>
 #include <utility>
 
 #include "protocol/text.hpp"
 
 namespace troupe::http {
 
+namespace beast = boost::beast;
+
+struct request_reader::parser {
+  beast::http::request_parser<beast::http::string_body> grammar;
+  std::string input; // given to Beast, and not yet consumed
+  size_t head_bytes = 0;
+};
+
 namespace {
 
-constexpr size_t chunk_line_bytes_max = 1024;
-
-/// The number at the front; nothing else may follow it but what `ends` has. False: it is none, or
-/// too large.
-bool read_size(std::string_view text, int base, std::string_view ends, size_t& size) {
-  const char* last = text.data() + text.size();
-  const auto [end, ec] = std::from_chars(text.data(), last, size, base);
-  return ec == std::errc{} && (end == last || ends.find(*end) != std::string_view::npos);
-}
+std::string_view view_of(beast::string_view text) { return {text.data(), text.size()}; }
 
 } // namespace
 
+request_reader::request_reader(const limits& most) : limits_(most) {}
+request_reader::~request_reader() = default;
+
 request_reader::state request_reader::read() {
-  if (state_ != state::more) return state_;
-  if (!in_body_) {
+  if (!parser_) {
     // An empty line before a request is no part of it (RFC 9112, 2.2).
-    if (scanned_ == 0) buffer_.erase(0, std::min(buffer_.find_first_not_of(crlf), buffer_.size()));
-    if (buffer_.empty()) return state::more;
-    auto parsed = websocket::parse_head(buffer_, scanned_, {limits_.head_bytes, false});
-    if (parsed.is == websocket::parsed_head::state::bad)
-      return refuse(parsed.status == 431 ? 431 : 400);
-    if (parsed.is == websocket::parsed_head::state::need_more) return state::more;
-    buffer_.erase(0, parsed.consumed);
-    head_ = std::move(parsed.request);
-    return begin_body();
+    buffer_.erase(0, std::min(buffer_.find_first_not_of(crlf), buffer_.size()));
+    if (buffer_.empty()) return state_;
+    parser_ = std::make_unique<parser>();
+    // `take_head_line` applies the limit, to the bytes as they were sent.
+    parser_->grammar.header_limit(std::numeric_limits<uint32_t>::max());
+    parser_->grammar.body_limit(limits_.body_bytes);
+    // A client that speaks TLS sends no line, and waits for an answer.
+    if (!websocket::is_http_token(std::string_view(buffer_).substr(0, 1))) refuse(400);
   }
-  return chunked_ ? read_chunks() : read_plain_body();
+  while (state_ == state::more
+         && (parser_->grammar.is_header_done() ? take_body_piece() : take_head_line()))
+    parse();
+  return state_;
 }
 
-request_reader::state request_reader::begin_body() {
-  keeps_alive_ =
-      head_.version_1_0 ? head_.has_token("Connection", "keep-alive") : !head_.wants_close;
-  chunked_ = head_.has("Transfer-Encoding");
-  const std::string_view length = head_.header("Content-Length");
-  // Two readers of such a request may see two different ones.
-  if (chunked_ && !length.empty()) return refuse(400);
-  if (!length.empty()
-      && (!read_size(length, 10, {}, body_left_) || body_left_ > limits_.body_bytes))
-    return refuse(413);
-  if (head_.has_body && head_.has("Expect")) {
-    // Answered at once, which is an answer to the expectation too: the body need not come.
-    keeps_alive_ = false;
-    return state_ = state::whole;
-  }
-  in_body_ = true;
-  return chunked_ ? read_chunks() : read_plain_body();
-}
-
-request_reader::state request_reader::read_plain_body() {
-  const size_t n = std::min(body_left_, buffer_.size());
-  body_.append(buffer_, 0, n);
-  buffer_.erase(0, n);
-  body_left_ -= n;
-  return state_ = body_left_ == 0 ? state::whole : state::more;
-}
-
-request_reader::state request_reader::read_chunks() {
-  std::string line;
-  while (true) {
-    if (in_trailer_) return read_trailer();
-    if (in_chunk_) {
-      const size_t n = std::min(body_left_, buffer_.size());
-      body_.append(buffer_, 0, n);
-      buffer_.erase(0, n);
-      body_left_ -= n;
-      if (body_left_ > 0 || !take_line(line))
-        return crlf.starts_with(buffer_) ? state::more : refuse(400);
-      if (!line.empty()) return refuse(400);
-      in_chunk_ = false;
-    }
-    if (!take_line(line)) return buffer_.size() > chunk_line_bytes_max ? refuse(400) : state::more;
-    if (!read_size(line, 16, "; \t", body_left_)) return refuse(400);
-    if (body_left_ > limits_.body_bytes - body_.size()) return refuse(413);
-    (body_left_ == 0 ? in_trailer_ : in_chunk_) = true;
-  }
-}
-
-/// Lines up to an empty one, which say nothing that is needed here.
-request_reader::state request_reader::read_trailer() {
-  std::string line;
-  while (take_line(line))
-    if (line.empty()) return state_ = state::whole;
-  return buffer_.size() > chunk_line_bytes_max ? refuse(400) : state::more;
-}
-
-bool request_reader::take_line(std::string& line) {
+/// Go ends a line of the head at LF alone too; Beast wants CRLF.
+bool request_reader::take_head_line() {
+  const size_t room = limits_.head_bytes - parser_->head_bytes;
   const size_t end = buffer_.find('\n');
-  if (end == std::string::npos) return false;
-  line.assign(buffer_, 0, end);
+  if (end >= room) {
+    if (buffer_.size() >= room) refuse(431);
+    return false;
+  }
+  std::string_view line(buffer_.data(), end);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  parser_->input.append(line).append(crlf);
+  parser_->head_bytes += end + 1;
   buffer_.erase(0, end + 1);
-  if (line.ends_with('\r')) line.pop_back();
   return true;
 }
 
-request_reader::state request_reader::refuse(int status) {
+bool request_reader::take_body_piece() {
+  size_t size = buffer_.size();
+  if (parser_->grammar.chunked()) {
+    // A chunk's data ends with a line too.
+    const size_t longest = limits_.body_bytes + limits_.head_bytes;
+    const size_t end = buffer_.find('\n');
+    if (end >= longest) {
+      if (buffer_.size() >= longest) refuse(400);
+      return false;
+    }
+    size = end + 1;
+  }
+  parser_->input.append(buffer_, 0, size);
+  buffer_.erase(0, size);
+  return size > 0;
+}
+
+void request_reader::parse() {
+  auto& grammar = parser_->grammar;
+  std::string& input = parser_->input;
+  while (state_ == state::more && !input.empty()) {
+    const bool in_head = !grammar.is_header_done();
+    beast::error_code error;
+    input.erase(0, grammar.put(boost::asio::const_buffer(input.data(), input.size()), error));
+    if (error == beast::http::error::need_more) {
+      if (!in_head && input.size() > limits_.head_bytes) refuse(400); // a trailer without an end
+      return;
+    }
+    if (error) return refuse(error == beast::http::error::body_limit ? 413 : 400);
+    if (in_head && grammar.is_header_done()) begin_body();
+    if (state_ == state::more && grammar.is_done()) {
+      body_ = std::move(grammar.get().body());
+      buffer_.insert(0, input); // the next request's
+      state_ = state::whole;
+    }
+  }
+}
+
+void request_reader::begin_body() {
+  const auto& message = parser_->grammar.get();
+  head_.method = view_of(message.method_string());
+  head_.version_1_0 = message.version() == 10;
+  for (const auto& field : message)
+    head_.headers.emplace_back(view_of(field.name_string()), view_of(field.value()));
+  if (!websocket::complete_head(view_of(message.target()), head_)) return refuse(400);
+  keeps_alive_ = parser_->grammar.keep_alive();
+  if (head_.has_body && head_.has("Expect")) {
+    // Answered at once, which is an answer to the expectation too: the body need not come.
+    keeps_alive_ = false;
+    state_ = state::whole;
+  }
+}
+
+void request_reader::refuse(int status) {
   status_ = status;
   keeps_alive_ = false;
-  return state_ = state::refused;
+  state_ = state::refused;
 }
 
 void request_reader::next() {
-  *this = [&] {
-    request_reader fresh(limits_);
-    fresh.buffer_ = std::move(buffer_);
-    return fresh;
-  }();
+  parser_.reset();
+  head_ = {};
+  body_ = {};
+  keeps_alive_ = false;
+  state_ = state::more;
 }
 
 } // namespace troupe::http

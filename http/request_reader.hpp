@@ -1,11 +1,12 @@
 // Bytes of a connection -> requests, one after the other, each with its body.
 //
 // Pure and incremental: how the bytes are cut makes no difference. Bounded by its limits, whatever
-// a request announces.
+// a request announces. Boost.Beast parses; only the source file includes it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -21,13 +22,14 @@ public:
   };
   enum class state : uint8_t { more, whole, refused };
 
-  explicit request_reader(const limits& most) : limits_(most) {}
+  explicit request_reader(const limits& most);
+  ~request_reader();
 
   void add(std::string_view bytes) { buffer_ += bytes; }
   /// Goes on as far as the bytes reach.
   state read();
   /// Something of a request has come.
-  bool begun() const { return !buffer_.empty() || state_ == state::whole || in_body_; }
+  bool begun() const { return !buffer_.empty() || parser_ != nullptr; }
 
   /// Of a whole one.
   const websocket::http_request& request() const { return head_; }
@@ -40,22 +42,21 @@ public:
   void next();
 
 private:
-  state refuse(int status);
-  state begin_body();
-  state read_plain_body();
-  state read_chunks();
-  state read_trailer();
-  bool take_line(std::string& line);
+  struct parser;
+
+  bool take_head_line();
+  bool take_body_piece();
+  void parse();
+  void begin_body();
+  void refuse(int status);
 
   limits limits_;
-  std::string buffer_; // not yet read
+  std::string buffer_;             // not yet given to the parser
+  std::unique_ptr<parser> parser_; // from a request's first byte on
   websocket::http_request head_;
   std::string body_;
-  size_t scanned_ = 0;
-  size_t body_left_ = 0; // of the body, or of a chunk with its end of line
   int status_ = 0;
   state state_ = state::more;
-  bool in_body_ = false, chunked_ = false, in_chunk_ = false, in_trailer_ = false;
   bool keeps_alive_ = false;
 };
 

@@ -210,6 +210,10 @@ std::string http_date(std::chrono::sys_seconds now) {
   return {text, static_cast<size_t>(n)};
 }
 
+bool complete_head(std::string_view target, http_request& head) {
+  return !read_target(target, head) && !check_host(head, false) && !check_body(head);
+}
+
 parsed_head parse_head(std::string_view in, size_t& scanned, const head_rules& rules) {
   parsed_head out;
   const std::string_view bounded = in.substr(0, rules.bytes_max);

@@ -58,6 +58,10 @@ struct parsed_head {
 /// finding the end; it is kept up to date.
 parsed_head parse_head(std::string_view in, size_t& scanned, const head_rules& rules = {});
 
+/// For a head that another parser has split into method, version and headers: takes its target, and
+/// judges that, Host (which may be missing) and the body's framing as `parse_head` does.
+bool complete_head(std::string_view target, http_request& head);
+
 /// "Wed, 25 Nov 2026 09:54:06 GMT"
 std::string http_date(std::chrono::sys_seconds now);
 

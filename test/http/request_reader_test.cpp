@@ -3,40 +3,12 @@
 #include "http/function_names.hpp"
 #include "http/request_reader.hpp"
 #include "test/catch.hpp"
+#include "test/http/read_requests.hpp"
 
 #include <string>
 #include <vector>
 
 using namespace troupe::http;
-
-namespace {
-
-using reader_state = request_reader::state;
-
-/// What each request of the text comes to, read in pieces of `step` bytes.
-std::vector<std::string> read_all(std::string_view text, size_t step) {
-  request_reader reader({1024, 100});
-  std::vector<std::string> out;
-  while (true) {
-    const auto is = reader.read();
-    if (is == reader_state::refused) {
-      out.push_back(std::to_string(reader.status()));
-      return out;
-    }
-    if (is == reader_state::whole) {
-      out.push_back(reader.request().method + ' ' + reader.request().target + ' '
-                    + std::string(reader.body()) + (reader.keeps_alive() ? "" : "."));
-      if (!reader.keeps_alive()) return out;
-      reader.next();
-      continue;
-    }
-    if (text.empty()) return out;
-    reader.add(text.substr(0, step));
-    text.remove_prefix(std::min(step, text.size()));
-  }
-}
-
-} // namespace
 
 TEST_CASE("request reader: the same however the bytes are cut", "[http]") {
   using list = std::vector<std::string>;
@@ -56,14 +28,28 @@ TEST_CASE("request reader: the same however the bytes are cut", "[http]") {
        {"POST / abc", "GET /a "}},
       {"POST / HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n", {"POST / ."}},
       {"POST / HTTP/1.1\r\nContent-Length: 101\r\n\r\n", {"413"}},
-      {"POST / HTTP/1.1\r\nContent-Length: 99999999999999999999999\r\n\r\n", {"413"}},
+      {"POST / HTTP/1.1\r\nContent-Length: 99999999999999999999999\r\n\r\n", {"400"}},
       {"POST / HTTP/1.1\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n", {"400"}},
       {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffffffff\r\n", {"400"}},
       {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n40\r\n" + std::string(64, 'a')
            + "\r\n40\r\n",
        {"413"}},
-      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nabc", {"400"}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nabc\r\n", {"400"}},
       {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n-1\r\n", {"400"}},
+      {"GET /a HTTP/1.1\nHost: x\nFolded: a\n b\n\nGET /b HTTP/1.0\n\n", {"GET /a ", "GET /b ."}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", {"POST / "}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\n\n", {}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\n\n\r\n\r\n0\r\n\r\n",
+       {"POST / \n\r\n"}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(1200, 'a'), {"400"}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nA: " + std::string(600, 'a')
+           + "\r\nB: " + std::string(600, 'b') + "\r\n",
+       {"400"}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: gzip\r\n\r\n", {"400"}},
+      {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 3\r\n\r\n", {"400"}},
+      {"POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", {"400"}},
+      {"GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", {"400"}},
+      {"PING\r\n", {"400"}},
       {"GET /" + std::string(1024, 'a'), {"431"}},
       {"GET * HTTP/1.1\r\n\r\n", {"400"}},
       {"GET / HTTP/2.0\r\n\r\n", {"400"}},
@@ -72,7 +58,7 @@ TEST_CASE("request reader: the same however the bytes are cut", "[http]") {
   for (auto& [text, expected] : cases)
     for (size_t step : {size_t{1}, size_t{3}, text.size()}) {
       CAPTURE(text, step);
-      CHECK(read_all(text, step) == expected);
+      CHECK(troupe::test::read_requests(text, step) == expected);
     }
 }
 
