@@ -155,7 +155,7 @@ class Documents(unittest.TestCase):
                         continue
                 ran[name] = Document(self, path).run()
         print(ran, file=sys.stderr)
-        for job in ("getting-started", "install", "configure", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting"):
+        for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting"):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):
@@ -175,16 +175,6 @@ class Documents(unittest.TestCase):
         _, _, index = server.http("/")
         linked = {"/" + path for path in re.findall(r'href="\./([^"]*)"', index.decode())}
         self.assertLessEqual(linked, described)
-
-    def test_links_lead_somewhere(self):
-        for path in [*glob.glob(os.path.join(ROOT, "*.md")), *glob.glob(os.path.join(ROOT, "*", "*.md")),
-                     *glob.glob(os.path.join(ROOT, "test", "*", "README.md"))]:
-            with open(path, encoding="utf-8") as f:
-                text = re.sub(r"^```.*?^```$", "", f.read(), flags=re.M | re.S)
-            for target in re.findall(r"\]\((?!https?:)([^)#\s]*)[^)]*\)", text):
-                if target:
-                    with self.subTest(document=os.path.relpath(path, ROOT), link=target):
-                        self.assertTrue(os.path.exists(os.path.join(os.path.dirname(path), target)))
 
 
 class Comparison(unittest.TestCase):

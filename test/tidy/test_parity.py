@@ -1,57 +1,61 @@
-"""docs/parity.md: every row, a state for each, and files of tests that exist; nor is a single test named in docs/go-tests/."""
+"""The manual agrees with itself: links resolve, no page is orphaned, and figures and features have one source."""
 
+import os
 import re
 import unittest
 
 import tree
 from rules import Rules
 
-PAGE = "docs/parity.md"
-GO_TESTS = "docs/go-tests"  # its pages name files by their path below test/
-# How many rows each section has; the ids run from 1 without a gap.
-SECTIONS = {1: 22, 2: 27, 3: 26, 4: 27, 5: 26, 6: 14, 7: 33, 8: 15, 9: 9, 10: 7, 11: 14, 12: 9}
-STATE = re.compile(r"works|partly: \S.*|not yet|does not apply: \S.*")
-TEST_FILE = re.compile(r"`([^`\s:]+\.(?:cpp|py|mjs|js))(:[^`]*)?`")
+
+def prose(page):
+    return re.sub(r"^ *```.*?^ *```$", "", tree.read(page), flags=re.M | re.S)
 
 
-def rows():
-    """{id: [area, capability, state, tested in]} and the ids in the order of the page."""
-    found, order = {}, []
-    for line in tree.read(PAGE).splitlines():
-        cells = [c.strip() for c in re.split(r"(?<!\\)\|", line.strip().strip("|"))]
-        if cells and re.fullmatch(r"\d+\.\d+", cells[0]):
-            order.append(cells[0])
-            found[cells[0]] = cells[1:]
-    return found, order
+def anchors(page):
+    """As GitHub makes them of headings."""
+    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in re.findall(r"^#+ (.*)$", prose(page), re.M)}
 
 
-class Parity(Rules):
-    def test_every_row_is_there_once_and_in_order(self):
-        expected = [f"{section}.{n}" for section, count in SECTIONS.items() for n in range(1, count + 1)]
-        self.assertEqual(rows()[1], expected)
+def links(page):
+    """(path from the root, anchor) of each link within the repository."""
+    return [(os.path.normpath(os.path.join(os.path.dirname(page), path)) if path else page, anchor)
+            for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", re.sub(r"`[^`\n]*`", "", prose(page)))]
 
-    def test_every_row_has_five_cells_and_a_known_state(self):
-        wrong = [f"{id}: {cells[2:3]}" for id, cells in rows()[0].items()
-                 if len(cells) != 4 or not cells[0] or not cells[1] or not STATE.fullmatch(cells[2])]
-        self.none(wrong, "states: works | partly: what is missing | not yet | does not apply: why")
 
-    def test_what_works_is_tested(self):
-        bare = [id for id, cells in rows()[0].items()
-                if re.match("works|partly", cells[2]) and not TEST_FILE.search(cells[3])]
-        self.none(bare, "name a file with its tests, `test/wire/file.py`")
+def first_table(page):
+    return re.search(r"(^\|.*\n)+", prose(page), re.M)[0].splitlines()
 
-    def test_every_file_exists_and_no_single_test_is_named(self):
-        pages = {PAGE: "", **{p.relative_to(tree.ROOT).as_posix(): "test/" for p in (tree.ROOT / GO_TESTS).glob("*.md")}}
-        self.assertGreater(len(pages), 2)
-        wrong, named = [], 0
-        for page, folder in pages.items():
-            for number, line in enumerate(tree.read(page).splitlines(), 1):
-                for path, single in TEST_FILE.findall(line):
-                    named += 1
-                    if single or not (tree.ROOT / folder / path).is_file():
-                        wrong.append(f"{page}:{number}: {path}{single}")
-        self.none(wrong, "a file of tests, without the name of a test: tests may be renamed")
-        self.assertGreater(named, 1000)
+
+def pages():
+    return [path for path in tree.files() if path.endswith(".md")]
+
+
+class Manual(Rules):
+    def test_links_lead_to_files_and_headings(self):
+        found = [(page, *link) for page in pages() for link in links(page)]
+        self.assertIn(("README.md", "docs/clusters.md", "jetstream"), found)
+        self.none([f"{page}: {path}#{anchor}" for page, path, anchor in found
+                   if not (tree.ROOT / path).exists() or (anchor and anchor not in anchors(path))], "no such file or heading")
+
+    def test_pages_that_programs_and_comments_name_exist(self):
+        self.none([f"{path}: {page}" for path in tree.texts() for page in re.findall(r"(?<![\w/])docs/[\w-]+\.md", tree.read(path))
+                   if not (tree.ROOT / page).is_file()], "no such page")
+
+    def test_the_readme_leads_to_every_page(self):
+        linked = {path for page in ("README.md", "docs/architecture.md") for path, _ in links(page)}
+        self.none({page for page in pages() if page.startswith("docs/")} - linked - {"docs/README.md"},
+                  "add it to the README's table of pages")
+
+    def test_the_readme_repeats_only_rows_of_the_bench_page(self):
+        self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
+
+    def test_features_names_the_blocks_that_are_not_built(self):
+        blocks = [block for section in tree.read("docs/configuration.md").split("\n## ") if "| works |" in section
+                  for block in re.findall(r"^\| `(\w+)`[^|]*\| map \|.*\| not yet.*See \[\1\]", section, re.M)]
+        self.assertTrue(blocks)
+        missing = prose("docs/features.md").split("## Not built")[1].split("\n## ")[0].lower()
+        self.none([block for block in blocks if block not in missing], "docs/features.md does not list it as not built")
 
 
 if __name__ == "__main__":

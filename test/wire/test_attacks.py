@@ -1,5 +1,6 @@
 """Cases from the public advisories of NATS servers, by their number in the list that this project keeps. Each must fail
-to do what it once did; the server goes on. Cases of features have their tests there: docs/parity.md lists all."""
+to do what it once did; the server goes on. Other cases stand with their feature, as "attack case 35"; those of
+MQTT (4, 5, 20 to 23, 28) have no test, since it is not built."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The files of docs/topologies.md, on free ports, connect all their servers."""
+"""The files of docs/topologies.md and docs/clusters.md, on free ports, do what these pages say."""
 
 import collections
 import itertools
@@ -6,22 +6,41 @@ import pathlib
 import re
 import tempfile
 
-from harness import free_port
+from harness import Server, free_port
 from harness.cluster_case import ClusterCase
+from harness.jetstream import Asker
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "topologies.md"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+LOGIN = {"user": "app", "pass": "change-me"}
 
 
 class Page(ClusterCase):
-    def test_each_server_reaches_each_other(self) -> None:
+    def servers_of(self, page: str) -> list[Server]:
+        """One for each file of the page that has a listener."""
         ports: dict[str, int] = collections.defaultdict(free_port)
-        text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), PAGE.read_text(encoding="utf-8"))
+        text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), (DOCS / page).read_text(encoding="utf-8"))
         files = dict(re.findall(r"```conf\n# (\S+)\n(.*?)```", text, re.DOTALL))
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, content in files.items():
             (folder / name).write_text(content, encoding="utf-8")
-        clients = [self.client(self.start("-c", str(folder / name)), user="app", **{"pass": "change-me"})
-                   for name in files if name != "accounts.conf"]
-        self.assertEqual(len(clients), 5)
+        return [self.start("-c", str(folder / name)) for name, content in files.items() if "listen:" in content]
+
+    def connect_all(self, servers: list[Server]) -> None:
+        clients = [self.client(server, **LOGIN) for server in servers]
         for i, (sender, receiver) in enumerate(itertools.permutations(clients, 2)):
             self.reaches(sender, receiver, f"pair.{i}")
+
+    def test_each_server_reaches_each_other(self) -> None:
+        servers = self.servers_of("topologies.md")
+        self.assertEqual(len(servers), 5)
+        self.connect_all(servers)
+
+    def test_all_servers_of_the_cluster_use_the_streams_of_one(self) -> None:
+        servers = self.servers_of("clusters.md")
+        self.connect_all(servers)
+        self.assertEqual(["Starting JetStream" in server.log() for server in servers], [True, False, False])
+        second = Asker(self, servers[1], **LOGIN)
+        second.create("ORDERS", subjects=["orders.>"])
+        self.assertEqual(second.publish("orders.new", "one pizza"), {"stream": "ORDERS", "seq": 1})
+        third = Asker(self, servers[2], **LOGIN)  # only now: all askers share their inboxes
+        self.assertEqual(third.api("STREAM.MSG.GET.ORDERS", {"seq": 1})["message"]["subject"], "orders.new")
