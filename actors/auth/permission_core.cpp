@@ -77,9 +77,7 @@ bool permission_set::subscribes(std::string_view subject, std::string_view queue
     const bool by_queue = !queue.empty() && allowed.queued;
     if (by_queue ? !allowed.in_queue : !allowed.plain) return false;
   }
-  // Read as literal a `>` counts as a token of its own, so that a denied "foo.*" also refuses
-  // "foo.>", as the Go server does.
-  const auto denied = subscribe_deny_.match(subject, reading::literal, queue);
+  const auto denied = subscribe_deny_.match(subject, reading::filter, queue);
   return !denied.plain && !denied.in_queue;
 }
 

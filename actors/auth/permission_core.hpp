@@ -40,7 +40,7 @@ public:
   ///
   /// As in the Go server a rule "foo q" speaks of subscriptions with a queue only, and where such
   /// rules match the subject the queue has to be one of theirs even if plain "foo" is allowed.
-  /// Unlike there, an allowed "foo.*" does not admit "foo.>".
+  /// A rule "foo.*" does not cover "foo.>", whether it allows or denies.
   bool subscribes(std::string_view subject, std::string_view queue) const;
 
   /// Whether messages to this subscription (which is allowed) have to pass `delivers`.

@@ -59,7 +59,7 @@ private:
     return rules_->imports(filter);
   }
   bool may_send(std::string_view, std::string_view subject, std::string_view) override {
-    return rules_->exports(subject);
+    return rules_->exports_message(subject);
   }
   bool may_trace_to(std::string_view subject) override { return rules_->imports(subject); }
 

@@ -18,8 +18,12 @@ public:
 
   /// Whether other servers hear that somebody here wants this filter.
   bool imports(std::string_view filter) const { return rules_->publishes(filter); }
-  /// Whether other servers get messages for this filter, or with this subject.
+  /// Whether other servers get messages for this filter.
   bool exports(std::string_view filter) const { return rules_->subscribes(filter, {}); }
+  /// Whether they get a message with this subject, in which a `>` is a token like any other.
+  bool exports_message(std::string_view subject) const {
+    return exports(subject) && (!subject.ends_with('>') || rules_->delivers(subject, {}));
+  }
 
   bool operator==(const route_permissions& other) const { return written_ == other.written_; }
 

@@ -57,8 +57,11 @@ struct permission_model {
       in_queue = in_queue || (!q.empty() && !queue.empty() && same_queue(queue, q));
     }
     if (!allow.empty() && !(!queue.empty() && queued ? in_queue : plain)) return false;
-    // A denied filter counts its tokens, `>` of the subscription being one of them.
-    return !denies(subject, queue);
+    for (const auto& [filter, q] : deny) {
+      if (is_subset_match(subject, filter) && (q.empty() || (!queue.empty() && same_queue(queue, q))))
+        return false;
+    }
+    return true;
   }
 
 private:

@@ -111,7 +111,7 @@ TEST_CASE("permissions: queue rules of subscriptions", "[auth][permissions]") {
 TEST_CASE("attack case 17: a wildcard that overlaps a deny without lying in it is filtered",
           "[auth][permissions][attack]") {
   permission_state s(subscribe_rules({}, {"a.secret.*", "b.*.x"}));
-  for (const char* subject : {">", "a.>", "*.secret.>", "a.*.*", "b.y.*", "*.*.*"}) {
+  for (const char* subject : {">", "a.>", "a.secret.>", "*.secret.>", "a.*.*", "b.y.*", "*.*.*"}) {
     CAPTURE(subject);
     CHECK(s.may_subscribe(subject, ""));
     CHECK(s.needs_delivery_filter(subject, ""));
@@ -127,7 +127,6 @@ TEST_CASE("attack case 17: a wildcard that overlaps a deny without lying in it i
   }
   CHECK_FALSE(s.may_subscribe("a.secret.*", ""));
   CHECK_FALSE(s.may_subscribe("a.secret.1", ""));
-  CHECK_FALSE(s.may_subscribe("a.secret.>", ""));
 }
 
 TEST_CASE("attack case 18: a rule about a queue never lifts a plain deny",
