@@ -42,7 +42,7 @@ int weight_of(std::string_view parameters) {
 } // namespace
 
 metrics_format format_for(std::string_view accept) {
-  int open_metrics = -1, text = 0, any = 0;
+  int open_metrics = -1, text = -1, any = 0;
   while (!accept.empty()) {
     std::string_view parameters = cut_at(accept, ',');
     const std::string range = lower_case(cut_at(parameters, ';'));
@@ -51,8 +51,9 @@ metrics_format format_for(std::string_view accept) {
     else if (range.starts_with("text/")) text = std::max(text, weight); // text/html: a browser shows it
     else if (range == "*/*") any = std::max(any, weight);
   }
-  return text > (open_metrics < 0 ? any : open_metrics) ? metrics_format::prometheus_text
-                                                        : metrics_format::open_metrics;
+  if (text < 0) text = any;
+  const bool wants_text = open_metrics < 0 ? text > 0 && text >= any : text > open_metrics;
+  return wants_text ? metrics_format::prometheus_text : metrics_format::open_metrics;
 }
 
 std::string_view content_type_of(metrics_format format) {

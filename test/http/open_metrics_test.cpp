@@ -36,14 +36,14 @@ TEST_CASE("open metrics: the older text format", "[http]") {
 
 TEST_CASE("open metrics: the format that a scraper reads", "[http]") {
   using enum metrics_format;
-  for (const char* accept : {"", "*/*", "application/json", "application/openmetrics-text", "text/plain;q=0.5, application/openmetrics-text",
+  for (const char* accept : {"", "application/json", "application/openmetrics-text", "text/plain;q=0.5, application/openmetrics-text",
                              "Application/OpenMetrics-Text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.2,*/*;q=0.1",
                              "text/plain;q=0.1,*/*", "text/plain;q=0", ",;,q=", "text/plain, application/openmetrics-text"}) {
     CAPTURE(accept);
     CHECK(format_for(accept) == open_metrics);
   }
   for (const char* accept : {"text/plain;version=0.0.4", "text/plain; version=0.0.4; q=0.9, application/openmetrics-text;q=0.75",
-                             "text/*", "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8", "text/plain,*/*;q=0.1",
+                             "*/*", "text/plain,*/*", "text/*", "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8", "text/plain,*/*;q=0.1",
                              "text/plain;q=0.7,application/openmetrics-text;q=0"}) {
     CAPTURE(accept);
     CHECK(format_for(accept) == prometheus_text);
