@@ -89,9 +89,13 @@ void client_connection::open_up() {
         break;
       case opening_act::open: return open_session();
       case opening_act::refuse_plain:
+        if (kind_ != listener_kind::client) {
+          // A browser behind a proxy shows no answer, so the log has to name the cause.
+          client_connection::send(http_to_https);
+          return fail_handshake("client sent an HTTP request to an HTTPS server");
+        }
         log_debug("TLS handshake error: first record does not look like a TLS handshake");
-        client_connection::send(kind_ == listener_kind::client ? err_line(err_text::tls_required)
-                                                               : std::string(http_to_https));
+        client_connection::send(err_line(err_text::tls_required));
         return close(closed_reason::tls_handshake_failure);
       case opening_act::header_late:
         return refuse_proxy_header(proxy_header_ && proxy_header_->taken_bytes() > 0

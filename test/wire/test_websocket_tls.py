@@ -52,6 +52,7 @@ class Secure(SecureCase):
         c.send_bytes(request())
         self.assertEqual(c.wait_closed(),
                          b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
+        self.server.wait_log("client sent an HTTP request to an HTTPS server")
 
     def test_goodbye(self):
         c = self.wss().connect()
