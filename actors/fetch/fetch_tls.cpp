@@ -5,6 +5,7 @@
 
 #include <new>
 
+#include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_files.hpp"
 
 namespace troupe {
@@ -41,7 +42,7 @@ result<std::shared_ptr<const fetch_tls>> make_fetch_tls(const config::tls_option
   if (!options.certs.empty())
     if (auto ok = show_own(ctx, options.certs[0]); !ok) return ok.error();
   if (options.ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(ctx);
+    trust_system_authorities(SSL_CTX_get_cert_store(ctx));
   } else {
     auto authorities = load_authorities(options.ca_file);
     if (!authorities) return authorities.error();

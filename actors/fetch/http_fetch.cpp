@@ -15,6 +15,7 @@
 #include "actors/fetch/kept_connections.hpp"
 #include "actors/fetch/name_lookup.hpp"
 #include "actors/fetch/proxy_core.hpp"
+#include "actors/reactor/tls_authorities.hpp"
 #include "config/version.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
@@ -81,7 +82,10 @@ CURLcode set_up_tls(CURL*, void* context, void* given) {
   // Many servers end their answer without an alert; a length that they named is checked all the same.
   SSL_CTX_set_options(own, SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_min_proto_version(own, TLS1_2_VERSION);
-  if (!given) return SSL_CTX_set_default_verify_paths(own) == 1 ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
+  if (!given) {
+    trust_system_authorities(SSL_CTX_get_cert_store(own));
+    return CURLE_OK;
+  }
   SSL_CTX* block = static_cast<const fetch_tls*>(given)->get();
   SSL_CTX_set1_cert_store(own, SSL_CTX_get_cert_store(block));
   SSL_CTX_set_min_proto_version(own, static_cast<int>(SSL_CTX_get_min_proto_version(block)));

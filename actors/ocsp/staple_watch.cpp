@@ -15,6 +15,7 @@
 #include "actors/fetch/http_fetch.hpp"
 #include "actors/fetch/http_url.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "protocol/base64.hpp"
 #include "protocol/time_text.hpp"
@@ -33,7 +34,7 @@ x509_ptr issuer_by_chain(X509* cert, const std::vector<x509_ptr>& trusted) {
   std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> ctx(X509_STORE_CTX_new(),
                                                                      &X509_STORE_CTX_free);
   if (!store || !ctx) return nullptr;
-  if (trusted.empty()) X509_STORE_set_default_paths(store.get());
+  if (trusted.empty()) trust_system_authorities(store.get());
   for (const x509_ptr& one : trusted) X509_STORE_add_cert(store.get(), one.get());
   X509_STORE_set_flags(store.get(), X509_V_FLAG_PARTIAL_CHAIN);
   if (X509_STORE_CTX_init(ctx.get(), store.get(), cert, nullptr) != 1

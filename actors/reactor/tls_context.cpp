@@ -8,6 +8,7 @@
 #include <ctime>
 #include <new>
 
+#include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_choice.hpp"
 #include "config/tls_names.hpp"
 
@@ -129,7 +130,7 @@ result<void> choose_peers(SSL_CTX* ctx, const config::tls_options& o, tls_purpos
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   } else if (purpose != tls_purpose::spare
              && (o.verify || o.verify_optional || purpose == tls_purpose::servers)) {
-    SSL_CTX_set_default_verify_paths(ctx);
+    trust_system_authorities(store);
   }
   int mode = SSL_VERIFY_NONE;
   if (purpose == tls_purpose::servers || purpose == tls_purpose::spare
@@ -143,8 +144,8 @@ result<void> choose_peers(SSL_CTX* ctx, const config::tls_options& o, tls_purpos
 }
 
 int verify_with_authorities_of_system(X509_STORE_CTX* check, void* once) {
-  std::call_once(*static_cast<std::once_flag*>(once), X509_STORE_set_default_paths,
-                 X509_STORE_CTX_get0_store(check));
+  std::call_once(*static_cast<std::once_flag*>(once),
+                 [check] { trust_system_authorities(X509_STORE_CTX_get0_store(check)); });
   return X509_verify_cert(check) == 1;
 }
 

@@ -5,12 +5,18 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "actors/reactor/tls_authorities.hpp"
+#include "actors/reactor/tls_files.hpp"
 #include "actors/reactor/tls_transport.hpp"
+#include "protocol/rollback.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -175,4 +181,39 @@ TEST_CASE("tls client: strangers and the nameless are refused on either side", "
   CHECK(pair_of_servers(careless, other.options(), {"elsewhere"}).client->failure().empty());
   // Whoever dials may be careless, who is dialed may not.
   CHECK(pair_of_servers(other.options(), careless, {"localhost"}).server->failure() != "");
+}
+
+TEST_CASE("tls client: the system's authorities at the paths of other distributions",
+          "[reactor][tls]") {
+  const char* const given = std::getenv("SSL_CERT_FILE");
+  std::optional<std::string> before;
+  if (given != nullptr) before = given;
+  const rollback restore([&] {
+    if (before) ::setenv("SSL_CERT_FILE", before->c_str(), 1);
+    else ::unsetenv("SSL_CERT_FILE");
+  });
+  for (const char* bundle : {"/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
+                             "/etc/ssl/cert.pem", "/etc/ssl/certs/ca-certificates.crt"}) {
+    CAPTURE(bundle);
+    const certificate_files files(nullptr);
+    const std::filesystem::path file = files.options().ca_file;
+    const std::string root = file.parent_path();
+    const auto is_trusted = [&] {
+      const std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)> store(X509_STORE_new(),
+                                                                          X509_STORE_free);
+      const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
+          X509_STORE_CTX_new(), X509_STORE_CTX_free);
+      trust_system_authorities(store.get(), root);
+      const auto own = load_authorities(file);
+      X509_STORE_CTX_init(check.get(), store.get(), own->front().get(), nullptr);
+      return X509_verify_cert(check.get()) == 1;
+    };
+    ::unsetenv("SSL_CERT_FILE");
+    CHECK_FALSE(is_trusted());
+    std::filesystem::create_directories(std::filesystem::path(root + bundle).parent_path());
+    std::filesystem::copy_file(file, root + bundle);
+    CHECK(is_trusted());
+    ::setenv("SSL_CERT_FILE", "/dev/null", 1);
+    CHECK_FALSE(is_trusted());
+  }
 }
