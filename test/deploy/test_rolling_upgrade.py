@@ -15,6 +15,7 @@ sys.path.insert(0, f"{TREE}/deploy/lib")
 from faults.address import Address  # noqa: E402
 from faults.cluster import Cluster  # noqa: E402
 from faults.spread import spread  # noqa: E402
+from harness import Server, free_port  # noqa: E402
 
 
 class UpgradeCase(ToolCase):
@@ -64,6 +65,30 @@ class OneNode(UpgradeCase):
         done = self.run_tool("rolling-upgrade", failing, code=1)
         self.assertIn("the command restart of a ended with 3:\nno", done.stderr)
         self.assertIn("to go back: ", done.stderr)
+
+
+class SecondJetStream(ToolCase):
+    def own_nodes(self, binary: str, *with_jetstream: bool, monitors: bool = True) -> str:
+        """The file of a running cluster, whose restarts leave a mark and nothing else."""
+        ports, text = [free_port() for _ in with_jetstream], ""
+        routes = ", ".join(f'"nats://127.0.0.1:{port}"' for port in ports)
+        for name, port, has_it in zip("ab", ports, with_jetstream, strict=True):
+            config = f'server_name: {name}\ncluster {{ name: c, listen: "127.0.0.1:{port}", routes: [{routes}] }}'
+            server = Server(*(("-js", "-sd", "{dir}") if has_it else ()), config=config, binary=binary, monitor=True)
+            self.addCleanup(server.kill)
+            text += f'[node.{name}]\nurl = "nats://127.0.0.1:{server.port}"\nrestart = "touch {self.path("restarted")}"\n'
+            text += f'monitor = "http://127.0.0.1:{server.monitor_port}"\n' if monitors else ""
+        return self.write("nodes.toml", text)
+
+    def test_no_node_is_touched(self) -> None:
+        for monitors in (True, False):
+            done = self.run_tool("rolling-upgrade", self.own_nodes(go_server() or server_binary(), True, True, monitors=monitors), code=2)
+            self.assertIn("nothing was changed, because JetStream runs on a and on b", done.stderr)
+            self.assertFalse(os.path.exists(self.path("restarted")))
+
+    def test_one_jetstream_is_upgraded(self) -> None:
+        self.run_tool("rolling-upgrade", self.own_nodes(server_binary(), True, False))
+        self.assertTrue(os.path.exists(self.path("restarted")))
 
 
 class Wanderer(threading.Thread):

@@ -11,6 +11,7 @@ from .address import FAILURES, Address, connect
 from .cluster import Cluster, Node
 from .expectations import Event
 from .injector import OwnNodes
+from .jetstreams import REMEDY, sharing, survey
 from .readiness import troubles
 from .scenario import Fault, Scenario
 from .text import Problem, plain, seconds
@@ -27,6 +28,9 @@ class Upgradable(Protocol):
 
     def waiting(self) -> list[str]:
         """The nodes that are still to be taken to the new version."""
+
+    def becomes_troupe(self, name: str) -> bool:
+        """Also where that is not known."""
 
     def replace(self, name: str) -> None: ...
 
@@ -64,6 +68,13 @@ class LocalUpgrade:
         nodes = [n for n in self.cluster.nodes if not (n.alive() and runs(n, self.after[n.name]))]
         return [n.name for n in sorted(nodes, key=Node.alive)]
 
+    def becomes_troupe(self, name: str) -> bool:
+        try:
+            said = subprocess.run([self.after[name], "-v"], stdin=subprocess.DEVNULL, capture_output=True, timeout=TRY_SECONDS).stdout
+        except (OSError, subprocess.TimeoutExpired):
+            return True
+        return b"troupe" in said or not said.startswith(b"nats-server")
+
     def replace(self, name: str) -> None:
         node = self.cluster.node(name)
         if node.process and node.process.signal(signal.SIGUSR2) and not node.process.wait_end(LAME_DUCK_SECONDS):
@@ -89,7 +100,8 @@ def runs(node: Node, server: str) -> bool:
 class OwnUpgrade:
     """The user's nodes: the command `restart` of each returns when the new version was started."""
 
-    def __init__(self, scenario: Scenario) -> None:
+    def __init__(self, scenario: Scenario, to_nats_server: bool = False) -> None:
+        self.to_nats_server = to_nats_server
         self.nodes = OwnNodes(scenario)
         self.addresses = self.nodes.addresses
         self.monitors = {name: node.monitor for name, node in scenario.own.items()}
@@ -99,6 +111,9 @@ class OwnUpgrade:
     def waiting(self) -> list[str]:
         return list(self.left)
 
+    def becomes_troupe(self, name: str) -> bool:
+        return not self.to_nats_server
+
     def replace(self, name: str) -> None:
         self.left.remove(name)
         self.nodes.begin(Fault("restart", (name,), 0))
@@ -107,9 +122,27 @@ class OwnUpgrade:
         return f"install the version from before on {', '.join(done)}, one after the other, the last one first"
 
 
+def refuse_second_jetstream(nodes: Upgradable, repair: bool) -> None:
+    """Before any node is touched. `repair` accepts a second JetStream that is there already."""
+    found = survey(nodes.addresses, nodes.monitors)
+    for name in nodes.waiting():
+        others = sharing(name, found)
+        if others and not (repair and found[name].of_troupe) and nodes.becomes_troupe(name):
+            hint = ". If the new version is nats-server, say --to-nats-server" if isinstance(nodes, OwnUpgrade) else ""
+            raise Problem(f"nothing was changed, because JetStream runs on {name} and on {', '.join(others)}. {REMEDY}{hint}")
+
+
+def second_jetstreams(nodes: Upgradable) -> list[str]:
+    """A restart may bring another configuration or another server than expected."""
+    found = survey(nodes.addresses, nodes.monitors)
+    pairs = {tuple(sorted((name, other))) for name, its in found.items() if its.of_troupe for other in sharing(name, found)}
+    return [f"{one} and {other} each have a JetStream of their own" for one, other in sorted(pairs)]
+
+
 def upgrade(nodes: Upgradable, subject: str, known: list[str], events: list[Event], note: Callable[[str], None]) -> None:
     """Each step is an event, so that losses can be told by step. `known` is what was wrong before."""
     done: list[str] = []
+    accepted = known + second_jetstreams(nodes)
     for name in nodes.waiting():
         before = version(nodes.addresses[name])
         event = Event(name, (name,), time.monotonic())
@@ -117,8 +150,8 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], events: list[Even
         done.append(name)
         try:
             nodes.replace(name)
-            found = troubles(nodes.addresses, nodes.monitors, subject, CHECK_SECONDS, known)
-            wrong = [trouble for trouble in found if trouble not in known]
+            found = troubles(nodes.addresses, nodes.monitors, subject, CHECK_SECONDS, known) + second_jetstreams(nodes)
+            wrong = [trouble for trouble in found if trouble not in accepted]
         except Problem as problem:
             wrong = [str(problem)]
         event.ended = time.monotonic()
