@@ -1,6 +1,7 @@
 // Exports and imports of all accounts together: accounts that are named exist, imports are allowed
 // by an export, and none forms a cycle. Texts, order and rules are the NATS server's.
 #include "config/load_context.hpp"
+#include "protocol/line_word.hpp"
 #include "protocol/subject/transform.hpp"
 
 #include <map>
@@ -122,6 +123,8 @@ private:
       if (has_wildcard(i.prefix)) return "stream import prefix can not contain wildcard tokens";
       to = i.prefix + (i.prefix.back() == token_separator ? "" : ".") + i.subject;
     }
+    if (!is_line_word(without_placeholders(to)))
+      return "the local subject " + go_quote(to) + " has a blank or a line end: correct `to` or `prefix`";
     for (auto& subject : {to, i.subject}) {
       walk way{{importer}, {}};
       if (auto why = stream_cycle(i.account, subject, way); !why.empty()) return why;

@@ -5,6 +5,7 @@
 #include "config/load.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/line_word.hpp"
 #include "protocol/peer/compression.hpp"
 #include "protocol/service_url.hpp"
 #include "protocol/subject/account_functions.hpp"
@@ -158,6 +159,12 @@ result<void> check_pinned_accounts(const server_options& o) {
     accounts.push_back(system);
   if (!accounts.empty() && cluster.pool_size < 0)
     return bad("pool_size cannot be negative if pinned accounts are specified");
+  // Gateways and shared routes name the account in each line.
+  for (const account_options& account : o.accounts)
+    if (!is_line_word(account.name)
+        && (o.gateway.port != 0 || (has_cluster(o) && std::ranges::count(accounts, account.name) == 0)))
+      return bad("account name " + go_quote(account.name)
+                 + " has a blank or a line end, which routes and gateways cannot carry: rename the account");
   std::set<std::string> seen;
   for (auto& name : accounts)
     if (!seen.insert(name).second)

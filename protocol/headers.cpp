@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/line_word.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {
@@ -12,19 +13,6 @@ constexpr auto npos = std::string_view::npos;
 std::string_view skip_spaces(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
   return text;
-}
-
-/// A value must not be able to start a line of its own.
-void append_value(std::string& out, std::string_view value) {
-  for (const char c : value)
-    out += c == '\r' || c == '\n' ? ' ' : c;
-}
-
-void append_line(std::string& out, std::string_view key, std::string_view value) {
-  out += key;
-  out += ": ";
-  append_value(out, value);
-  out += crlf;
 }
 
 /// Everything but the empty line at the end.
@@ -63,6 +51,13 @@ std::string remove_lines(std::string_view block, Unwanted unwanted) {
 }
 
 } // namespace
+
+void append_header_line(std::string& block, std::string_view key, std::string_view value) {
+  block += key;
+  block += ": ";
+  append_within_line(block, value);
+  block += crlf;
+}
 
 size_t find_header_key(std::string_view block, std::string_view key) {
   if (key.empty()) return npos;
@@ -126,7 +121,7 @@ std::string set_header(std::string_view block, std::string_view key, std::string
   std::string out;
   out.reserve(block.size() + value.size());
   out += block.substr(0, after_colon + (blank ? 1 : 0));
-  append_value(out, value);
+  append_within_line(out, value);
   out += block.substr(line_end);
   return out;
 }
@@ -135,7 +130,7 @@ std::string add_header(std::string_view block, std::string_view key, std::string
   std::string out{open_block(block)};
   out.reserve(out.size() + key.size() + value.size() + 6);
   if (!out.ends_with(crlf)) out += crlf;
-  append_line(out, key, value);
+  append_header_line(out, key, value);
   out += crlf;
   return out;
 }
@@ -167,13 +162,13 @@ header_builder::header_builder(unsigned code, std::string_view description)
   block_ += std::to_string(code);
   if (!description.empty()) {
     block_ += ' ';
-    append_value(block_, description);
+    append_within_line(block_, description);
   }
   block_ += crlf;
 }
 
 header_builder& header_builder::add(std::string_view key, std::string_view value) {
-  append_line(block_, key, value);
+  append_header_line(block_, key, value);
   return *this;
 }
 

@@ -17,6 +17,15 @@ inline constexpr std::string_view header_version = "NATS/1.0";
 inline constexpr std::string_view header_line = "NATS/1.0\r\n";
 inline constexpr std::string_view empty_header_block = "NATS/1.0\r\n\r\n";
 
+/// True if `block` begins with the version and ends with the empty line.
+inline bool is_header_block(std::string_view block) {
+  return block.starts_with(header_version) && block.ends_with("\r\n\r\n");
+}
+
+/// Appends "Key: value" CRLF to a block that lacks its empty line. Line ends in `value` become
+/// blanks.
+void append_header_line(std::string& block, std::string_view key, std::string_view value);
+
 /// Where the line of `key` starts in `block`; npos if there is none. A key's line follows a CRLF
 /// and the key is followed by a colon at once.
 size_t find_header_key(std::string_view block, std::string_view key);

@@ -7,6 +7,8 @@
 namespace troupe {
 
 inline constexpr uint32_t default_max_control_line_bytes = 4096;
+/// A line between servers may be so many times as long as `max_control_line`.
+inline constexpr uint64_t peer_line_factor = 16;
 inline constexpr uint32_t default_max_payload_bytes = 1024 * 1024;
 inline constexpr uint32_t warn_max_payload_bytes = 8 * 1024 * 1024;
 inline constexpr int64_t default_max_pending_bytes = 64 * 1024 * 1024;

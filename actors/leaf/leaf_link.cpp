@@ -41,6 +41,7 @@ void leaf_link::log_error(std::string_view text) {
 // -- opening --------------------------------------------------------------------------------------
 
 void leaf_link::take_limits(const leaf_rules& rules) {
+  max_control_line = rules.settings.max_control_line;
   write_deadline = rules.options.write_deadline;
   close_when_stuck = rules.options.write_timeout == "close";
   max_backlog =

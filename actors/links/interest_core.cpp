@@ -251,7 +251,7 @@ void interest_core::write(const member& to, peer_interest line, const wanted_fil
   line_.clear();
   if (weight != 0) append_subscribe(line_, line, role.understands);
   else append_unsubscribe(line_, line, role.understands);
-  to.link->send(line_);
+  to.link->send_interest(line, line_);
 }
 
 void interest_core::for_each_filter(const filter_visitor& visit) const {

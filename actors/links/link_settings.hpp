@@ -5,12 +5,10 @@
 #include <cstdint>
 
 #include "actors/links/socket_settings.hpp"
-#include "protocol/limits.hpp"
 
 namespace troupe::links {
 
 struct link_settings : socket_settings {
-  uint32_t max_control_line = default_max_control_line_bytes;
   uint32_t max_connect_line = 0;                                        // 0: as other lines
   std::chrono::nanoseconds handshake_timeout = std::chrono::seconds(2); // of CONNECT and INFO
   std::chrono::nanoseconds ping_interval = std::chrono::seconds(30);

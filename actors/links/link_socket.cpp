@@ -9,6 +9,7 @@
 
 #include "actors/links/tls_advice.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/refused_lines.hpp"
 #include "actors/reactor/socket_progress.hpp"
 #include "protocol/system_error.hpp"
 
@@ -237,9 +238,20 @@ void link_socket::send(std::string_view bytes) {
   home_.flush_later(*this);
 }
 
+void link_socket::send_interest(const peer_interest& interest, std::string_view line) {
+  if (const line_flaw flaw = flaw_of(interest, peer_line_factor * settings_.max_control_line))
+    observe::record_refused_line(interest.account.empty() ? role().account : interest.account,
+                                 flaw);
+  else send(line);
+}
+
 bool link_socket::send_message(const peer_message& line, std::string_view payload,
                                const routing::producer_ref& from) {
   if (over_ || closing_) return false;
+  if (const line_flaw flaw = flaw_of(line, peer_line_factor * settings_.max_control_line)) {
+    observe::record_refused_line(line.account.empty() ? role().account : line.account, flaw);
+    return false;
+  }
   if (outbox_.pending() + payload.size() > settings_.max_backlog) {
     if (dropped_++ == 0) log_error("the server there lags behind, messages to it are dropped");
     return false;

@@ -62,6 +62,7 @@ public:
 
   // server_link
   void send(std::string_view bytes) override;
+  void send_interest(const peer_interest& interest, std::string_view line) final;
   bool send_message(const peer_message& line, std::string_view payload,
                     const routing::producer_ref& from) override;
   void pace(uint32_t flow, bool waits) final;

@@ -59,7 +59,12 @@ struct directory_entry;
 class server_link : public routing::producer {
 public:
   virtual void send(std::string_view bytes) = 0;
-  /// False: too much waits for the other server, and the message is dropped. `from` may be paced.
+  /// `line` is the encoding of `interest`. A connection leaves out a line with a flaw.
+  virtual void send_interest(const peer_interest& /*interest*/, std::string_view line) {
+    send(line);
+  }
+  /// False: the message is dropped, because its line has a flaw or too much waits for the other
+  /// server. `from` may be paced.
   virtual bool send_message(const peer_message& line, std::string_view payload,
                             const routing::producer_ref& from) = 0;
   /// A consumer here wants less of a flow that comes by this link, or takes it again.

@@ -18,7 +18,8 @@ bool is_repetition(const incident& a, const incident& b) {
 } // namespace
 
 void incident_table::add(incident event, wall_time now) {
-  for (std::string* text : {&event.reason, &event.account, &event.user, &event.client_name})
+  for (std::string* text :
+       {&event.reason, &event.account, &event.user, &event.client_name, &event.detail})
     if (text->size() > text_bytes_max) *text = text->substr(0, text_bytes_max) + "...";
   of_kind& kept = kinds_[static_cast<size_t>(event.kind)];
   ++kept.totals[event.category];

@@ -19,6 +19,7 @@ enum class incident_kind : uint8_t {
   tls_failed,
   slow_consumer,
   connection_limit,
+  line_refused,
   reload_failed,
 };
 
@@ -29,7 +30,7 @@ struct incident {
   // Incidents with equal values here are repetitions.
   std::string reason, account, user;
   // Of the latest repetition. The name tells slow consumers apart too.
-  std::string client_name, ip;
+  std::string client_name, ip, detail;
   uint64_t cid = 0;
 
   uint64_t count = 0;

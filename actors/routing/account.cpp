@@ -7,6 +7,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/routing/exchange.hpp"
+#include "protocol/client/go_quote.hpp"
 
 namespace troupe::routing {
 
@@ -250,6 +251,9 @@ account_links_ptr account_directory::make_links(account& of) {
     return (seen[name] = exporter->rules()).get();
   };
   links->imports = import_table(*rules, find_options, system);
+  for (const std::string& subject : links->imports.left_out())
+    log::warn("Account {}: an import or its latency is left out: the subject {} has a blank or a "
+              "line end", go_quote(of.name()), go_quote(subject));
   const auto remember = [&](const std::string& name) { links->exporters[name] = find(name); };
   for (const stream_import& i : links->imports.streams()) remember(i.exporter);
   for (const service_import& i : links->imports.services()) remember(i.exporter);
@@ -259,7 +263,7 @@ account_links_ptr account_directory::make_links(account& of) {
       destinations.push_back({d.subject, d.weight, d.cluster});
     // The configuration was checked; a JWT may say anything.
     if (auto added = links->mappings.add(m.source, destinations); !added)
-      log::warn("Account {}: mapping of {} is left out: {}", of.name(), m.source,
+      log::warn("Account {}: mapping of {} is left out: {}", of.name(), go_quote(m.source),
                 added.error().context);
   }
   return links;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "protocol/line_word.hpp"
+
 namespace troupe::routing {
 
 namespace {
@@ -71,11 +73,18 @@ import_table::import_table(const config::account_options& importer, const accoun
                            const std::string& system) {
   for (const config::import_options& i : importer.imports) {
     const config::account_options* exporter = find(i.account);
-    if (!exporter) continue;
+    if (!exporter || !admit(i.subject) || !admit(i.to) || !admit(i.prefix)) continue;
     if (i.service) add_service(i, *exporter);
     else add_stream(i, *exporter);
   }
   if (!system.empty()) add_system(importer.name, system);
+}
+
+/// A function call may have blanks.
+bool import_table::admit(const std::string& subject) {
+  if (is_line_word(without_placeholders(subject))) return true;
+  left_out_.push_back(subject);
+  return false;
 }
 
 void import_table::add_stream(const config::import_options& i,
@@ -98,6 +107,8 @@ void import_table::add_stream(const config::import_options& i,
     s.there = std::move(*there);
     to = without_placeholders(to);
   }
+  // Deliveries get this subject without passing the check of a publish.
+  if (!is_line_word(to)) return left_out_.push_back(to);
   s.to = std::move(to);
   streams_.push_back(std::move(s));
 }
@@ -112,7 +123,7 @@ void import_table::add_service(const config::import_options& i,
   s.share = i.share;
   s.response = offered->response;
   s.threshold = offered->threshold.count() > 0 ? offered->threshold : default_threshold;
-  s.latency = offered->latency;
+  if (offered->latency && admit(offered->latency->subject)) s.latency = offered->latency;
   s.allow_trace = offered->allow_trace;
   std::string to = i.to.empty() ? i.subject : i.to;
   if (has_wildcard(without_placeholders(s.subject)) && to != s.subject) {
@@ -132,8 +143,8 @@ void import_table::add_service(const config::import_options& i,
 
 /// What every account may ask the system account about itself (Go: registerSystemImports).
 void import_table::add_system(const std::string& importer, const std::string& system) {
-  const std::string account = "$SYS.REQ.ACCOUNT." + importer;
-  const std::string user = "$SYS.REQ.USER." + importer + ".INFO";
+  const std::string account = "$SYS.REQ.ACCOUNT." + to_line_word(importer);
+  const std::string user = "$SYS.REQ.USER." + to_line_word(importer) + ".INFO";
   struct row {
     const char* to;
     std::string subject;

@@ -67,6 +67,8 @@ public:
 
   const std::vector<stream_import>& streams() const { return streams_; }
   const std::vector<service_import>& services() const { return services_; }
+  /// Subjects that are no word of a protocol line: their import, or its latency, is left out.
+  const std::vector<std::string>& left_out() const { return left_out_; }
   bool empty() const { return streams_.empty() && services_.empty(); }
 
   /// Cheap: false for most subjects that no service import is about.
@@ -88,6 +90,7 @@ private:
     size_t operator()(std::string_view s) const { return std::hash<std::string_view>{}(s); }
   };
 
+  bool admit(const std::string& subject);
   void add_stream(const config::import_options& i, const config::account_options& exporter);
   void add_service(const config::import_options& i, const config::account_options& exporter);
   void add_system(const std::string& importer, const std::string& system);
@@ -95,6 +98,7 @@ private:
 
   std::vector<stream_import> streams_;
   std::vector<service_import> services_;
+  std::vector<std::string> left_out_;
   std::unordered_map<std::string, std::vector<size_t>, text_hash, std::equal_to<>> literal_;
   std::vector<size_t> wildcard_;
   std::bitset<256> first_bytes_;

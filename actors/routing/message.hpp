@@ -12,7 +12,9 @@
 
 #include "actors/reactor/buffer.hpp"
 #include "actors/routing/subscription.hpp"
+#include "protocol/headers.hpp"
 #include "protocol/ids.hpp"
+#include "protocol/line_word.hpp"
 
 namespace troupe::routing {
 
@@ -64,6 +66,20 @@ struct message {
     return payload.substr(0, header_bytes > 0 ? static_cast<size_t>(header_bytes) : 0);
   }
 };
+
+/// What keeps `m` from being written to a connection. A header block that a client wrote is passed
+/// on as it came, by consumers and service imports too: its length frames it.
+inline line_flaw flaw_of(const message& m) {
+  if (!is_line_word(m.subject)) return {"subject", m.subject};
+  if (!is_line_word(m.stream_subject)) return {"subject", m.stream_subject};
+  if (!is_line_word(m.reply)) return {"reply", m.reply};
+  if (m.header_bytes <= 0) return {};
+  const bool is_relayed = m.by_service || !m.stream_subject.empty();
+  if (static_cast<size_t>(m.header_bytes) > m.payload.size()
+      || !(is_relayed || is_header_block(m.headers())))
+    return {"headers", m.subject};
+  return {};
+}
 
 /// Whoever holds subscriptions: a client connection, later routes, streams, internal services.
 struct subscriber {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "actors/observe/refused_lines.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
@@ -81,6 +82,11 @@ void shard_actor::on_exit() {
 
 subscription* shard_actor::subscribe(subscriber* owner, std::string_view subject,
                                      std::string_view queue, std::string_view sid) {
+  if (!is_line_word(subject) || !is_line_word(queue)) [[unlikely]] {
+    observe::record_refused_line(account_->name, is_line_word(subject) ? line_flaw{"queue", queue}
+                                                                       : line_flaw{"subject", subject});
+    return nullptr;
+  }
   subscription* sub = core_.subscribe(owner, subject, queue, sid);
   try {
     if (core_.has_interest_changes()) publish_at_turn_end();
@@ -115,6 +121,14 @@ void shard_actor::unsubscribe_all(std::span<subscription* const> subs) {
 // -- publishing ------------------------------------------------------------------------------------
 
 bool shard_actor::publish(const message& m, producer* from, const request_chain* chain) {
+  if (const line_flaw flaw = flaw_of(m)) [[unlikely]] {
+    observe::record_refused_line(account_->name, flaw);
+    return false;
+  }
+  return publish_parsed(m, from, chain);
+}
+
+bool shard_actor::publish_parsed(const message& m, producer* from, const request_chain* chain) {
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);

@@ -103,14 +103,18 @@ public:
   // -- called by sessions of this reactor --------------------------------------------------------
 
   const account_info& account() const { return *account_; }
+  /// nullptr: the filter is invalid, or it or the queue is no word of a protocol line.
   subscription* subscribe(subscriber* owner, std::string_view subject, std::string_view queue,
                           std::string_view sid);
   void unsubscribe(subscription* sub);
   void unsubscribe_all(std::span<subscription* const> subs);
   /// Routes one message; whether anyone was there to take it. `from` is held back when a link to
   /// another reactor is full; nullptr: a publisher inside the node, whom nothing holds back.
-  /// `chain`: the service imports through which it came.
+  /// `chain`: the service imports through which it came. A message with a flaw (`flaw_of`) is
+  /// recorded and reaches nobody.
   bool publish(const message& m, producer* from, const request_chain* chain = nullptr);
+  /// The same without the check, for a message whose words come from the parser or a mapping.
+  bool publish_parsed(const message& m, producer* from, const request_chain* chain = nullptr);
   /// Gives it to the services that the account imports.
   bool serve(const message& m, producer* from, const request_chain* chain);
   /// Where the account's mappings send a subject; nothing: it stays. Empty: to nowhere.

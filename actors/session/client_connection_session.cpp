@@ -356,7 +356,7 @@ bool client_connection::publish(const op& o) {
                            .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
                            .origin = this,
                            .trace = trace_.get()};
-  const bool delivered = hides_trace_ ? publish_untraced(m) : shard_->publish(m, this);
+  const bool delivered = hides_trace_ ? publish_untraced(m) : shard_->publish_parsed(m, this);
   home().run_early_flushes();
   return delivered;
 }

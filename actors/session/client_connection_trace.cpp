@@ -66,7 +66,7 @@ bool client_connection::publish_untraced(routing::message m) {
   m.payload = payload.append(m.payload.substr(m.headers().size()));
   m.header_bytes = header_bytes;
   m.owner = nullptr;
-  return shard_->publish(m, this);
+  return shard_->publish_parsed(m, this);
 }
 
 void client_connection::end_trace() {

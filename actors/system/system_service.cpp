@@ -14,6 +14,7 @@
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/line_word.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe {
@@ -435,7 +436,7 @@ void system_service::on_request(const routing::internal_message& m) {
   }
   work w;
   w.what = what;
-  w.account = std::string(what.account);
+  w.account = from_line_word(what.account);
   w.what.account = {};
   w.reply = m.reply.empty() && what.call == system_call::statsz ? stats_subject_ : m.reply;
   w.body = std::string(m.body());

@@ -1,5 +1,7 @@
 #include "protocol/client/encoder.hpp"
 
+#include "protocol/line_word.hpp"
+
 namespace troupe {
 
 size_t write_no_responders(char* out, std::string_view reply, std::string_view sid,
@@ -16,7 +18,7 @@ size_t write_no_responders(char* out, std::string_view reply, std::string_view s
 
 void append_err_line(std::string& out, std::string_view text) {
   out += "-ERR '";
-  out += text;
+  append_within_line(out, text);
   out += "'\r\n";
 }
 

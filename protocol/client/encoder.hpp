@@ -111,7 +111,7 @@ constexpr size_t no_responders_bound(size_t subject_bytes, size_t sid_bytes, siz
 size_t write_no_responders(char* out, std::string_view reply, std::string_view sid,
                            std::string_view subject);
 
-/// Appends `-ERR '<text>'CRLF`.
+/// Appends `-ERR '<text>'CRLF`. Line ends in `text` become blanks.
 void append_err_line(std::string& out, std::string_view text);
 std::string err_line(std::string_view text);
 

@@ -6,13 +6,13 @@
 #include <array>
 
 #include "protocol/client/op_table.hpp"
+#include "protocol/limits.hpp"
 #include "protocol/text_scan.hpp"
 
 namespace troupe {
 namespace {
 
 constexpr size_t crlf_bytes = 2;
-constexpr unsigned peer_control_line_factor = 16;
 
 bool is_blank_or_line_end(char c) { return is_blank(c) || c == '\r' || c == '\n'; }
 
@@ -39,7 +39,7 @@ void finish(op_kind kind, size_t consumed, op& out) {
 
 size_t control_line_bound(const parser_limits& limits) {
   size_t bound = limits.max_control_line;
-  return limits.kind == connection_kind::client ? bound : bound * peer_control_line_factor;
+  return limits.kind == connection_kind::client ? bound : bound * peer_line_factor;
 }
 
 /// The payload of `size` bytes starts at in[body]; exactly CRLF has to follow it.

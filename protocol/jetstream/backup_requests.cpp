@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/reserved_subject.hpp"
 #include "protocol/jetstream/response_writer.hpp"
 #include "protocol/jetstream/stream_record.hpp"
@@ -35,15 +36,15 @@ struct json_record<restore_request> {
 };
 
 bool is_sendable_subject(std::string_view subject) {
-  return subject.size() <= UINT16_MAX && subject.find_first_of(" \t\r\n") == std::string_view::npos
-         && is_valid_subject(subject);
+  return subject.size() <= UINT16_MAX && is_valid_subject(subject);
 }
 
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       snapshot_request& out) {
   if (!check_empty_request(body)) return make_api_error(api_errc::bad_request);
   if (auto why = decode_request(body, rule, out)) return why;
-  if (!is_sendable_subject(out.deliver_subject) || has_wildcard(out.deliver_subject)
+  if (!is_valid_publish_subject(out.deliver_subject)
+      || out.deliver_subject.size() > max_configured_subject_bytes
       || is_forbidden_destination(out.deliver_subject))
     return make_api_error(api_errc::snapshot_deliver_subject_invalid);
   constexpr int64_t kib = 1024, mib = kib * kib;

@@ -10,22 +10,21 @@ constexpr direct_get_refusal empty_get{408, "Empty Request"};
 constexpr direct_get_refusal malformed_get{408, "Malformed Request"};
 constexpr direct_get_refusal bad_get{408, "Bad Request"};
 
-/// Appends the line before the empty one that ends the block.
-void append_header(std::string& block, std::string_view key, std::string_view value) {
-  block += key;
-  block += ": ";
-  block += value;
-  block += "\r\n";
-}
-
 /// Leaves the block open for more lines.
 void write_origin_headers(std::string& block, std::string_view stream,
                           const stored_message& message) {
-  block = message.headers.empty() ? empty_header_block : message.headers;
-  if (block.ends_with("\r\n\r\n")) block.resize(block.size() - 2);
-  append_header(block, "Nats-Stream", stream);
-  append_header(block, "Nats-Subject", message.subject);
-  append_header(block, "Nats-Sequence", std::to_string(message.seq));
+  if (is_header_block(message.headers)) {
+    block = message.headers;
+    block.resize(block.size() - 2);
+  } else { // none, or a malformed one of a client: its fields are kept
+    block = header_line;
+    header_cursor fields{message.headers};
+    while (const auto field = fields.next())
+      append_header_line(block, field->key, field->value);
+  }
+  append_header_line(block, "Nats-Stream", stream);
+  append_header_line(block, "Nats-Subject", message.subject);
+  append_header_line(block, "Nats-Sequence", std::to_string(message.seq));
   block += "Nats-Time-Stamp: ";
   append_text(block, message.time);
   block += "\r\n";
@@ -66,8 +65,8 @@ void write_direct_get_headers(std::string& block, std::string_view stream,
                               const std::optional<direct_get_place>& place) {
   write_origin_headers(block, stream, message);
   if (place) {
-    append_header(block, "Nats-Num-Pending", std::to_string(place->num_pending));
-    append_header(block, "Nats-Last-Sequence", std::to_string(place->last_seq));
+    append_header_line(block, "Nats-Num-Pending", std::to_string(place->num_pending));
+    append_header_line(block, "Nats-Last-Sequence", std::to_string(place->last_seq));
   }
   block += "\r\n";
 }
@@ -75,8 +74,8 @@ void write_direct_get_headers(std::string& block, std::string_view stream,
 void write_republish_headers(std::string& block, std::string_view stream,
                              const stored_message& message, uint64_t previous, bool headers_only) {
   write_origin_headers(block, stream, message);
-  append_header(block, "Nats-Last-Sequence", std::to_string(previous));
-  if (headers_only) append_header(block, "Nats-Msg-Size", std::to_string(message.data.size()));
+  append_header_line(block, "Nats-Last-Sequence", std::to_string(previous));
+  if (headers_only) append_header_line(block, "Nats-Msg-Size", std::to_string(message.data.size()));
   block += "\r\n";
 }
 

@@ -34,6 +34,16 @@ void append_interest(std::string& out, const peer_interest& interest, bool begin
 
 } // namespace
 
+line_flaw flaw_of(const peer_interest& interest, size_t longest) {
+  if (!is_line_word(interest.queue)) return {"queue", interest.queue};
+  peer_message same_words;
+  same_words.origin = interest.origin;
+  same_words.account = interest.account;
+  same_words.subject = interest.subject;
+  same_words.queues = interest.queue;
+  return flaw_of(same_words, longest);
+}
+
 void append_subscribe(std::string& out, const peer_interest& interest, leaf_support support) {
   append_interest(out, interest, true, support);
 }

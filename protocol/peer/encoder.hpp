@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "protocol/client/encoder.hpp"
+#include "protocol/line_word.hpp"
 
 namespace troupe {
 
@@ -31,6 +32,9 @@ struct peer_interest {
   int32_t weight = 0;     // members of the queue group
   bool leaf_line = false; // for a leaf connection
 };
+
+/// What keeps the line from being written to a peer that takes lines of `longest` bytes.
+line_flaw flaw_of(const peer_interest& interest, size_t longest);
 
 /// Appends RS+ or LS+.
 void append_subscribe(std::string& out, const peer_interest& interest, leaf_support support);
@@ -55,6 +59,16 @@ struct peer_message {
 constexpr size_t peer_message_bound(const peer_message& m) {
   return sizeof("RMSG     + \r\n") + m.origin.size() + m.account.size() + m.subject.size()
          + m.reply.size() + m.queues.size() + 2 * (max_decimal_bytes + 1);
+}
+
+/// As for interest. Queue names were checked when they were subscribed.
+inline line_flaw flaw_of(const peer_message& m, size_t longest) {
+  if (m.subject.empty() || !is_line_word(m.subject)) return {"subject", m.subject};
+  if (!is_line_word(m.reply)) return {"reply", m.reply};
+  if (!is_line_word(m.account)) return {"account", m.account};
+  if (!is_line_word(m.origin)) return {"origin", m.origin};
+  if (peer_message_bound(m) > longest) return {"length", m.subject};
+  return {};
 }
 
 /// The line of an RMSG, HMSG or LMSG; payload and CRLF follow from the caller.

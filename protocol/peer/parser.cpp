@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
+#include "protocol/limits.hpp"
 #include "protocol/text_scan.hpp"
 
 namespace troupe {
 namespace {
 
 constexpr size_t line_end_bytes = 2;
-constexpr size_t peer_line_factor = 16;
 
 void refuse_op(violation why, peer_op& out) {
   out.kind = peer_op_kind::violation;

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <limits>
 
+#include "protocol/line_word.hpp"
 #include "protocol/subject/account_functions.hpp"
 #include "protocol/subject/transform_functions.hpp"
 #include "protocol/text.hpp"
@@ -194,7 +195,11 @@ result<subject_transform::call> subject_transform::parse_token(std::string_view 
     plain.wildcards = {*index};
     return plain;
   }
-  if (!is_call(token)) return plain;
+  if (!is_call(token)) {
+    // So a transform turns a word of a protocol line into a word.
+    if (!is_line_word(token)) return bad_destination("invalid transform", {});
+    return plain;
+  }
   // Where an account's function has a meaning, its value has taken its place before.
   if (const auto filled = fill_account_functions(token, {}); !filled) return filled.error();
   const auto parts = take_apart(token);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "protocol/line_word.hpp"
 #include "storage/import/go_format.hpp"
 
 namespace troupe::storage {
@@ -61,6 +62,11 @@ private:
       if (m.subject.empty() || m.headers.size() > UINT16_MAX || m.body.size() > max_body_bytes) {
         notes_.push_back(path + ": message " + std::to_string(value(m.sequence))
                          + " is too large or has no subject");
+        return;
+      }
+      if (!is_line_word(m.subject)) {
+        notes_.push_back(path + ": message " + std::to_string(value(m.sequence))
+                         + " is left out: its subject has a blank or a line end");
         return;
       }
       into_.skip(m.sequence - next_, m.time);

@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
+#include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/import/go_format.hpp"
@@ -28,6 +30,11 @@ result<int64_t> read_meta_inf(file_system& files, const std::string& folder,
   if (!decoded) return error{errc::malformed, folder + "/meta.inf: " + decoded.error().context};
   config = std::move(*decoded);
   return meta->created;
+}
+
+error unfit_for_import(const std::string& what, const api_error& why) {
+  return {errc::malformed,
+          what + ": " + go_quote(to_text(why)) + "; correct it in nats-server, and import again"};
 }
 
 /// nats-server renames a folder to begin with a dot before it removes it.
@@ -54,6 +61,8 @@ public:
     const auto created = read_meta_inf(source_, folder_, read_stream_config, config_);
     if (!created) return created.error();
     if (config_.name != name) return error{errc::malformed, "meta.inf names another stream"};
+    if (const auto why = check_stream_lines(config_))
+      return unfit_for_import("its configuration", *why);
     if (std::exchange(config_.num_replicas, 1) > 1)
       tool_.print(label_ + "has one replica from now on");
     // Without a configuration it does not exist yet.
@@ -115,6 +124,10 @@ private:
     consumer_config config;
     const auto created = read_meta_inf(source_, folder, read_consumer_config, config);
     if (!created) return created.error();
+    consumer_config as_stored = config; // under the name of its folder
+    as_stored.name = name;
+    if (const auto why = check_consumer_lines(as_stored))
+      return unfit_for_import("consumer " + go_quote(name), *why);
     if (config.num_replicas > 1) config.num_replicas = 0;
     const auto bytes = read_file(source_, folder + "/o.dat");
     if (!bytes && bytes.error().code != errc::not_found) return bytes.error();

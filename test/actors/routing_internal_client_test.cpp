@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/observe/incidents.hpp"
 #include "actors/routing/internal_client.hpp"
 #include "test/actors/fixtures/live_node.hpp"
 #include "test/catch.hpp"
@@ -164,4 +165,39 @@ TEST_CASE("internal client: ends a subscription from its handler and survives an
   CHECK(s.run([&](internal_client& it) {
     return it.publish(*s.account, {.subject = "once", .reply = {}, .headers = {}, .body = {}});
   }) == false);
+}
+
+TEST_CASE("internal client: nothing that would break a line reaches a client", "[routing][internal]") {
+  live_node n(2);
+  service s(n, 1);
+  const auto watcher = n.client(R"(,"headers":true)");
+  watcher->send("SUB > 1\r\n");
+  watcher->sync();
+  const auto refused = [](const char* part) {
+    auto totals = observe::recorded_incidents()[observe::incident_kind::line_refused].totals;
+    return totals[part];
+  };
+  const auto refuses = [&](const char* part, auto attempt) {
+    const uint64_t before = refused(part);
+    return !s.run(attempt) && refused(part) == before + 1;
+  };
+  const auto publish = [&](routing::internal_publish m) {
+    return [&s, m](internal_client& c) { return c.publish(*s.account, m); };
+  };
+  const auto subscribe = [&](std::string_view filter, std::string_view queue) {
+    return [&s, filter, queue](internal_client& c) {
+      return c.subscribe(s.account, filter, queue, [](const internal_message&) {}) != 0;
+    };
+  };
+  for (const char* text : {"a b", "a\tb", "a\r", "longer.than.a.word\r\nPING", "\x01.longer.than.a.word b"}) {
+    CAPTURE(text);
+    CHECK(refuses("subject", publish({text, {}, {}, {}})));
+    CHECK(refuses("reply", publish({"a", text, {}, {}})));
+    CHECK(refuses("subject", subscribe(text, {})));
+    CHECK(refuses("queue", subscribe("a", text)));
+  }
+  for (const char* block : {"Key: value\r\n\r\n", "NATS/1.0\r\nKey: value\r\n"})
+    CHECK(refuses("headers", publish({"a", {}, block, {}})));
+  CHECK(s.run(publish({"odd\x01.\xC3\xA4", "r\f", {}, {}})));
+  CHECK(watcher->line() == "MSG odd\x01.\xC3\xA4 1 r\f 0");
 }

@@ -90,3 +90,7 @@ TEST_CASE("Fixed lines and errors and INFO have their exact form", "[protocol][e
   append_info_line(out, "{}");
   CHECK(out == "xINFO {} \r\n");
 }
+
+TEST_CASE("encoder: an error stays on its line", "[protocol]") {
+  CHECK(err_line("a\r\nPING\nb") == "-ERR 'a  PING b'\r\n");
+}

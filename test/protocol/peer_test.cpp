@@ -222,3 +222,31 @@ TEST_CASE("Peer: a conversation of nats-server is read and written as it was", "
     CHECK(count[kind] > 0);
   }
 }
+
+TEST_CASE("peer encoder: flaws of lines", "[protocol][peer]") {
+  using word = std::string_view peer_message::*;
+  const std::pair<word, std::string_view> words[] = {{&peer_message::origin, "origin"},
+                                                     {&peer_message::account, "account"},
+                                                     {&peer_message::subject, "subject"},
+                                                     {&peer_message::reply, "reply"}};
+  peer_message sound;
+  sound.subject = "s";
+  sound.queues = "one two";
+  CHECK_FALSE(flaw_of(sound, 100));
+  CHECK(flaw_of(sound, 20).part == "length");
+  CHECK(flaw_of(peer_message{}, 100).part == "subject");
+  for (const auto& [member, part] : words) {
+    peer_message broken = sound;
+    broken.*member = "a\r\nb";
+    CHECK(flaw_of(broken, 100).part == part);
+  }
+  peer_interest interest;
+  interest.subject = "s";
+  CHECK_FALSE(flaw_of(interest, 100));
+  interest.account = "a b";
+  CHECK(flaw_of(interest, 100).part == "account");
+  interest.queue = "one two";
+  CHECK(flaw_of(interest, 100).part == "queue");
+  CHECK(is_line_word(to_line_word(" a\t\r\nb ")));
+  CHECK(from_line_word(to_line_word(" a\t\r\nb ")) == " a\t\r\nb ");
+}

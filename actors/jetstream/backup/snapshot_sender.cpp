@@ -8,6 +8,7 @@
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/compress/s2.hpp"
+#include "protocol/headers.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "storage/backup/archive.hpp"
 #include "storage/backup/archive_documents.hpp"
@@ -148,9 +149,9 @@ private:
 };
 
 std::string snapshot_status(const result<void>& sent) {
-  if (sent) return "204";
-  return sent.error().code == errc::not_found ? "408 No Flow Response"
-                                              : "500 " + sent.error().context;
+  if (sent) return header_builder(204, {}).finish();
+  if (sent.error().code == errc::not_found) return header_builder(408, "No Flow Response").finish();
+  return header_builder(500, sent.error().context).finish();
 }
 
 } // namespace
@@ -170,7 +171,7 @@ void send_snapshot(caf::actor_system& system, const stream_handle& stream,
     write_json(w, state);
   });
   const result<void> sent = sender->send_all();
-  of.publish(asked.deliver_subject, {}, "NATS/1.0 " + snapshot_status(sent) + "\r\n\r\n", {});
+  of.publish(asked.deliver_subject, {}, snapshot_status(sent), {});
   of.advise_end("STREAM.SNAPSHOT_COMPLETE", "snapshot_complete", [sent](json_writer& w) {
     if (!sent) w.member("error", sent.error().context);
   });

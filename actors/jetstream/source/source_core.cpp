@@ -5,6 +5,7 @@
 
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/subject/account_functions.hpp"
@@ -65,6 +66,12 @@ source_core::source_core(source_host& host, stream_source config, bool is_mirror
     if (!one.dest.empty())
       if (auto made = subject_transform::make(one.src, one.dest))
         transforms_.push_back(std::move(*made));
+  error_ = check_origin_lines(config_, is_mirror_);
+  if (!error_) return;
+  error_->description += is_mirror_ ? "; remove the mirror, or create the stream anew"
+                                    : "; correct the source with `nats stream edit`";
+  phase_ = phase::halted;
+  deadline_ = never;
 }
 
 void source_core::resume_at(const source_position& at) {
@@ -148,14 +155,14 @@ void source_core::ask(std::int64_t now) {
 }
 
 void source_core::on_siblings_changed() {
-  if (consumer_name_ == stable_name()) return;
+  if (phase_ == phase::halted || consumer_name_ == stable_name()) return;
   // The old consumer keeps the origin's messages until the new one is there.
   former_name_ = std::exchange(consumer_name_, stable_name());
   retry({}, 0);
 }
 
 void source_core::delete_consumer(const std::string& name) {
-  if (!config_.consumer)
+  if (!config_.consumer && phase_ != phase::halted)
     host_.port.post({api_subject("DELETE") + "." + name, {}, {}, "$JSC.R." + host_.ids.next()});
 }
 

@@ -55,7 +55,8 @@ public:
   void on_siblings_changed();
 
 private:
-  enum class phase : std::uint8_t { pausing, asking, copying };
+  /// `halted`, for good: an earlier version stored a configuration that makes no valid request.
+  enum class phase : std::uint8_t { pausing, asking, copying, halted };
 
   std::string api_subject(const std::string& call) const;
   std::string stable_name() const;

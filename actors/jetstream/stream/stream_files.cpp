@@ -4,6 +4,8 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/line_rules.hpp"
 
 namespace troupe::jetstream {
 
@@ -12,6 +14,10 @@ result<stream_files> open_stream_files(storage::file_system& files,
                                        const stream_config& config, std::string_view label) {
   auto messages = open_store(files, options, config.duplicate_window, observe::wall_nanoseconds());
   if (!messages) return messages.error();
+  if (const auto why = check_stream_lines(config))
+    log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "
+               "edit`",
+               label, go_quote(why->description));
   for (const std::string& note : messages->store->recovery().notes)
     log::warn("{}: {}", label, note);
   if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
