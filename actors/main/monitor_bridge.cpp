@@ -8,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
 #include "actors/session/node_context.hpp"
+#include "actors/system/system_service.hpp"
 #include "config/version.hpp"
 
 namespace troupe {
@@ -246,6 +247,11 @@ http::process_facts monitor_bridge::process() {
   std::lock_guard lock(mutex_);
   facts.certificates = certificates_;
   return facts;
+}
+
+std::vector<observe::jetstream_peer> monitor_bridge::jetstream_peers() {
+  const auto service = std::dynamic_pointer_cast<system_service>(node_.context().events);
+  return service ? service->peers().jetstream_peers() : std::vector<observe::jetstream_peer>{};
 }
 
 http::reload_outcomes monitor_bridge::reloads() {

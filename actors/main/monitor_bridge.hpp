@@ -35,6 +35,7 @@ public:
   std::map<std::string, std::string> ask_peers(const std::vector<std::string>& ids) override {
     return peers_.ask(node_.context(), ids);
   }
+  std::vector<observe::jetstream_peer> jetstream_peers() override;
   /// When these options take effect. Any thread.
   void note_certificates(const config::server_options& options);
   void set_monitor_port(int port) { monitor_port_ = port; }

@@ -39,6 +39,11 @@ struct route_snapshot {
   const std::string& name() const { return remote_name.empty() ? address : remote_name; }
 };
 
+/// Another server that says on the system account that it has JetStream.
+struct jetstream_peer {
+  std::string server_id, name, domain;
+};
+
 struct cluster_snapshot {
   std::string name;                    // empty: there is no cluster
   int port = 0;                        // where other servers connect

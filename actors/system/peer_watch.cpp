@@ -54,6 +54,7 @@ void peer_watch::on_word(const routing::internal_message& m) {
   warn_of_second_jetstream(*word);
   const bool is_new = remote_.heard(word->server_id, client_->place().now());
   servers_ = static_cast<int64_t>(remote_.servers());
+  if (remote_.knows(word->server_id)) note_jetstream(*word);
   if (!word->account.empty() && context_->accounts->find(word->account)) {
     remote_.set(*word);
     settle(word->account);
@@ -64,6 +65,24 @@ void peer_watch::on_word(const routing::internal_message& m) {
         || account->rules()->limits.max_leafnodes >= 0)
       ask(account->name());
   on_new_server_();
+}
+
+void peer_watch::note_jetstream(const remote_word& word) {
+  constexpr size_t longest_name = 256;
+  const std::lock_guard lock(jetstream_mutex_);
+  if (word.jetstream)
+    with_jetstream_[word.server_id] = {word.server_id, word.server_name.substr(0, longest_name),
+                                       word.domain.substr(0, longest_name)};
+  else with_jetstream_.erase(word.server_id);
+}
+
+std::vector<observe::jetstream_peer> peer_watch::jetstream_peers() const {
+  const std::lock_guard lock(jetstream_mutex_);
+  std::vector<observe::jetstream_peer> all;
+  all.reserve(with_jetstream_.size());
+  for (const auto& [id, peer] : with_jetstream_)
+    all.push_back(peer);
+  return all;
 }
 
 void peer_watch::warn_of_second_jetstream(const remote_word& word) {
@@ -90,6 +109,8 @@ void peer_watch::forget(const std::string& server_id) {
   servers_ = static_cast<int64_t>(remote_.servers());
   for (const std::string& account : had)
     settle(account);
+  const std::lock_guard lock(jetstream_mutex_);
+  with_jetstream_.erase(server_id);
 }
 
 void peer_watch::sweep(nanos now) {

@@ -34,6 +34,7 @@ public:
 
   /// True: the server was not known.
   bool heard(std::string_view server_id, nanos now);
+  bool knows(std::string_view server_id) const { return servers_.contains(server_id); }
   void set(const remote_word& word);
   /// The accounts that had connections there.
   std::vector<std::string> forget(std::string_view server_id);

@@ -99,6 +99,7 @@ public:
   void open(std::vector<hub_handle> hubs);
   /// For whoever supervises it. After `open`.
   const routing::internal_handle& client() const { return client_.handle; }
+  const peer_watch& peers() const { return peers_; }
   /// Any thread: tells that lame duck mode begins.
   void announce_lame_duck();
   /// Any thread: tells that the server stops, then calls `done` on reactor 0, when all reactors have

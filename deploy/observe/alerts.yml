@@ -38,6 +38,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream is offline or cannot write"
           runbook_url: docs/troubleshooting.md#stream_failed
+      - alert: TroupeSecondJetStream
+        expr: troupe_problems{kind="second_jetstream"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Another server of the cluster has JetStream too"
+          runbook_url: docs/troubleshooting.md#second_jetstream
       - alert: TroupeLinkDown
         expr: troupe_problems{kind="link_down"} > 0
         for: 1m
@@ -143,6 +150,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A JetStream consumer lags"
           runbook_url: docs/troubleshooting.md#consumer_lagging
+      - alert: TroupeLineRefused
+        expr: troupe_problems{kind="line_refused"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Messages or subscriptions do not fit a protocol line"
+          runbook_url: docs/troubleshooting.md#line_refused
       - alert: TroupeDescriptorsLow
         expr: troupe_problems{kind="descriptors_low"} > 0
         for: 1m

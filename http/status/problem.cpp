@@ -12,6 +12,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"stream_failed", "critical", "",
      "If the disk is full, free space or purge a stream: writing resumes by itself. Otherwise stop "
      "the server and run `troupe store check`."},
+    {"second_jetstream", "critical", "",
+     "Keep JetStream on one server of the cluster. Back up the streams of the others, remove "
+     "`jetstream` or `-js` there and restart them: their clients use the one that is left."},
     {"link_down", "critical", "",
      "Check that the other server runs, that its port can be reached, and that credentials and "
      "certificates match."},
@@ -50,6 +53,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "needed."},
     {"consumer_lagging", "warning", "",
      "Add workers, fetch larger batches, or raise `max_ack_pending`."},
+    {"line_refused", "warning", "messages and subscriptions refused",
+     "Correct the stream, consumer, import or client that has this subject or name."},
     {"descriptors_low", "warning", "",
      "Raise `LimitNOFILE` or `ulimit -n` and restart, or lower `max_connections`."},
     {"actor_restarted", "warning", "restarts",

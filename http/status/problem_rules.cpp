@@ -103,12 +103,15 @@ private:
                    client_title(e.client_name) + " was closed for not reading");
     for (const auto& e : all[event::connection_limit].entries)
       add_incident(kind::connection_limit, e, "A connection limit refuses clients");
+    for (const auto& e : all[event::line_refused].entries)
+      add_incident(kind::line_refused, e, "Messages or subscriptions do not fit a protocol line");
   }
 
   void add_incident(kind what, const observe::incident& e, std::string title) {
     if (node_.at - e.last > event_window) return;
     const std::string client = e.client_name.empty() ? "" : go_quote(e.client_name) + " at ";
-    finding& f = add(what, std::move(title), e.reason + "; last from " + client + e.ip);
+    finding& f = add(what, std::move(title),
+                     e.detail.empty() ? e.reason + "; last from " + client + e.ip : e.detail);
     f.variant = e.reason + '\0' + e.user;
     f.account = e.account;
     f.user = e.user;
@@ -176,8 +179,19 @@ private:
             + format_bytes(static_cast<double>(limit)));
   }
 
+  /// As in nats-server, a server without a domain shares every domain.
+  void check_jetstream_peer(const observe::jetstream_peer& peer, const std::string& domain) {
+    if (!peer.domain.empty() && !domain.empty() && peer.domain != domain) return;
+    add(kind::second_jetstream, "JetStream also runs on " + go_quote(peer.name),
+        "streams are not replicated: both servers answer requests, and each keeps streams of its "
+        "own")
+        .link = peer.name;
+  }
+
   void check_jetstream(const observe::jetstream_snapshot& all) {
     const process_facts& p = node_.process;
+    for (const observe::jetstream_peer& peer : node_.jetstream_peers)
+      check_jetstream_peer(peer, all.options.domain);
     if (p.disk_free_bytes < p.disk_bytes / 20)
       add(kind::storage_low, "The disk of the store is nearly full",
           all.directory + " has " + format_bytes(static_cast<double>(p.disk_free_bytes))

@@ -29,6 +29,11 @@ survey status_board::take_survey(observe::wall_time now) {
   const auto gateways = ask([&] { return source_.gateways(routed_interest::nothing); });
   s.cluster_name = cluster.name;
   s.links = link_states(cluster, leafs, gateways);
+  s.jetstream_peers = source_.jetstream_peers();
+  std::erase_if(s.jetstream_peers, [&](const observe::jetstream_peer& peer) {
+    return std::ranges::count(cluster.routes, peer.server_id, &observe::route_snapshot::remote_id)
+           == 0;
+  });
   s.jetstream = ask([&] { return source_.jetstream({observe::jetstream_depth::consumers}); });
   if (s.jetstream)
     for (const auto& account : s.jetstream->accounts) {

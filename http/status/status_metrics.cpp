@@ -27,6 +27,10 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
   for (const event kind : {event::login_failed, event::tls_failed, event::connection_limit})
     for (const auto& [reason, count] : p.incidents[kind].totals)
       w.sample({{"reason", reason}}, count);
+  w.family("troupe_lines_refused", metric_type::counter,
+           "Messages and subscriptions that would have broken a protocol line.");
+  for (const auto& [part, count] : p.incidents[event::line_refused].totals)
+    w.sample({{"part", part}}, count);
   if (p.disk_bytes == 0) return;
   w.family("troupe_jetstream_disk_free_bytes", gauge, "Free space on the disk of the store.",
            "bytes");

@@ -100,6 +100,13 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("cores", view.node.cores);
   w.member("descriptors", evidence.process.descriptors);
   w.member("max_descriptors", evidence.process.descriptors_max);
+  if (!evidence.jetstream_peers.empty()) {
+    w.key("jetstream_peers");
+    w.begin_array();
+    for (const observe::jetstream_peer& peer : evidence.jetstream_peers)
+      w.value(peer.name);
+    w.end_array();
+  }
   if (!view.jetstream) return;
   w.key("jetstream");
   w.begin_object();

@@ -20,6 +20,7 @@ struct survey {
   std::vector<observe::connection_snapshot> lagging;
   std::string cluster_name;
   std::vector<link_state> links;
+  std::vector<observe::jetstream_peer> jetstream_peers; // those with a route
   observe::actor_snapshot actors;
   observe::jetstream_snapshot_ptr jetstream; // with consumers; nullptr: it is off
   uint64_t streams = 0, consumers = 0;

@@ -13,7 +13,8 @@ import { withQuery } from "./dom.js";
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
+ *   peers: Peer[], jetstream_peers?: string[],
+ *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number}}} Status
  * @typedef {Traffic & {kind: string, peer: string, account?: string, server_id?: string, address: string, state: string,
  *   connections: number, uptime?: string, rtt?: string, losses: number, last_error?: string, pending_bytes: number}} Link

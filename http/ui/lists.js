@@ -16,10 +16,17 @@ import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.j
 /** @param {api.Status} status */
 export const streamsPause = ({ jetstream }) => (jetstream ? 10 * (jetstream.streams + jetstream.consumers) : 0);
 
-/** @param {api.Status} status */
-const storageNote = ({ jetstream: js }) => note(js
+/** Only one server of a cluster may have JetStream. @param {api.Status} status */
+function whereStreamsAre({ cluster, jetstream_peers: peers }) {
+  if (peers) return `JetStream runs on ${peers.join(", ")}. Clients of this server use it; the streams are on the dashboard there.`;
+  return cluster ? "No connected server of this cluster has JetStream. It runs on one server only: check whether that one is down."
+    : "JetStream is off. Start the server with -js to store messages.";
+}
+
+/** @param {api.Status} status @param {api.Status["jetstream"]} js */
+const storageNote = (status, js = status.jetstream) => note(js
   ? `Files: ${bytes(js.storage)} of ${bytes(js.max_storage)}; the disk has ${bytes(js.disk_free)} free. Memory: ${bytes(js.memory)} of ${bytes(js.max_memory)}.`
-  : "JetStream is off. Start the server with -js to store messages.");
+  : whereStreamsAre(status));
 
 /** @type {Load} */
 export async function connections(place) {

@@ -1,9 +1,11 @@
-"""Leaf nodes and gateways in /statusz, its problems and its metrics."""
+"""Leaf nodes, gateways and the JetStream of peers in /statusz, its problems and its metrics."""
 
+import tempfile
 import unittest
 
 from harness import Server, free_port, pub, wait_until
-from harness.status_case import StatusCase, metric
+from harness.peer import recent_go_server
+from harness.status_case import StatusCase, metric, problems
 
 
 class Links(StatusCase):
@@ -39,6 +41,36 @@ class Links(StatusCase):
         address = f"127.0.0.1:{free_port()}"
         self.up_and_down("gateway", f'gateway {{ name: near, listen: "127.0.0.1:-1", gateways: [{{name: far, url: "nats://u:link-secret@{address}"}}] }}',
                          f'gateway {{ name: far, listen: "{address}", authorization {{ user: u, password: link-secret }} }}')
+
+
+class SecondJetStream(StatusCase):
+    def jetstream(self, domain: str = "") -> str:
+        return f'jetstream {{ store_dir: "{self.enterContext(tempfile.TemporaryDirectory())}"\n{domain and "domain: " + domain}\n}}'
+
+    def comes_and_goes(self, binary: str | None) -> None:
+        one = self.node(name="one", more=self.jetstream(), monitor=True)
+        plain = self.node([one], monitor=True)
+        wait_until(lambda: plain.json("/statusz").get("jetstream_peers") == ["one"], "the peer with JetStream")
+        self.assertEqual(problems(one, "second_jetstream") + problems(plain, "second_jetstream"), [])
+        two = self.node([one], name="two", more=self.jetstream(), binary=binary)
+        found = self.problem(one, "second_jetstream")
+        self.assertEqual((found["severity"], found["title"], found["link"]), ("critical", 'JetStream also runs on "two"', "two"))
+        self.assertIn("one server", found["advice"])
+        two.kill()
+        wait_until(lambda: problems(one, "second_jetstream", "resolved"), "the end of the problem")
+        self.assertEqual(problems(one, "second_jetstream"), [])
+
+    def test_of_troupe(self) -> None:
+        self.comes_and_goes(None)
+
+    def test_of_nats_server(self) -> None:
+        self.comes_and_goes(recent_go_server() or self.skipTest("no recent Go server"))
+
+    def test_of_another_domain(self) -> None:
+        one = self.node(more=self.jetstream("a"), monitor=True)
+        self.node([one], name="two", more=self.jetstream("b"))
+        wait_until(lambda: one.json("/statusz").get("jetstream_peers") == ["two"], "the peer with JetStream")
+        self.assertEqual(problems(one, "second_jetstream"), [])
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import json
 import unittest
 
 from harness import Server, WireCase, browser, pub, server_binary
+from harness.cluster_case import cluster_url
 from harness.jetstream import Asker
 from harness.server import is_troupe
 
@@ -144,6 +145,16 @@ class Dashboard(UiCase):
             page.wait("document.querySelector('svg')?.textContent.startsWith('03\u00a0k6\u00a0k')", "an axis for the last hour")
             self.assertLess(page.value("JSON.parse(localStorage['troupe-history:/ui']).length"), 370)
             page.save("history")
+
+    def test_streams_name_the_peer_with_jetstream(self) -> None:
+        cluster = 'cluster {{ name: c, listen: "127.0.0.1:-1", routes: [{}] }}'
+        plain = self.start(config=cluster.format(""), monitor=True)
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{plain.monitor_port}/ui#streams")
+            page.shows("#view", "No connected server of this cluster has JetStream")
+            self.start("-js", "-sd", "{dir}", "-n", "keeper", config=cluster.format(f'"{cluster_url(plain)}"'))
+            page.shows("#view", "JetStream runs on keeper")
+            self.assertNotIn("-js", page.value("document.getElementById('view').innerText"))
 
     def test_says_when_the_server_is_gone(self):
         server = Server(monitor=True)
