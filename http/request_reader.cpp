@@ -111,7 +111,9 @@ void request_reader::begin_body() {
   for (const auto& field : message)
     head_.headers.emplace_back(view_of(field.name_string()), view_of(field.value()));
   if (!websocket::complete_head(view_of(message.target()), head_)) return refuse(400);
-  keeps_alive_ = parser_->grammar.keep_alive();
+  // Beast's keep_alive() obeys Proxy-Connection too, which is not meant for a server.
+  keeps_alive_ = head_.version_1_0 ? head_.has_token("Connection", "keep-alive")
+                                   : !head_.has_token("Connection", "close");
   if (head_.has_body && head_.has("Expect")) {
     // Answered at once, which is an answer to the expectation too: the body need not come.
     keeps_alive_ = false;

@@ -49,6 +49,8 @@ TEST_CASE("request reader: the same however the bytes are cut", "[http]") {
       {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 3\r\n\r\n", {"400"}},
       {"POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", {"400"}},
       {"GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", {"400"}},
+      {"GET / HTTP/1.1\r\nProxy-Connection: close\r\n\r\n", {"GET / "}},
+      {"GET / HTTP/1.0\r\nProxy-Connection: keep-alive\r\n\r\n", {"GET / ."}},
       {"PING\r\n", {"400"}},
       {"GET /" + std::string(1024, 'a'), {"431"}},
       {"GET * HTTP/1.1\r\n\r\n", {"400"}},
