@@ -1,6 +1,6 @@
 # A node in an image, built from this tree:
 #   docker build -f deploy/Dockerfile -t troupe --build-arg COMMIT=$(git rev-parse HEAD) .
-#   docker run --rm -p 4222:4222 -p 8222:8222 troupe
+#   docker run --rm -p 4222:4222 -p 127.0.0.1:8222:8222 troupe
 FROM debian:bookworm AS build
 WORKDIR /src
 COPY deploy deploy

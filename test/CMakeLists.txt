@@ -86,7 +86,7 @@ endfunction()
 
 # The wire modules in which memory errors are likeliest: hostile input, links, stores, stops.
 string(JOIN "|" TROUPE_RISKY_MODULES
-       attacks parser headers ".*_hostile" monitor_requests proxy_protocol websocket claims
+       attacks parser headers line_words ".*_hostile" monitor_requests proxy_protocol websocket claims
        cluster cluster_compression gateway leaf leaf_transport reload_links
        jetstream consumers mirrors backup disk_faults "store_.*"
        stop lifecycle failures)

@@ -16,7 +16,19 @@ source "$root/deploy/lib/packages.sh"
 # Objects are shared between build folders and clones.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 
-jobs=${TROUPE_JOBS:-$(nproc)}
+# One job per core, as far as the memory of the machine or container has 1.5 GiB for each compiler.
+default_jobs() {
+  local bytes limit file fitting cores
+  bytes=$(($(getconf _PHYS_PAGES) * $(getconf PAGE_SIZE)))
+  for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+    limit=$(cat "$file" 2>/dev/null) || continue
+    if [[ $limit =~ ^[0-9]+$ ]] && ((limit < bytes)); then bytes=$limit; fi
+  done
+  fitting=$((bytes / (1536 << 20))) cores=$(nproc)
+  echo $((fitting < 1 ? 1 : fitting < cores ? fitting : cores))
+}
+
+jobs=${TROUPE_JOBS:-$(default_jobs)}
 
 # configure PRESET [ARG...]: runs CMake when the folder is new or was configured with other ARGs.
 configure() {
