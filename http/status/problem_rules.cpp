@@ -179,12 +179,12 @@ private:
             + format_bytes(static_cast<double>(limit)));
   }
 
-  /// As in nats-server, a server without a domain shares every domain.
+  /// A domain's subjects are mapped to `$JS.API.>` before they go onto routes.
   void check_jetstream_peer(const observe::jetstream_peer& peer, const std::string& domain) {
-    if (!peer.domain.empty() && !domain.empty() && peer.domain != domain) return;
-    add(kind::second_jetstream, "JetStream also runs on " + go_quote(peer.name),
-        "streams are not replicated: both servers answer requests, and each keeps streams of its "
-        "own")
+    std::string reason = "streams are not replicated: both servers answer requests, and each keeps "
+                         "streams of its own";
+    if (peer.domain != domain) reason += "; domains do not separate the servers of one cluster";
+    add(kind::second_jetstream, "JetStream also runs on " + go_quote(peer.name), std::move(reason))
         .link = peer.name;
   }
 

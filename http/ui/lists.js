@@ -19,7 +19,7 @@ export const streamsPause = ({ jetstream }) => (jetstream ? 10 * (jetstream.stre
 /** Only one server of a cluster may have JetStream. @param {api.Status} status */
 function whereStreamsAre({ cluster, jetstream_peers: peers }) {
   if (peers) return `JetStream runs on ${peers.join(", ")}. Clients of this server use it; the streams are on the dashboard there.`;
-  return cluster ? "No connected server of this cluster has JetStream. It runs on one server only: check whether that one is down."
+  return cluster ? "No connected server of this cluster has JetStream. If one had it, check whether it is down. Run JetStream on one server only."
     : "JetStream is off. Start the server with -js to store messages.";
 }
 

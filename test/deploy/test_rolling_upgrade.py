@@ -68,12 +68,13 @@ class OneNode(UpgradeCase):
 
 
 class SecondJetStream(ToolCase):
-    def own_nodes(self, binary: str, *with_jetstream: bool, monitors: bool = True) -> str:
+    def own_nodes(self, binary: str, *with_jetstream: bool, monitors: bool = True, domains: bool = False) -> str:
         """The file of a running cluster, whose restarts leave a mark and nothing else."""
         ports, text = [free_port() for _ in with_jetstream], ""
         routes = ", ".join(f'"nats://127.0.0.1:{port}"' for port in ports)
         for name, port, has_it in zip("ab", ports, with_jetstream, strict=True):
             config = f'server_name: {name}\ncluster {{ name: c, listen: "127.0.0.1:{port}", routes: [{routes}] }}'
+            config += f"\njetstream {{ domain: {name} }}" if domains else ""
             server = Server(*(("-js", "-sd", "{dir}") if has_it else ()), config=config, binary=binary, monitor=True)
             self.addCleanup(server.kill)
             text += f'[node.{name}]\nurl = "nats://127.0.0.1:{server.port}"\nrestart = "touch {self.path("restarted")}"\n'
@@ -85,6 +86,10 @@ class SecondJetStream(ToolCase):
             done = self.run_tool("rolling-upgrade", self.own_nodes(go_server() or server_binary(), True, True, monitors=monitors), code=2)
             self.assertIn("nothing was changed, because JetStream runs on a and on b", done.stderr)
             self.assertFalse(os.path.exists(self.path("restarted")))
+
+    def test_domains_do_not_separate(self) -> None:
+        done = self.run_tool("rolling-upgrade", self.own_nodes(server_binary(), True, True, domains=True), code=2)
+        self.assertIn("JetStream runs on a and on b", done.stderr)
 
     def test_one_jetstream_is_upgraded(self) -> None:
         self.run_tool("rolling-upgrade", self.own_nodes(server_binary(), True, False))

@@ -4,6 +4,7 @@ import tempfile
 import unittest
 
 from harness import Server, free_port, pub, wait_until
+from harness.leaf_case import remote
 from harness.peer import recent_go_server
 from harness.status_case import StatusCase, metric, problems
 
@@ -69,8 +70,20 @@ class SecondJetStream(StatusCase):
     def test_of_another_domain(self) -> None:
         one = self.node(more=self.jetstream("a"), monitor=True)
         self.node([one], name="two", more=self.jetstream("b"))
-        wait_until(lambda: one.json("/statusz").get("jetstream_peers") == ["two"], "the peer with JetStream")
-        self.assertEqual(problems(one, "second_jetstream"), [])
+        self.assertIn("domains do not separate", self.problem(one, "second_jetstream")["reason"])
+
+    def test_of_a_leaf_node_is_none(self) -> None:
+        system = "accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
+        hub = self.node(more=system + self.jetstream("hub") + '\nleafnodes { listen: "127.0.0.1:-1" }', monitor=True)
+        watcher = self.client(hub, user="s", **{"pass": "p"})
+        watcher.send("SUB $SYS.SERVER.*.STATSZ 1\r\n").fence()
+        remotes = remote(hub, "account: SYS", login="s:p")
+        edge = Server(config=f"server_name: edge\n{system}{self.jetstream('edge')}\nleafnodes {{ remotes: [{remotes}] }}")
+        self.addCleanup(edge.kill)
+        while b'"name":"edge"' not in watcher.read_op():
+            pass  # the hub's own
+        self.assertNotIn("jetstream_peers", hub.json("/statusz"))
+        self.assertEqual(problems(hub, "second_jetstream"), [])
 
 
 if __name__ == "__main__":

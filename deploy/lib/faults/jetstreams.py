@@ -1,4 +1,4 @@
-"""Which nodes have JetStream. Troupe does not replicate, so its JetStream must be the only one of a domain in a cluster."""
+"""Which nodes have JetStream. Troupe does not replicate, so its JetStream must be the only one in a cluster, whatever the domains."""
 
 from dataclasses import dataclass
 
@@ -11,7 +11,6 @@ REMEDY = ("Troupe does not replicate streams: each of these nodes would answer r
 
 @dataclass(frozen=True)
 class JetStream:
-    domain: str
     of_troupe: bool
 
 
@@ -25,9 +24,8 @@ def jetstream_of(address: Address, monitor: str | None) -> JetStream | None:
     of_troupe = str(info.get("go", "")).startswith("troupe")
     page = fetch(monitor, "jsz")
     if not isinstance(page, dict):
-        return JetStream(str(info.get("domain", "")), of_troupe) if info.get("jetstream") else None
-    config = page.get("config")
-    return JetStream(str(config.get("domain", "")), of_troupe) if isinstance(config, dict) and not page.get("disabled") else None
+        return JetStream(of_troupe) if info.get("jetstream") else None
+    return JetStream(of_troupe) if isinstance(page.get("config"), dict) and not page.get("disabled") else None
 
 
 def survey(addresses: dict[str, Address], monitors: dict[str, str | None]) -> dict[str, JetStream]:
@@ -35,7 +33,5 @@ def survey(addresses: dict[str, Address], monitors: dict[str, str | None]) -> di
 
 
 def sharing(name: str, nodes: dict[str, JetStream]) -> list[str]:
-    """The other nodes with JetStream of this one's domain. A node without a domain shares every domain."""
-    own = nodes.get(name)
-    return [other for other, its in nodes.items()
-            if own and other != name and (own.domain == its.domain or not own.domain or not its.domain)]
+    """The other nodes with JetStream, if this one has it."""
+    return [other for other in nodes if other != name] if name in nodes else []
