@@ -286,13 +286,15 @@ cli_result test_config(const std::string& path, const parse_environment& env, cl
     failure.diagnostics = out.diagnostics + failure.diagnostics;
     return failure;
   };
-  if (auto valid = validate(out.options); !valid) return refuse(failed(valid.error().context));
-  if (auto next = last(out.flags, "test_reload").value_or(""); !next.empty()) {
+  const auto next = last(out.flags, "test_reload").value_or("");
+  const server_options* running = next.empty() ? nullptr : &out.options;
+  if (auto valid = validate(out.options, running); !valid) return refuse(failed(valid.error().context));
+  if (running) {
     auto flags = out.flags;
     flags.emplace_back("config", next);
     auto loaded = read_again(flags, env);
     if (!loaded.ok()) return refuse(failed_file(loaded));
-    if (auto valid = validate(loaded.options); !valid) return refuse(failed(valid.error().context));
+    if (auto valid = validate(loaded.options, running); !valid) return refuse(failed(valid.error().context));
     out.reload_file = next;
     out.reload_options = std::move(loaded.options);
   }

@@ -1,4 +1,5 @@
 #include "config/doubts.hpp"
+#include "config/operator_checks.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::config {
@@ -17,6 +18,8 @@ std::vector<diagnostic> find_doubtful_options(const server_options& o) {
   if (operators && o.system_account.empty() && !o.no_system_account)
     say("there is no system account: nobody can manage this server, or push accounts to it "
         "(name one with system_account, or in the operator's JWT)");
+  for (std::string& text : operator_warnings(o.operators))
+    say(std::move(text));
   return out;
 }
 

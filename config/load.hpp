@@ -60,6 +60,7 @@ result<void> validate_operators(const server_options& options, std::string_view 
 
 /// Checks between options, made before a node starts: an error's context has the server's message
 /// for each of them, one a line.
-result<void> validate(const server_options& options);
+/// `running`: the options in force, if these are for a reload.
+result<void> validate(const server_options& options, const server_options* running = nullptr);
 
 } // namespace troupe::config

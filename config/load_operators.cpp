@@ -3,9 +3,11 @@
 #include "config/duration.hpp"
 #include "config/fault.hpp"
 #include "config/load_context.hpp"
+#include "config/operator_checks.hpp"
 #include "protocol/auth/claims_check.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/operator_validity.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -187,19 +189,29 @@ void load_resolver(load_context& ctx, const value& v) {
     ctx.error(v, std::string("error parsing operator resolver, wrong type ") + type_name(v));
 }
 
+void load_preloaded_account(load_context& ctx, const value& at, const std::string& key,
+                            const std::string& token) {
+  const auto claims = decode_account_jwt(token);
+  if (!claims) return ctx.error(at, "invalid account JWT");
+  if (claims->data.subject != key)
+    return ctx.error(at, "preload account error for " + go_quote(key) + ": jwt subject "
+                             + go_quote(claims->data.subject)
+                             + " does not match preload key: list the JWT under its subject");
+  if (const claim_faults faults = check_claims(*claims, unix_seconds_now()); !faults.empty())
+    ctx.out.notices.push_back({at.at, "preloaded account " + key + " admits no users ("
+                                          + faults.front() + "): issue its JWT again"});
+  ctx.options.operators.resolver.preload[key] = token;
+}
+
 void load_preload(load_context& ctx, const value& v) {
   auto m = v.get<map>();
   if (!m) return ctx.error(v, "preload should be a map of account_public_key:account_jwt");
-  auto& preload = ctx.options.operators.resolver.preload;
-  preload.clear();
+  ctx.options.operators.resolver.preload.clear();
   for (auto& [key, entry] : *m) {
-    auto token = entry.get<std::string>();
-    if (!token)
-      ctx.error(entry, "preload map value should be a string JWT");
-    else if (!decode_account_jwt(*token))
-      ctx.error(entry, "invalid account JWT");
+    if (auto token = entry.get<std::string>())
+      load_preloaded_account(ctx, entry, key, *token);
     else
-      preload[key] = *token;
+      ctx.error(entry, "preload map value should be a string JWT");
   }
 }
 
@@ -229,14 +241,14 @@ bool load_operators(load_context& ctx, std::string_view name, const value& v) {
 
 void finish_operators(load_context& ctx) {
   auto& o = ctx.options.operators;
-  if (o.jwts.size() != 1) return;
-  const auto claims = decode_operator_jwt(o.jwts.front());
-  if (!claims) return;
-  if (o.resolver.kind == resolver_kind::none && is_http_url(claims->account_server_url)) {
+  const auto operators = decode_operator_jwts(o.jwts);
+  for (const operator_claims& claims : operators)
+    if (ctx.options.system_account.empty()) ctx.options.system_account = claims.system_account;
+  if (operators.size() == 1 && o.resolver.kind == resolver_kind::none
+      && is_http_url(operators.front().account_server_url)) {
     o.resolver.kind = resolver_kind::url;
-    o.resolver.url = claims->account_server_url + "/accounts"; // where nsc pushes to
+    o.resolver.url = operators.front().account_server_url + "/accounts"; // where nsc pushes to
   }
-  if (ctx.options.system_account.empty()) ctx.options.system_account = claims->system_account;
 }
 
 // -- checks between options ------------------------------------------------------------------------
@@ -271,20 +283,21 @@ result<void> check_version(const operator_claims& claims, const asserted_version
 
 result<void> check_system_account(const server_options& o,
                                   const std::vector<operator_claims>& claims) {
-  const auto kind = o.operators.resolver.kind;
-  if (o.system_account.empty()) {
-    const bool files = kind == resolver_kind::full || kind == resolver_kind::cache;
-    if (files && claims.front().system_account.empty())
-      return bad("using nats based account resolver - the system account needs to be specified in "
-                 "configuration or the operator jwt");
-    return {};
-  }
-  bool named = false;
+  std::string named;
   for (auto& c : claims) {
-    if (c.system_account == o.system_account) return {};
-    named = named || !c.system_account.empty();
+    if (c.system_account.empty()) continue;
+    if (!named.empty() && c.system_account != named)
+      return bad("system_account in operator JWTs must be identical: give them the same one "
+                 "(nsc edit operator --system-account)");
+    named = c.system_account;
   }
-  if (named) return bad("system_account in config and operator JWT must be identical");
+  if (!named.empty() && !o.system_account.empty() && named != o.system_account)
+    return bad("system_account in config and operator JWT must be identical");
+  const auto kind = o.operators.resolver.kind;
+  const bool files = kind == resolver_kind::full || kind == resolver_kind::cache;
+  if (files && named.empty() && o.system_account.empty())
+    return bad("using nats based account resolver - the system account needs to be specified in "
+               "configuration or the operator jwt");
   return {};
 }
 
@@ -312,6 +325,9 @@ result<void> validate_operators(const server_options& o, std::string_view versio
     claims.push_back(std::move(*c));
   }
   if (auto ok = check_system_account(o, claims); !ok) return ok;
+  if (std::ranges::all_of(claims, [](const auto& c) { return c.trusted_keys().empty(); }))
+    return bad("trusted operators produced no usable signing keys: under strict_signing_key_usage, "
+               "add one (nsc edit operator --sk generate)");
   const auto ours = parse_asserted_version(version.substr(0, version.find('-')));
   for (auto& c : claims) {
     if (auto ok = check_version(c, ours ? *ours : asserted_version{}); !ok) return ok;

@@ -2,6 +2,7 @@
 #include "config/duration.hpp"
 #include "config/fault.hpp"
 #include "config/load.hpp"
+#include "config/operator_checks.hpp"
 #include "config/log_options.hpp"
 #include "config/trace_filter.hpp"
 #include "config/version.hpp"
@@ -140,7 +141,7 @@ result<void> validate_protection(const server_options& o) {
   return {};
 }
 
-result<void> validate(const server_options& o) {
+result<void> validate(const server_options& o, const server_options* running) {
   problems found;
   validate_values(o, found);
   check(validate_no_auth_user(o, o.no_auth_user), found);
@@ -148,6 +149,8 @@ result<void> validate(const server_options& o) {
     if (!decode_public_nkey(key))
       found.push_back("proxy trusted key " + go_quote(key) + " is invalid");
   check(validate_operators(o, compatible_version), found);
+  const auto in_use = running ? running->operators.jwts : std::vector<std::string>{};
+  check(validate_operator_times(o.operators, in_use, unix_seconds_now()), found);
   check(validate_protection(o), found);
   check(validate_system_account(o), found);
   for (std::string& one : validate_parts(o)) found.push_back(std::move(one));

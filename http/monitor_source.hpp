@@ -11,6 +11,7 @@
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
+#include "protocol/auth/claims.hpp"
 #include "protocol/result.hpp"
 
 #include <cstdint>
@@ -45,7 +46,7 @@ struct accounts_request {
 
 struct health_request {
   bool js_enabled = false, js_enabled_only = false, js_server_only = false, js_meta_only = false;
-  bool leaf_remotes_connected = false;
+  bool leaf_remotes_connected = false, operators_valid = false;
   std::string account, stream, consumer;
   bool details = false;
 };
@@ -68,6 +69,7 @@ struct process_facts {
   uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
   uint64_t log_lines_lost = 0;
   std::vector<certificate_facts> certificates;
+  std::vector<operator_claims> operators;
   observe::incident_table incidents;
 };
 

@@ -118,6 +118,7 @@ result<health_request> read_healthz(json_options& in) {
   o.js_server_only = in.flag("js-server-only");
   o.js_meta_only = in.flag("js-meta-only");
   o.leaf_remotes_connected = in.flag("leaf-remotes-connected");
+  o.operators_valid = in.flag("operators-valid");
   o.account = in.text("account");
   o.stream = in.text("stream");
   o.consumer = in.text("consumer");

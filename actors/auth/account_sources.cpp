@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
@@ -12,6 +13,7 @@
 #include <filesystem>
 
 #include "actors/auth/url_source.hpp"
+#include "config/operator_checks.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 
@@ -22,6 +24,7 @@ namespace {
 constexpr std::string_view extension = ".jwt";
 constexpr std::string_view deleted_extension = ".deleted";
 constexpr size_t cache_limit = 1000;
+constexpr size_t most_replaced_jwts = 16;
 constexpr mode_t file_mode = 0640;
 
 error file_failed(const std::string& what, const std::string& path) {
@@ -48,6 +51,41 @@ result<std::string> read_file(const std::string& path) {
   text.resize(n);
   text.shrink_to_fit();
   return text;
+}
+
+/// Makes the renames and removals in a folder durable.
+result<void> sync_folder(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return file_failed("open", path);
+  result<void> done;
+  if (::fsync(fd) != 0 && errno != EINVAL) done = file_failed("sync", path);
+  ::close(fd);
+  return done;
+}
+
+struct stored_jwt {
+  std::string text;
+  generic_claims claims;
+
+  jwt_version version() const { return {text, claims.data.issued_at}; }
+};
+
+/// Nothing if the file is missing or holds no JWT. Errors: `io_failed`.
+result<std::optional<stored_jwt>> read_jwt_file(const std::string& path) {
+  auto text = read_file(path);
+  if (!text && text.error().code == errc::io_failed) return text.error();
+  std::optional<stored_jwt> out;
+  if (text)
+    if (auto claims = decode_generic_jwt(*text)) out = stored_jwt{std::move(*text), std::move(*claims)};
+  return out;
+}
+
+/// A tombstone outlasts its signer's key, except that a withdrawn key cannot bar an account for
+/// the future.
+bool keeps_out(const stored_jwt& tombstone, int64_t issued_at, const operator_trust& trust) {
+  const claims_data& data = tombstone.claims.data;
+  return deletion_covers(data.issued_at, issued_at)
+         && (trust.trusts(data.issuer) || data.issued_at <= config::unix_seconds_now());
 }
 
 /// Another process never sees half of it.
@@ -105,6 +143,10 @@ std::string directory_source::path_of(const std::string& key) const {
   return options_.dir + "/" + key + std::string(extension);
 }
 
+std::string directory_source::tombstone_of(const std::string& key) const {
+  return path_of(key) + std::string(deleted_extension);
+}
+
 result<void> directory_source::scan() {
   std::lock_guard lock(mutex_);
   std::error_code ec;
@@ -112,9 +154,11 @@ result<void> directory_source::scan() {
   if (ec) return error{errc::io_failed, "open " + options_.dir + ": " + ec.message()};
   for (const auto& file : files) {
     const std::string name = file.path().filename().string();
-    if (name.size() != nkey_public_chars + extension.size() || !name.ends_with(extension)) continue;
-    const std::string key = name.substr(0, nkey_public_chars);
-    if (is_public_nkey(key, nkey_role::account)) touch(key);
+    const std::string key = name.substr(0, name.find('.'));
+    if (!is_public_nkey(key, nkey_role::account)) continue;
+    const std::string path = options_.dir + "/" + name;
+    if (path == path_of(key)) touch(key);
+    else if (path == tombstone_of(key)) deleted_.insert(key);
   }
   return {};
 }
@@ -149,46 +193,94 @@ result<std::string> directory_source::fetch(const std::string& key) {
   return text;
 }
 
-result<bool> directory_source::save(const std::string& key, const std::string& jwt) {
+result<void> directory_source::make_room_for(const std::string& key) {
+  if (entries_.contains(key) || entries_.size() < limit()) return {};
+  if (!is_cache()) return error{errc::limit_exceeded, "jwt store is full"};
+  const std::string oldest = used_.front();
+  if (::unlink(path_of(oldest).c_str()) != 0 && errno != ENOENT)
+    return file_failed("remove", path_of(oldest));
+  forget(oldest);
+  return {};
+}
+
+result<jwt_verdict> directory_source::save(const std::string& key, const std::string& jwt,
+                                           jwt_origin origin, const operator_trust& trust) {
   if (!is_public_nkey(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
   if (jwt.empty()) return error{errc::malformed, "invalid JWT"};
   const auto newer = decode_generic_jwt(jwt);
   if (!newer) return newer.error();
   if (newer->data.subject != key)
     return error{errc::malformed, "jwt subject nkey and provided nkey do not match"};
+  const jwt_version offered{jwt, newer->data.issued_at};
   std::lock_guard lock(mutex_);
-  if (auto before = read_file(path_of(key))) {
-    if (*before == jwt) return false;
-    if (const auto older = decode_generic_jwt(*before)) {
-      if (older->data.id == newer->data.id || older->data.issued_at > newer->data.issued_at)
-        return false;
+  const auto stored = read_jwt_file(path_of(key));
+  if (!stored) return stored.error();
+  const std::optional<stored_jwt>& held = *stored;
+  std::vector<hash> replaced;
+  if (held && held->claims.data.subject == key && trust.trusts(held->claims.data.issuer)) {
+    const jwt_verdict verdict = order_jwts(held->version(), offered, origin);
+    if (verdict != jwt_verdict::taken) return verdict;
+    if (held->claims.data.issued_at == offered.issued_at) {
+      if (const auto it = entries_.find(key); it != entries_.end()) replaced = it->second.replaced;
+      if (origin == jwt_origin::push) replaced.push_back(jwt_hash(held->text));
+      else if (std::ranges::count(replaced, jwt_hash(jwt)) > 0) return jwt_verdict::contested;
+      if (replaced.size() > most_replaced_jwts) replaced.erase(replaced.begin());
     }
   }
-  if (entries_.count(key) == 0 && entries_.size() >= limit()) {
-    if (!is_cache()) return error{errc::limit_exceeded, "jwt store is full"};
-    const std::string oldest = used_.front();
-    if (::unlink(path_of(oldest).c_str()) != 0 && errno != ENOENT)
-      return file_failed("remove", path_of(oldest));
-    forget(oldest);
-  }
+  const auto tombstone = read_jwt_file(tombstone_of(key));
+  if (!tombstone) return tombstone.error();
+  if (*tombstone && keeps_out(**tombstone, offered.issued_at, trust)) return jwt_verdict::deleted;
+  if (auto room = make_room_for(key); !room) return room.error();
   if (auto ok = write_file(path_of(key), jwt); !ok) return ok.error();
   touch(key);
   entries_[key].contents = jwt_hash(jwt);
-  return true;
+  entries_[key].replaced = std::move(replaced);
+  if (auto ok = sync_folder(options_.dir); !ok) return ok.error();
+  return jwt_verdict::taken;
 }
 
-result<void> directory_source::remove(const std::string& key) {
+/// Keeps the latest deletion. At the same second a request replaces a deleted JWT, since only a
+/// request convinces peers.
+result<void> directory_source::write_tombstone(const std::string& key, jwt_version request) {
+  const auto before = read_jwt_file(tombstone_of(key));
+  if (!before) return before.error();
+  if (const std::optional<stored_jwt>& held = *before) {
+    const int64_t held_at = held->claims.data.issued_at;
+    if (held_at > request.issued_at || (held_at == request.issued_at && held->claims.lists_accounts)) return {};
+  }
+  if (auto ok = write_file(tombstone_of(key), std::string(request.text)); !ok) return ok;
+  deleted_.insert(key);
+  return sync_folder(options_.dir);
+}
+
+result<bool> directory_source::remove(const std::string& key, jwt_version request, const operator_trust& trust) {
   if (!may_delete())
     return error{errc::unauthorized, "store is not set up to for delete"};
   if (!is_public_nkey(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
   std::lock_guard lock(mutex_);
   const std::string path = path_of(key);
-  const bool keep = !is_cache() && !options_.hard_delete;
-  const int done = keep ? ::rename(path.c_str(), (path + std::string(deleted_extension)).c_str())
-                        : ::unlink(path.c_str());
-  if (done != 0 && errno != ENOENT) return file_failed("remove", path);
+  const auto stored = read_jwt_file(path);
+  if (!stored) return stored.error();
+  if (const std::optional<stored_jwt>& held = *stored;
+      held && trust.trusts(held->claims.data.issuer) && !deletion_covers(request.issued_at, held->claims.data.issued_at))
+    return false;
+  if (!is_cache() && !options_.hard_delete)
+    if (auto ok = write_tombstone(key, request); !ok) return ok.error();
+  const bool was_there = ::unlink(path.c_str()) == 0;
+  if (!was_there && errno != ENOENT) return file_failed("remove", path);
   forget(key);
-  return {};
+  if (was_there)
+    if (auto ok = sync_folder(options_.dir); !ok) return ok.error();
+  return true;
+}
+
+std::map<std::string, std::string> directory_source::tombstones() const {
+  std::lock_guard lock(mutex_);
+  std::map<std::string, std::string> out;
+  for (const std::string& key : deleted_)
+    if (!entries_.contains(key))
+      if (auto text = read_file(tombstone_of(key))) out.emplace(key, std::move(*text));
+  return out;
 }
 
 std::vector<std::string> directory_source::keys() const {
@@ -226,10 +318,6 @@ result<std::shared_ptr<account_source>> make_account_source(
   case kind::cache: {
     auto source = directory_source::open(options);
     if (!source) return source.error();
-    for (const auto& [key, jwt] : options.preload)
-      if (auto saved = (*source)->save(key, jwt); !saved)
-        return error{saved.error().code,
-                     "preload account error for \"" + key + "\": " + saved.error().context};
     return std::shared_ptr<account_source>(std::move(*source));
   }
   case kind::url: break;

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,7 +33,8 @@ private:
 };
 
 /// A file per account, "<key>.jwt", as the NATS server's resolvers of type full and cache keep them.
-/// Files of deleted accounts may stay as "<key>.jwt.deleted". Writing is atomic.
+/// Unless deletion is hard, a deleted account leaves a tombstone, "<key>.jwt.deleted": the request,
+/// or from older servers the deleted JWT. Its `iat` keeps JWTs out. Writing is atomic and durable.
 class directory_source final : public account_source {
 public:
   using hash = std::array<uint8_t, 32>;
@@ -42,14 +44,18 @@ public:
 
   result<std::string> fetch(const std::string& key) override;
   bool may_begin_empty() const override { return true; }
-  /// Keeps a verified JWT unless the file is as new. True if it wrote. Errors: `limit_exceeded` when
-  /// a full directory has no room, `io_failed`.
-  result<bool> save(const std::string& key, const std::string& jwt) override;
-  /// Deleting what is not there is fine. Errors: `unauthorized` if deleting is off, `io_failed`.
-  result<void> remove(const std::string& key);
+  /// A stored JWT whose issuer is not trusted outranks none. Errors: `limit_exceeded` when a full
+  /// directory has no room, `io_failed`.
+  result<jwt_verdict> save(const std::string& key, const std::string& jwt, jwt_origin origin,
+                           const operator_trust& trust) override;
+  /// Applies a verified request, also to an account that is not there. False, and nothing changes,
+  /// if the stored JWT was issued after it. Errors: `unauthorized` if deleting is off, `io_failed`.
+  result<bool> remove(const std::string& key, jwt_version request, const operator_trust& trust);
   bool may_delete() const { return options_.allow_delete || is_cache(); }
 
   std::vector<std::string> keys() const;
+  /// The tombstones of accounts that have no JWT, by key; not verified.
+  std::map<std::string, std::string> tombstones() const;
   /// Differs when the contents differ, whatever their order: the XOR of all files' SHA-256.
   hash contents_hash();
 
@@ -58,23 +64,29 @@ private:
     std::list<std::string>::iterator place; // in used_
     int64_t expires_s = 0;                  // steady; 0: never
     std::optional<hash> contents;           // as far as known
+    std::vector<hash> replaced;             // by pushes of the same second as the stored JWT
   };
 
   explicit directory_source(config::resolver_options options) : options_(std::move(options)) {}
   bool is_cache() const { return options_.kind == config::resolver_kind::cache; }
   size_t limit() const;
   std::string path_of(const std::string& key) const;
+  std::string tombstone_of(const std::string& key) const;
   result<void> scan();
+  result<void> make_room_for(const std::string& key);
+  result<void> write_tombstone(const std::string& key, jwt_version request);
   void touch(const std::string& key);
   void forget(const std::string& key);
 
   const config::resolver_options options_;
   mutable std::mutex mutex_;
   std::map<std::string, entry> entries_;
+  std::set<std::string> deleted_; // keys with a tombstone
   std::list<std::string> used_; // least lately first
 };
 
-/// What the options ask for, preloaded accounts in it. Errors: what keeps a node from starting.
+/// What the options ask for; the caller stores preloads in a directory.
+/// Errors: what keeps a node from starting.
 result<std::shared_ptr<account_source>> make_account_source(
   const config::resolver_options& options);
 

@@ -67,7 +67,6 @@ result<authorization_response_claims> asked_login::read(std::string_view answer)
   if (answer.empty())
     return bad("auth callout violation: \"no reason supplied\" on account " + account);
   std::string opened;
-  bool sealed = false;
   if (!terms->xkey.empty() && !answer.starts_with(jwt_start)) {
     auto text = keys->sealing.open(answer, terms->xkey);
     if (!text)
@@ -75,7 +74,6 @@ result<authorization_response_claims> asked_login::read(std::string_view answer)
                  + text.error().context);
     opened = std::move(*text);
     answer = opened;
-    sealed = true;
   }
   auto claims = decode_authorization_response_jwt(answer);
   if (!claims) return claims.error();
@@ -85,9 +83,7 @@ result<authorization_response_claims> asked_login::read(std::string_view answer)
     return bad("auth callout violation: auth callout response is not for expected user");
   if (claims->data.audience != server_id)
     return bad("auth callout violation: auth callout response is not for server");
-  // Only the holder of the key could have sealed it.
-  if (!sealed)
-    if (auto signer = terms->check_signer(*claims); !signer) return signer.error();
+  if (auto signer = terms->check_signer(*claims); !signer) return signer.error();
   if (!claims->error.empty())
     return bad("auth callout service returned an error: " + claims->error);
   return claims;

@@ -44,7 +44,7 @@ struct callout_environment {
 class callout_terms {
 public:
   virtual ~callout_terms() = default;
-  /// Whether an answer that was not sealed is signed by whom it should be. Errors say why not.
+  /// Whether an answer is signed by whom it should be. Errors say why not.
   virtual result<void> check_signer(const authorization_response_claims& answer) const = 0;
   /// The rules of the user that the service described, or why there are none; may be deferred.
   virtual auth_decision place(user_claims user, const login_request& login) const = 0;

@@ -55,11 +55,13 @@ public:
   claims_answer remove(const std::string& token);
   /// An account's JWT, empty if it is not kept. Errors: `io_failed`.
   result<std::string> lookup(const std::string& key);
-  /// "key|jwt" for each kept account, or nothing if the asker's `contents` are the same.
+  /// "key|jwt" for each kept account and "-key|request" for each deleted one, or nothing if the
+  /// asker's `contents` are the same.
   std::vector<std::string> pack(std::string_view contents);
   /// The `contents` by which this server asks another for its pack.
   std::string contents_hash() const;
-  /// Treats each line of another server's pack as a push. Stops at the first one that fails.
+  /// Applies the lines of another server's pack that are valid and outrank what is kept. The error
+  /// names the first bad line and counts the others.
   result<void> merge(std::string_view pack);
   operator_accounts& accounts() const { return *accounts_; }
 
@@ -72,7 +74,14 @@ private:
     std::string words(std::string_view what) const;
   };
   place now() const;
-  claims_answer put(const place& here, const std::string& jwt, const std::string& key);
+  claims_answer offer(const std::string& jwt, const std::optional<std::string>& key, jwt_origin origin);
+  result<jwt_verdict> put(const place& here, jwt_version jwt, const std::string& key, jwt_origin origin);
+  /// A peer's request may have expired since it was applied there.
+  result<void> check_deletion(const generic_claims& request, expired_jwt expired) const;
+  /// False if the account's JWT was issued after the request.
+  result<bool> remove_one(directory_source& directory, const std::string& key, jwt_version request);
+  result<void> merge_line(std::string_view line);
+  result<void> merge_deletion(const std::string& key, const std::string& token);
 
   const std::shared_ptr<operator_accounts> accounts_;
   const std::function<void()> settle_;

@@ -136,7 +136,7 @@ result<int64_t> check_import_allowed(const claim_import& i, const result<config:
     return int64_t{0};
   }
   if (!offered->token_required) return int64_t{0};
-  return check_activation(i, importer.key(), exporter->claims, offered->revocations, now_s);
+  return check_activation(i, importer.key(), exporter->claims, offered->revocations, now_s, exporter->strict);
 }
 
 }  // namespace
@@ -146,13 +146,19 @@ const user_scope* operator_account::scope_of(std::string_view issuer) const {
   return it != claims.signing_keys.end() && it->second ? &*it->second : nullptr;
 }
 
+claim_faults account_faults(const account_claims& claims, int64_t now_s, expired_jwt expired) {
+  const bool at_its_end = expired == expired_jwt::accepted && claims.data.expires > 0;
+  return check_claims(claims, at_its_end ? std::min(now_s, claims.data.expires) : now_s);
+}
+
 result<operator_account_ptr> read_operator_account(std::string jwt, std::string_view key,
-                                                   const operator_trust& trust, int64_t now_s) {
+                                                   const operator_trust& trust, int64_t now_s,
+                                                   expired_jwt expired) {
   auto claims = decode_account_jwt(jwt);
   if (!claims) return claims.error();
   if (!trust.trusts(claims->data.issuer))
     return error{errc::unauthorized, "Account JWT not signed by trusted operator"};
-  if (const claim_faults faults = check_claims(*claims, now_s); !faults.empty())
+  if (const claim_faults faults = account_faults(*claims, now_s, expired); !faults.empty())
     return error{errc::unauthorized, "account validation failed: " + faults.front()};
   if (claims->data.subject != key)
     return error{errc::unauthorized, "the account's JWT is about another account"};

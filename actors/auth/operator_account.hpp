@@ -13,7 +13,7 @@
 
 #include "actors/auth/operator_trust.hpp"
 #include "config/options.hpp"
-#include "protocol/auth/claims.hpp"
+#include "protocol/auth/claims_check.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe {
@@ -21,7 +21,7 @@ namespace troupe {
 struct operator_account {
   account_claims claims;
   std::string jwt;
-  bool strict = false;  // does not sign users itself
+  bool strict = false;  // its operator demands signing keys
   std::optional<config::permissions> default_permissions;
   /// What the system account exports although its claims do not say so.
   std::vector<claim_export> implied_exports;
@@ -32,17 +32,20 @@ struct operator_account {
   bool expired(int64_t now_s) const {
     return claims.data.expires != 0 && claims.data.expires <= now_s;
   }
-  bool may_sign(std::string_view issuer) const {
-    return (!strict && issuer == key()) || claims.signing_keys.count(issuer) > 0;
-  }
+  bool may_sign(std::string_view issuer) const { return claims.may_sign(issuer, strict); }
   /// The scope of a signing key, nullptr if it has none.
   const user_scope* scope_of(std::string_view issuer) const;
 };
 using operator_account_ptr = std::shared_ptr<const operator_account>;
 
+enum class expired_jwt : uint8_t { refused, accepted };
+
 /// Verified, trusted, without fault, and about `key`. Errors name the reason, for the log.
 result<operator_account_ptr> read_operator_account(std::string jwt, std::string_view key,
-                                                   const operator_trust& trust, int64_t now_s);
+                                                   const operator_trust& trust, int64_t now_s,
+                                                   expired_jwt expired = expired_jwt::refused);
+/// The faults of the claims now, or at their end if they have expired and that is accepted.
+claim_faults account_faults(const account_claims& claims, int64_t now_s, expired_jwt expired);
 
 /// The system account before its token is pushed: its own key signs its users.
 operator_account_ptr provisional_system_account(const operator_trust& trust);

@@ -42,12 +42,43 @@ size_t operator_accounts::size() const {
   return accounts_.size();
 }
 
-void operator_accounts::put(operator_account_ptr account) {
+result<void> operator_accounts::check_issuer(std::string_view issuer) const {
+  constexpr int64_t log_interval_s = 60;
+  const auto trusted = trust();
+  if (!trusted->trusts(issuer)) return error{errc::unauthorized, "Account JWT not signed by trusted operator"};
+  const int64_t now = env_.now_s();
+  std::string fault = trusted->time_fault(issuer, now);
+  if (fault.empty()) return {};
+  fault += "; reload a renewed operator JWT to recover";
+  int64_t last = expiry_logged_at_s_;
+  if (now - last >= log_interval_s && expiry_logged_at_s_.compare_exchange_strong(last, now))
+    env_.log_warning("Logins and account updates fail: " + fault);
+  return error{errc::unauthorized, std::move(fault)};
+}
+
+std::optional<int64_t> operator_accounts::issued_at(const std::string& key) const {
   std::lock_guard lock(mutex_);
-  forget_imports(account->key());
-  for (const claim_import& i : account->claims.imports) importers_[i.account].insert(account->key());
-  operator_account_ptr& place = accounts_[account->key()].account;
-  place = std::move(account);
+  auto it = accounts_.find(key);
+  if (it == accounts_.end() || !trust_->trusts(it->second.account->claims.data.issuer)) return {};
+  return it->second.account->claims.data.issued_at;
+}
+
+uint64_t& operator_accounts::changes_of(const std::string& key) {
+  return changes_[std::hash<std::string>{}(key) % changes_.size()];
+}
+
+result<void> operator_accounts::put(operator_account_ptr account) {
+  const std::string key = account->key();
+  if (auto it = accounts_.find(key); it != accounts_.end()) {
+    const claims_data& held = it->second.account->claims.data;
+    if (held.issued_at > account->claims.data.issued_at && trust_->trusts(held.issuer))
+      return error{errc::unauthorized, std::string(jwt_older_text)};
+  }
+  if (key == trust_->system_account && !account->jwt.empty()) had_system_jwt_ = true;
+  forget_imports(key);
+  for (const claim_import& i : account->claims.imports) importers_[i.account].insert(key);
+  accounts_[key].account = std::move(account);
+  return {};
 }
 
 /// Under the lock.
@@ -78,36 +109,53 @@ result<std::string> operator_accounts::fetch_jwt(account_source& from, const std
   if (jwt || jwt.error().code != errc::not_found || !ask_peers) return jwt;
   jwt = ask_peers(key);
   if (!jwt) return jwt;
-  if (const auto valid = read_operator_account(*jwt, key, *trust(), env_.now_s()); !valid)
-    return valid.error();
-  const auto saved = from.save(key, *jwt);
+  if (const auto valid = read(*jwt, key, expired_jwt::refused); !valid) return valid.error();
+  const auto saved = from.save(key, *jwt, jwt_origin::peer, *trust());
   if (!saved) return saved.error();
-  return *saved ? jwt : from.fetch(key);  // a newer one was pushed meanwhile
+  if (*saved == jwt_verdict::deleted) return error{errc::not_found, std::string(jwt_deleted_text)};
+  return *saved == jwt_verdict::taken ? jwt : from.fetch(key);  // another was pushed meanwhile
 }
 
-/// Verified claims, at hand or from the source; not announced.
-result<operator_account_ptr> operator_accounts::load(const std::string& key) {
-  if (auto known = at_hand(key)) return known;
-  if (!is_public_nkey(key, nkey_role::account))
-    return error{errc::malformed, "will only fetch valid account keys"};
+result<operator_account_ptr> operator_accounts::read(std::string jwt, const std::string& key,
+                                                     expired_jwt expired) const {
+  auto account = read_operator_account(std::move(jwt), key, *trust(), env_.now_s(), expired);
+  if (!account) return account;
+  if (auto valid = check_issuer((*account)->claims.data.issuer); !valid) return valid.error();
+  return account;
+}
+
+result<operator_account_ptr> operator_accounts::read_from_source(const std::string& key) {
   const auto from = source();
   const auto trusted = trust();
   auto jwt = fetch_jwt(*from, key);
   if (!jwt && from->may_wait()) env_.log_warning("Account fetch failed: " + jwt.error().context);
-  auto account = jwt ? read_operator_account(std::move(*jwt), key, *trusted, env_.now_s())
+  auto account = jwt ? read(std::move(*jwt), key, expired_jwt::refused)
                      : result<operator_account_ptr>(jwt.error());
-  if (!account && key == trusted->system_account && from->may_begin_empty() && !was_loaded(key)) {
-    env_.log_warning("System account " + key + " is not in the resolver (" + account.error().context
-                     + "): until it is pushed, users signed by its own key may log in");
-    account = provisional_system_account(*trusted);
-  }
-  if (account) put(*account);
-  return account;
+  if (account || key != trusted->system_account || !from->may_begin_empty() || had_system_jwt_) return account;
+  env_.log_warning("System account " + key + " is not in the resolver (" + account.error().context
+                   + "): until it is pushed, users signed by its own key may log in");
+  return provisional_system_account(*trusted);
 }
 
-bool operator_accounts::was_loaded(const std::string& key) const {
-  std::lock_guard lock(mutex_);
-  return accounts_.contains(key);
+/// Verified claims, at hand or from the source; not announced. A push, deletion or reload during
+/// the fetch may have outdated its result, which is then fetched again.
+result<operator_account_ptr> operator_accounts::load(const std::string& key) {
+  constexpr int most_attempts = 8;
+  if (!is_public_nkey(key, nkey_role::account))
+    return error{errc::malformed, "will only fetch valid account keys"};
+  for (int attempt = 0; attempt < most_attempts; ++attempt) {
+    std::unique_lock lock(mutex_);
+    const uint64_t changes = changes_of(key);
+    lock.unlock();
+    if (auto known = at_hand(key)) return known;
+    auto account = read_from_source(key);
+    if (!account) return account;
+    lock.lock();
+    if (changes != changes_of(key)) continue;
+    if (auto kept = put(*account); !kept) return kept.error();
+    return account;
+  }
+  return error{errc::unavailable, "the account keeps changing while it is fetched"};
 }
 
 result<operator_account_ptr> operator_accounts::fetch(const std::string& key) {
@@ -159,17 +207,17 @@ void operator_accounts::stop() {
 }
 
 result<bool> operator_accounts::update(const std::string& key, std::string jwt) {
-  operator_account_ptr before;
-  {
-    std::lock_guard lock(mutex_);
-    auto it = accounts_.find(key);
-    if (it == accounts_.end()) return false;
-    before = it->second.account;
-  }
-  if (before->jwt == jwt) return false;
-  auto account = read_operator_account(std::move(jwt), key, *trust(), env_.now_s());
+  std::unique_lock lock(mutex_);
+  ++changes_of(key);
+  if (auto it = accounts_.find(key); it == accounts_.end() || it->second.account->jwt == jwt) return false;
+  lock.unlock();
+  auto account = read(std::move(jwt), key, expired_jwt::accepted);
   if (!account) return account.error();
-  put(*account);
+  lock.lock();
+  ++changes_of(key);
+  if (!accounts_.contains(key)) return false;
+  if (auto kept = put(*account); !kept) return kept.error();
+  lock.unlock();
   announce(*account);
   env_.on_changed(key);
   return true;
@@ -178,31 +226,66 @@ result<bool> operator_accounts::update(const std::string& key, std::string jwt) 
 void operator_accounts::remove(const std::string& key) {
   {
     std::lock_guard lock(mutex_);
+    ++changes_of(key);
     forget_imports(key);
     if (accounts_.erase(key) == 0) return;
   }
+  for (const operator_account_ptr& importer : importers_of({key})) hand_on(importer, [](const std::string&) {});
   env_.on_changed(key);
 }
 
 void operator_accounts::replace(operator_trust trust, std::shared_ptr<account_source> source,
                                 bool look_again) {
   std::vector<std::string> known;
+  std::shared_ptr<account_source> before;
   {
     std::lock_guard lock(mutex_);
     trust_ = std::make_shared<const operator_trust>(std::move(trust));
+    for (uint64_t& count : changes_) ++count;
     if (!source) return;
     std::erase_if(earlier_, [](const auto& one) { return one.expired(); });
-    earlier_.push_back(std::exchange(source_, source));
+    before = std::exchange(source_, source);
+    earlier_.push_back(before);
     if (!look_again) return;
     for (const auto& [key, account] : accounts_) known.push_back(key);
   }
-  for (const std::string& key : known) {
-    auto jwt = source->fetch(key);
-    if (!jwt) {
-      remove(key);
-    } else if (auto done = update(key, std::move(*jwt)); !done) {
-      env_.log_warning("Account " + key + ": " + done.error().context);
+  for (const std::string& key : known) look_again_at(key, *before, *source);
+}
+
+void operator_accounts::look_again_at(const std::string& key, account_source& before, account_source& now) {
+  auto jwt = now.fetch(key);
+  if (!jwt) return remove(key);
+  // An entry that did not change must not undo a push of the same second.
+  if (!before.may_wait() && !before.may_begin_empty() && issued_at(key))
+    if (const auto old = before.fetch(key); old && *old == *jwt) return;
+  if (auto done = update(key, std::move(*jwt)); !done)
+    env_.log_warning("Account " + key + ": " + done.error().context);
+}
+
+void operator_accounts::apply_trust() {
+  std::vector<std::string> untrusted;
+  std::vector<operator_account_ptr> changed;
+  {
+    std::lock_guard lock(mutex_);
+    for (auto& [key, e] : accounts_) {
+      const std::string& issuer = e.account->claims.data.issuer;
+      if (!trust_->trusts(issuer)) {
+        untrusted.push_back(key);
+      } else if (!e.account->jwt.empty() && e.account->strict != trust_->strict(issuer)) {
+        auto account = std::make_shared<operator_account>(*e.account);
+        account->strict = !account->strict;
+        changed.push_back(e.account = std::move(account));
+      }
     }
+  }
+  for (const std::string& key : untrusted) {
+    env_.log_warning("Account " + key + " is closed: the operator no longer lists the key that signed it. "
+                     "Sign its JWT with a current key");
+    remove(key);
+  }
+  for (const operator_account_ptr& account : changed) {
+    announce(account);
+    env_.on_changed(account->key());
   }
 }
 

@@ -9,17 +9,20 @@
 // Thread: any. `fetch` and `update` may block on a source; they belong on a thread that may wait.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "actors/auth/claims_order.hpp"
 #include "actors/auth/operator_account.hpp"
 #include "actors/fetch/wait_pool.hpp"
 #include "protocol/auth/user_limits.hpp"
@@ -36,8 +39,11 @@ public:
   virtual bool may_wait() const { return false; }
   /// Whether accounts are pushed to it, so that the system account may come by its own users.
   virtual bool may_begin_empty() const { return false; }
-  /// Stores a verified JWT that another server had. Only for sources that may begin empty.
-  virtual result<bool> save(const std::string&, const std::string&) { return false; }
+  /// Stores a verified JWT unless what is stored outranks it. Only for sources that may begin empty.
+  virtual result<jwt_verdict> save(const std::string& /*key*/, const std::string& /*jwt*/, jwt_origin,
+                                   const operator_trust&) {
+    return jwt_verdict::same;
+  }
   /// The node stops: what is under way ends soon. Any thread.
   virtual void stop() {}
 };
@@ -62,8 +68,15 @@ public:
 
   /// What is trusted now; a reload puts another in its place.
   std::shared_ptr<const operator_trust> trust() const;
+  std::shared_ptr<account_source> source() const;
   const operator_environment& environment() const { return env_; }
 
+  /// Whether the key is trusted and its operator valid now. Logs an invalid operator once a minute.
+  result<void> check_issuer(std::string_view issuer) const;
+
+  /// The `iat` of the account at hand, even if it has expired; nothing if none is, or its issuer is
+  /// no longer trusted.
+  std::optional<int64_t> issued_at(const std::string& key) const;
   /// What is at hand and was handed on; nullptr if it is not, or expired.
   operator_account_ptr find(std::string_view key) const;
   /// From the source if it is not at hand.
@@ -80,10 +93,10 @@ public:
   void fetch_later(const std::string& key, fetched then);
   /// Before what `then` functions need is gone. Returns within a fraction of a second.
   void stop();
-  /// A newer JWT of an account. True if it is now in force: an account that nobody asked for is not
-  /// kept.
+  /// Another JWT of an account; an expired one ends its sessions. True if it is now in force: an
+  /// account that nobody asked for is not kept. Errors: it is invalid, or older than the one at hand.
   result<bool> update(const std::string& key, std::string jwt);
-  /// The account is no more.
+  /// Ends the sessions of the account, and what others import from it.
   void remove(const std::string& key);
   /// Takes away what was imported by activations that have ended. When the next one ends, in seconds
   /// of the wall clock; INT64_MAX: none does. Does not wait for a source.
@@ -91,6 +104,9 @@ public:
   /// What a reload says; without a source that stays as it is. `look_again`: each account at hand is
   /// asked for in the new source, and removed when it has gone.
   void replace(operator_trust trust, std::shared_ptr<account_source> source, bool look_again);
+  /// Call after `replace`, once the accounts that were signed anew are updated: removes those of
+  /// keys that are no longer trusted, and applies the operators' strict signing key usage.
+  void apply_trust();
   size_t size() const;
   /// Logins refused because their accounts are not pinned.
   void count_unpinned() { unpinned_.fetch_add(1, std::memory_order_relaxed); }
@@ -105,13 +121,17 @@ private:
 
   /// Whether handed on or not.
   operator_account_ptr at_hand(std::string_view key) const;
-  /// Also if it has expired since.
-  bool was_loaded(const std::string& key) const;
+  result<operator_account_ptr> read(std::string jwt, const std::string& key, expired_jwt expired) const;
   result<operator_account_ptr> load(const std::string& key);
+  result<operator_account_ptr> read_from_source(const std::string& key);
   /// Empty where this source does not ask other servers.
   peer_lookup peer_lookup_for(const account_source& source) const;
   result<std::string> fetch_jwt(account_source& from, const std::string& key);
-  void put(operator_account_ptr account);
+  /// Under the lock. Errors: it is older than the one at hand.
+  result<void> put(operator_account_ptr account);
+  /// Under the lock. Counts the updates and removals of this account, and of some others.
+  uint64_t& changes_of(const std::string& key);
+  void look_again_at(const std::string& key, account_source& before, account_source& now);
   void forget_imports(const std::string& key);
   /// `bring` is asked for each account that it imports from, and may fetch it.
   void hand_on(const operator_account_ptr& account, const std::function<void(const std::string& key)>& bring);
@@ -123,15 +143,16 @@ private:
 
   static constexpr size_t loaded_max = 4096;  // accounts, because of one
 
-  std::shared_ptr<account_source> source() const;
-
   const operator_environment env_;
   std::atomic<uint64_t> unpinned_{0};
+  mutable std::atomic<int64_t> expiry_logged_at_s_{0};
+  std::atomic<bool> had_system_jwt_{false};  // then no provisional account stands in for it
   std::mutex handing_on_;  // taken before mutex_
   mutable std::mutex mutex_;
   std::shared_ptr<const operator_trust> trust_;
   std::shared_ptr<account_source> source_;
   peer_lookup peer_lookup_;
+  std::array<uint64_t, 256> changes_{};
   std::vector<std::weak_ptr<account_source>> earlier_;  // somebody may still wait for them
   std::map<std::string, entry, std::less<>> accounts_;
   std::map<std::string, std::set<std::string>> importers_;  // of accounts at hand, by whom they import from

@@ -22,13 +22,12 @@ struct user_login {
 };
 
 /// What an account says about a user: signed by whom, with what template.
-result<void> apply_account(const operator_trust& trust, const operator_account& account,
-                           user_claims& user, int64_t now_s) {
+result<void> apply_account(const operator_account& account, user_claims& user, int64_t now_s) {
   const auto refuse = [](std::string why) { return error{errc::unauthorized, std::move(why)}; };
-  if (!trust.trusts(account.claims.data.issuer))
-    return refuse("Account JWT not signed by trusted operator");
   if (!account.may_sign(user.data.issuer))
-    return refuse("User JWT issuer " + go_quote(user.data.issuer) + " is not known");
+    return refuse("User JWT issuer " + go_quote(user.data.issuer) + " is not known"
+                  + (user.data.issuer == account.key()
+                       ? ": under strict_signing_key_usage, sign the user with a signing key" : ""));
   if (const user_scope* scope = account.scope_of(user.data.issuer)) {
     if (!states_nothing(user.limits))
       return refuse("User JWT is not valid: scoped users require no permissions or limits set");
@@ -40,6 +39,13 @@ result<void> apply_account(const operator_trust& trust, const operator_account& 
   if (user.limits.bearer && account.claims.limits.disallow_bearer)
     return refuse("Account does not allow bearer tokens");
   return {};
+}
+
+/// A login needs a valid operator as well; an open session outlasts the operator's expiry.
+result<void> apply_account_at_login(const operator_accounts& accounts, const operator_account& account,
+                                    user_claims& user) {
+  if (auto trusted = accounts.check_issuer(account.claims.data.issuer); !trusted) return trusted;
+  return apply_account(account, user, accounts.environment().now_s());
 }
 
 std::shared_ptr<user_rules> make_rules(operator_account_ptr account, const user_claims& c,
@@ -92,8 +98,14 @@ public:
     if (!answer.issuer_account.empty() && answer.issuer_account != account)
       return refuse("auth callout response issuer account " + go_quote(answer.issuer_account)
                     + " is not the callout account");
-    if (!asked_->may_sign(answer.data.issuer))
-      return refuse("auth callout signing key is unknown");
+    const operator_account_ptr now = accounts_->find(account);
+    if (!now || now->claims.signing_keys != asked_->claims.signing_keys
+        || now->may_sign(account) != asked_->may_sign(account))
+      return refuse("the signers of the auth callout account changed during the login");
+    const std::string& signer = answer.data.issuer;
+    if (signer != account && !now->may_sign(signer)) return refuse("auth callout signing key is unknown");
+    if (!now->claims.may_sign_unscoped(signer, now->strict))
+      return refuse("auth callout signing key is unknown: sign the response with an unscoped signing key");
     return {};
   }
 
@@ -126,7 +138,7 @@ private:
                                 user_claims user, const login_request& login) {
     const operator_account& target = *its_account;
     const operator_environment& env = accounts.environment();
-    if (auto fine = apply_account(*accounts.trust(), target, user, env.now_s()); !fine)
+    if (auto fine = apply_account_at_login(accounts, target, user); !fine)
       return auth_decision::refuse(fine.error().context);
     if (user.limits.proxy_required && login.proxy_key.empty()) return refuse_for_proxy({});
     if (is_revoked(target.claims.revocations, user.data.subject, user.data.issued_at))
@@ -197,7 +209,7 @@ public:
     if (!account || !check_claims(*claims, now_s(), zones()).empty()) return nullptr;
     if (scope_changed(user, *account)) return nullptr;
     if (!trust()->admits(claims->account())) return nullptr;
-    if (auto fine = apply_account(*trust(), *account, *claims, now_s()); !fine) return nullptr;
+    if (auto fine = apply_account(*account, *claims, now_s()); !fine) return nullptr;
     if (is_revoked(account->claims.revocations, claims->data.subject, claims->data.issued_at))
       return nullptr;
     auto now = make_rules(account, *claims, user.jwt, user.expires_at_s);
@@ -242,7 +254,7 @@ private:
   user_rules_ptr renewed_callout(const user_rules& user) const {
     const auto account = accounts_->find(user.account);
     if (!account) return nullptr;
-    if (!user.issuer_key.empty() && !account->may_sign(user.issuer_key)) return nullptr;
+    if (!account->may_sign(user.issuer_key.empty() ? user.account : user.issuer_key)) return nullptr;
     if (scope_changed(user, *account)) return nullptr;
     if (is_revoked_now(user, *account)) return nullptr;
     const callout_part part =
@@ -278,7 +290,7 @@ private:
     const auto refuse = [&](std::string why) {
       return auth_decision::refuse(std::move(why), c.data.subject);
     };
-    if (auto fine = apply_account(*trust(), account, c, now_s()); !fine) return refuse(fine.error().context);
+    if (auto fine = apply_account_at_login(*accounts_, account, c); !fine) return refuse(fine.error().context);
     if (c.limits.proxy_required && q.proxy_key.empty()) return refuse_for_proxy(c.data.subject);
     if (!connection_type_allowed(c.limits.allowed_connection_types, q.connection_type))
       return refuse("Connection type not allowed");

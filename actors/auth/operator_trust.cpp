@@ -1,6 +1,7 @@
 #include "actors/auth/operator_trust.hpp"
 
 #include "protocol/auth/jwt.hpp"
+#include "protocol/auth/operator_validity.hpp"
 
 namespace troupe {
 
@@ -11,13 +12,12 @@ result<operator_trust> operator_trust::make(const config::operator_options& opti
   for (const std::string& token : options.jwts) {
     const auto claims = decode_operator_jwt(token);
     if (!claims) return claims.error();
-    if (t.operator_key.empty()) {
-      t.operator_key = claims->data.subject;
-      t.strict_operator = claims->strict_signing_key_usage;
+    if (claims->strict_signing_key_usage) t.strict_operators.insert(claims->data.subject);
+    for (const std::string& key : claims->trusted_keys()) {
+      t.keys.insert(key);
+      t.operators.emplace(key, claims->data);
+      if (claims->strict_signing_key_usage) t.strict_keys.insert(key);
     }
-    for (std::string& key : claims->trusted_keys()) t.keys.insert(std::move(key));
-    if (claims->strict_signing_key_usage)
-      t.strict_keys.insert(claims->signing_keys.begin(), claims->signing_keys.end());
   }
   t.pinned.insert(options.pinned_accounts.begin(), options.pinned_accounts.end());
   // The operator's own account can always connect.
@@ -25,6 +25,15 @@ result<operator_trust> operator_trust::make(const config::operator_options& opti
   t.system_account = system_account;
   t.default_sentinel = options.default_sentinel;
   return t;
+}
+
+std::string operator_trust::time_fault(std::string_view issuer, int64_t now_s) const {
+  std::string fault;
+  for (auto [it, end] = operators.equal_range(issuer); it != end; ++it) {
+    fault = operator_time_fault(it->second, now_s);
+    if (fault.empty()) break;
+  }
+  return fault;
 }
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 // Pure and immutable. Thread: any.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@ struct operator_trust {
                                      const std::string& system_account);
 
   bool trusts(std::string_view issuer) const { return keys.count(issuer) > 0; }
+  /// Why no operator of this trusted key is valid now; empty if one is.
+  std::string time_fault(std::string_view issuer, int64_t now_s) const;
   /// Whether the account issued by this key must name its signing keys, instead of signing users
   /// itself.
   bool strict(std::string_view issuer) const { return strict_keys.count(issuer) > 0; }
@@ -27,10 +30,10 @@ struct operator_trust {
     return pinned.empty() || pinned.count(account) > 0;
   }
 
-  std::string operator_key;  // of the first operator
-  bool strict_operator = false;
   std::set<std::string, std::less<>> keys;
   std::set<std::string, std::less<>> strict_keys;
+  std::set<std::string, std::less<>> strict_operators;  // their identity keys
+  std::multimap<std::string, claims_data, std::less<>> operators;  // by each of their trusted keys
   std::set<std::string, std::less<>> pinned;  // accounts that may log in; empty: all
   std::string system_account;
   std::string default_sentinel;

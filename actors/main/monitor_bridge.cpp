@@ -10,6 +10,7 @@
 #include "actors/session/node_context.hpp"
 #include "actors/system/system_service.hpp"
 #include "config/version.hpp"
+#include "protocol/auth/operator_validity.hpp"
 
 namespace troupe {
 
@@ -244,6 +245,7 @@ void monitor_bridge::note_certificates(const config::server_options& options) {
 http::process_facts monitor_bridge::process() {
   const auto streams = node_.streams({});
   http::process_facts facts = survey_process(streams && *streams ? (*streams)->directory : "");
+  facts.operators = decode_operator_jwts(node_.context().policy()->options->operators.jwts);
   std::lock_guard lock(mutex_);
   facts.certificates = certificates_;
   return facts;

@@ -12,12 +12,42 @@
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
+#include "protocol/auth/jwt.hpp"
 
 namespace troupe {
 
 namespace {
 
 constexpr int64_t longest_look_s = 60;
+
+/// Offers the preloaded JWTs to the directory, and puts in force those that it takes. An entry
+/// that differs from `running`, the preloads before a reload, counts as a push.
+result<void> store_preloads(directory_source& directory, operator_accounts& accounts,
+                            const std::map<std::string, std::string>& preloads,
+                            const std::map<std::string, std::string>& running) {
+  const auto trust = accounts.trust();
+  result<void> outcome;
+  for (const auto& [key, jwt] : preloads) {
+    if (const auto claims = decode_account_jwt(jwt); claims && !trust->trusts(claims->data.issuer)) {
+      log::warn("Skipping preloaded account [{}]: issuer {} is not trusted; sign its JWT with a key of the operator",
+                key, claims->data.issuer);
+      continue;
+    }
+    const auto before = running.find(key);
+    const bool edited = before != running.end() && before->second != jwt;
+    const auto saved = directory.save(key, jwt, edited ? jwt_origin::push : jwt_origin::preload, *trust);
+    if (!saved) {
+      outcome = error{saved.error().code, "preload account error for \"" + key + "\": " + saved.error().context};
+    } else if (*saved == jwt_verdict::deleted) {
+      log::warn("Skipping preloaded account [{}]: {}, or removed from resolver_preload", key, jwt_deleted_text);
+    } else if (*saved == jwt_verdict::older) {
+      log::info("Skipping preloaded account [{}]: the resolver holds a later JWT", key);
+    } else if (const auto updated = accounts.update(key, jwt); !updated) {
+      log::warn("Account {}: {}", key, updated.error().context);
+    }
+  }
+  return outcome;
+}
 
 } // namespace
 
@@ -128,6 +158,9 @@ result<operator_parts> make_operator_accounts(
   parts.accounts =
     std::make_shared<operator_accounts>(std::move(*trust), std::move(*source), std::move(env));
   parts.activations->open(parts.accounts);
+  if (directory)
+    if (auto stored = store_preloads(*directory, *parts.accounts, options.operators.resolver.preload, {}); !stored)
+      return stored.error();
   const bool is_cache = options.operators.resolver.kind == config::resolver_kind::cache;
   parts.claims = std::make_shared<claims_requests>(parts.accounts, std::move(directory), is_cache,
                                                    [renewal] { renewal->wait(); });
@@ -149,10 +182,15 @@ result<std::function<void()>> prepare_operator_reload(
   }
   // What others keep is asked for when it is needed: accounts at hand stay, as in the NATS server.
   const bool look_again = resolver.kind == config::resolver_kind::memory;
-  return std::function<void()>([=, trust = std::move(*trust)] {
-    if (auto directory = std::dynamic_pointer_cast<directory_source>(source))
-      running.claims->keep_in(std::move(directory), resolver.kind == config::resolver_kind::cache);
+  return std::function<void()>([=, trust = std::move(*trust), preloaded = before.operators.resolver.preload] {
+    if (auto opened = std::dynamic_pointer_cast<directory_source>(source))
+      running.claims->keep_in(std::move(opened), resolver.kind == config::resolver_kind::cache);
     running.accounts->replace(trust, source, look_again);
+    // Also in the same directory: a new signing key may make a preload trusted.
+    if (auto directory = std::dynamic_pointer_cast<directory_source>(running.accounts->source()))
+      if (auto stored = store_preloads(*directory, *running.accounts, resolver.preload, preloaded); !stored)
+        log::error("{}", stored.error().context);
+    running.accounts->apply_trust();
   });
 }
 

@@ -44,7 +44,8 @@ public:
     // First, since `validate` would advise adding an operator, which no reload can do either.
     if (!before->options->operators.enabled() && !loaded.options.operators.enabled())
       if (auto stays = check_resolver_stays(*before->options, loaded.options); !stays) return stays.error().context;
-    if (auto valid = config::validate(loaded.options); !valid) return valid.error().context;
+    if (auto valid = config::validate(loaded.options, before->options.get()); !valid)
+      return valid.error().context;
     auto plan = plan_reload(*before->options, std::move(loaded.options));
     if (!plan) return plan.error().context;
     for (auto list : {&loaded.warnings, &loaded.notices})

@@ -8,6 +8,7 @@
 
 #include "config/duration.hpp"
 #include "config/load.hpp"
+#include "config/operator_checks.hpp"
 #include "config/option_table.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -33,7 +34,6 @@ std::string field_name(std::string_view option) {
     {"http_port", "HTTPPort"},
     {"https_port", "HTTPSPort"},
     {"http_base_path", "HTTPBasePath"},
-    {"operator", "TrustedOperators"},
     {"resolver_pinned_accounts", "resolverPinnedAccounts"},
   };
   for (auto& [name, field] : irregular)
@@ -185,6 +185,7 @@ void add_lines(const option_row& row, const server_options& before, const server
     {"leafnodes", "Reloaded: leafnodes"},
     {"jetstream", "Reloaded: JetStream"},
     {"default_js_domain", "Reloaded: default_js_domain"},
+    {"operator", "Reloaded: operator"},
     {"resolver", "Reloaded: resolver"},
     {"resolver_preload", "Reloaded: resolver_preload"},
     {"resolver_tls", "Reloaded: resolver_tls"},
@@ -278,6 +279,7 @@ result<void> check_special(const option_row& row, const server_options& before,
   if (name == "cluster") return check_link_port("cluster", before.cluster, after.cluster);
   if (name == "gateway") return check_link_port("gateway", before.gateway, after.gateway);
   if (name == "leafnodes") return check_link_port("leafnode", before.leafnodes, after.leafnodes);
+  if (name == "operator") return config::check_operator_reload(before.operators, after.operators);
   if (name == "resolver")
     if (auto good = check_resolver_stays(before, after); !good) return good;
   if (name == "client_advertise" && !after.client_advertise.empty())

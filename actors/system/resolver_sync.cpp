@@ -37,13 +37,14 @@ void resolver_sync::open() {
   client_.direct->subscribe(system_, inbox_, {}, [this](const auto& m) { on_pack(m); });
   client_.direct->subscribe(system_, inbox_ + ".*", {},
                             [this](const auto& m) { on_lookup_reply(m); });
-  claims_->accounts().ask_peers_by(
-      [weak = weak_from_this()](const std::string& key) -> result<std::string> {
-        const auto self = weak.lock();
-        if (self && !self->closed_) return self->look_up(key);
-        return error{errc::unavailable, "fetching jwt failed due to shutdown"};
-      });
   routing::run_on(client_.handle, [self = shared_from_this()](routing::internal_client& c) {
+    // Only now that the reactor runs: the start reads stored accounts without waiting for it.
+    self->claims_->accounts().ask_peers_by(
+        [weak = self->weak_from_this()](const std::string& key) -> result<std::string> {
+          const auto sync = weak.lock();
+          if (sync && !sync->closed_) return sync->look_up(key);
+          return error{errc::unavailable, "fetching jwt failed due to shutdown"};
+        });
     self->synced_at_ = c.place().now();
     timer_fired(self.get(), c.place().now());
   });
@@ -81,12 +82,14 @@ result<std::string> resolver_sync::look_up(const std::string& key) {
 void resolver_sync::send_lookup(uint64_t number, const std::string& key, lookup pending) {
   const std::string subject = "$SYS.REQ.ACCOUNT." + key + ".CLAIMS.LOOKUP";
   reactor& home = client_.direct->place();
-  pending.awaited = system_->shard(home.index()).count_servers(subject); // each replies once
-  if (pending.awaited == 0 || closed_) return pending.jwt->set_value({});
-  lookups_.emplace(number, std::move(pending));
+  if (closed_) return pending.jwt->set_value({});
+  // Each server replies once. Where none listens, a client may.
+  pending.awaited = std::max(system_->shard(home.index()).count_servers(subject), 1);
   const std::string reply = inbox_ + '.' + std::to_string(number);
-  client_.direct->publish(*system_,
-                          {.subject = subject, .reply = reply, .headers = {}, .body = {}});
+  if (client_.direct->publish(*system_,
+                              {.subject = subject, .reply = reply, .headers = {}, .body = {}}))
+    lookups_.emplace(number, std::move(pending));
+  else pending.jwt->set_value({});
 }
 
 void resolver_sync::on_lookup_reply(const routing::internal_message& m) {

@@ -1,8 +1,8 @@
 // Connects a resolver of type full or cache to those of the other servers, over the system account.
 //
-// A resolver that lacks an account looks it up at the others. A full one also sends the hash of its
-// directory to one other server, each `interval` and whenever a server joins, and merges the JWTs
-// that come back. Every JWT passes the checks of a push before it is stored.
+// A resolver that lacks an account looks it up at the others, or at a client that answers. A full
+// one also sends the hash of its directory to one other server, each `interval` and whenever a
+// server joins, and merges the JWTs and deletions that come back. Each is verified first.
 //
 // Belongs to the system service and runs on the reactor of its internal client, except where noted.
 #pragma once

@@ -164,12 +164,13 @@ constexpr std::array<field, 11> jsz_fields{{{"account", text},
                                             {"limit", integer},
                                             {"raft", flag},
                                             {"stream_leader_only", flag}}};
-constexpr std::array<field, 9> healthz_fields{
+constexpr std::array<field, 10> healthz_fields{
   {{"js-enabled", flag},
    {"js-enabled-only", flag},
    {"js-server-only", flag},
    {"js-meta-only", flag},
    {"leaf-remotes-connected", flag},
+   {"operators-valid", flag},
    {"account", text},
    {"stream", text},
    {"consumer", text},

@@ -82,14 +82,24 @@ void system_service::subscribe(routing::internal_client& c) {
   for (const std::string& filter : system_filters(parts_.server_id)) c.subscribe(account_, filter, {}, ask);
   if (is_clustered()) peers_.open(c, account_, hubs_);
   if (!parts_.claims) return;
-  for (const std::string& filter : claims_filters(parts_.claims->keeps())) {
-    const bool pack = parse_system_subject(filter, {}).call == system_call::claims_pack;
-    if (pack && !parts_.claims->is_full()) continue;
-    c.subscribe(account_, filter, pack ? claims_pack_queue : std::string_view(), ask);
-  }
-  if (!is_clustered() || !parts_.claims->keeps()) return;
+  subscribe_claims(c, false);
+  subscribe_claims(c, true);
+  if (!parts_.claims->keeps()) return;
   resolver_ = std::make_shared<resolver_sync>(parts_.claims, parts_.context, client_, account_);
   resolver_->open();
+}
+
+/// Only a full resolver listens for lookups and packs, since askers count on each listener's
+/// answer. A reload can make a cache a full resolver.
+void system_service::subscribe_claims(routing::internal_client& c, bool of_full_resolver) {
+  if (of_full_resolver && (!parts_.claims->is_full() || std::exchange(serves_lookups_, true))) return;
+  for (const std::string& filter : claims_filters(parts_.claims->keeps())) {
+    const system_call call = parse_system_subject(filter, {}).call;
+    const bool pack = call == system_call::claims_pack;
+    if ((pack || call == system_call::claims_lookup) == of_full_resolver)
+      c.subscribe(account_, filter, pack ? claims_pack_queue : std::string_view(),
+                  [this](const routing::internal_message& m) { on_request(m); });
+  }
 }
 
 void system_service::end_client() {
@@ -331,6 +341,7 @@ void system_service::on_tick(nanos now) {
       }
   }
   peers_.sweep(now);
+  if (parts_.claims) subscribe_claims(*client_.direct, true);
   for (const std::string& name : due)
     if (routing::account_ptr account = parts_.context->accounts->find(name)) tell_account(*account);
   parts_.home->timers().arm(tick_timer_, now + tick_every);

@@ -157,6 +157,7 @@ private:
   void tell_account(routing::account& account);
 
   void subscribe(routing::internal_client& c);
+  void subscribe_claims(routing::internal_client& c, bool of_full_resolver);
   // On reactor 0.
   void on_request(const routing::internal_message& m);
   void on_new_server();
@@ -197,7 +198,8 @@ private:
   std::atomic<uint64_t> seq_{0};
   std::atomic<bool> silent_{false};
   peer_watch peers_;
-  std::shared_ptr<resolver_sync> resolver_;  // in a cluster, with a resolver of type full or cache
+  std::shared_ptr<resolver_sync> resolver_;  // with a resolver of type full or cache
+  bool serves_lookups_ = false;
 
   std::mutex jobs_mutex_;  // of what follows
   std::deque<std::function<void()>> jobs_;

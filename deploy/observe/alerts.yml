@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A certificate has expired"
           runbook_url: docs/troubleshooting.md#certificate_expired
+      - alert: TroupeOperatorExpired
+        expr: troupe_problems{kind="operator_expired"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: An operator JWT has expired"
+          runbook_url: docs/troubleshooting.md#operator_expired
       - alert: TroupeStorageFull
         expr: troupe_problems{kind="storage_full"} > 0
         for: 1m
@@ -115,6 +122,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A certificate expires within 14 days"
           runbook_url: docs/troubleshooting.md#certificate_expiring
+      - alert: TroupeOperatorExpiring
+        expr: troupe_problems{kind="operator_expiring"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: An operator JWT expires within 14 days"
+          runbook_url: docs/troubleshooting.md#operator_expiring
       - alert: TroupeStorageLow
         expr: troupe_problems{kind="storage_low"} > 0
         for: 1m

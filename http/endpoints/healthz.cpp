@@ -2,11 +2,26 @@
 
 #include <set>
 
+#include "protocol/auth/operator_validity.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/service_url.hpp"
 
 namespace troupe::http {
+
+namespace {
+
+void add_connection_faults(observe::health_snapshot& health, const health_request& request,
+                           const std::set<std::string>& faults) {
+  if (faults.empty()) return;
+  health.status = "unavailable";
+  health.status_code = 503;
+  if (!request.details) health.error = *faults.begin();
+  else
+    for (const std::string& text : faults) health.errors.push_back({"CONNECTION", "", "", "", text});
+}
+
+} // namespace
 
 result<health_request> parse_healthz(const query& params) {
   health_request out;
@@ -20,6 +35,7 @@ result<health_request> parse_healthz(const query& params) {
                               field{"js-meta-only", &health_request::js_meta_only},
                               field{"leaf-remotes-connected",
                                     &health_request::leaf_remotes_connected},
+                              field{"operators-valid", &health_request::operators_valid},
                               field{"details", &health_request::details}}) {
     auto b = params.get_bool(name);
     if (!b) return b.error();
@@ -62,12 +78,15 @@ void add_leaf_health(observe::health_snapshot& health, const health_request& req
                     + "]) is not connected");
     }
   }
-  if (faults.empty()) return;
-  health.status = "unavailable";
-  health.status_code = 503;
-  if (!request.details) health.error = *faults.begin();
-  else
-    for (const std::string& text : faults) health.errors.push_back({"CONNECTION", "", "", "", text});
+  add_connection_faults(health, request, faults);
+}
+
+void add_operator_health(observe::health_snapshot& health, const health_request& request,
+                         const std::vector<operator_claims>& operators, observe::wall_time now) {
+  const int64_t now_s = std::chrono::floor<std::chrono::seconds>(now).time_since_epoch().count();
+  std::set<std::string> faults;
+  for (const operator_claims& one : operators) faults.insert(operator_time_fault(one.data, now_s));
+  if (!faults.contains("")) add_connection_faults(health, request, faults);
 }
 
 std::string render_healthz(const observe::health_snapshot& health, bool with_code) {

@@ -7,6 +7,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Check the load of the machine and its disk. /stacksz shows what each thread does."},
     {"certificate_expired", "critical", "",
      "Replace the file with a renewed certificate, then run `troupe reload`."},
+    {"operator_expired", "critical", "",
+     "Renew the JWT with `nsc edit operator --expiry`, put it into the configuration, then run "
+     "`troupe reload`. Do not restart before."},
     {"storage_full", "critical", "",
      "Purge or limit the largest streams, or raise the limit and restart or reload."},
     {"stream_failed", "critical", "",
@@ -42,6 +45,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "are valid."},
     {"certificate_expiring", "warning", "",
      "Renew the certificate in time, then run `troupe reload`."},
+    {"operator_expiring", "warning", "",
+     "Renew the JWT with `nsc edit operator --expiry` in time, put it into the configuration, then "
+     "run `troupe reload`."},
     {"storage_low", "warning", "",
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
     {"stream_full", "warning", "",

@@ -15,6 +15,7 @@ namespace troupe::http {
 enum class problem_kind : uint8_t {
   unresponsive,
   certificate_expired,
+  operator_expired,
   storage_full,
   stream_failed,
   second_jetstream,
@@ -28,6 +29,7 @@ enum class problem_kind : uint8_t {
   login_failed,
   tls_failed,
   certificate_expiring,
+  operator_expiring,
   storage_low,
   stream_full,
   source_failed,

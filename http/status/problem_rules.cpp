@@ -41,6 +41,8 @@ public:
     check_actor(node_.actors);
     for (const auto& certificate : node_.process.certificates)
       check_certificate(certificate);
+    for (const auto& trusted : node_.process.operators)
+      check_operator(trusted.data);
     for (const auto& client : node_.lagging)
       check_client(client);
     for (const auto& link : node_.links)
@@ -140,6 +142,19 @@ private:
                          + (expired ? "has expired" : "expires soon"),
                      c.file + (expired ? " was" : " is") + " valid until " + format_time(end));
     f.variant = c.file;
+    if (expired) f.since = end;
+  }
+
+  void check_operator(const claims_data& jwt) {
+    const std::chrono::sys_seconds end{std::chrono::seconds(jwt.expires)};
+    const auto now = std::chrono::floor<std::chrono::seconds>(node_.at);
+    if (jwt.expires <= 0 || end - now > certificate_notice) return;
+    const bool expired = end <= now;
+    finding& f = add(expired ? kind::operator_expired : kind::operator_expiring,
+                     "The JWT of operator " + go_quote(jwt.name.substr(0, 200))
+                         + (expired ? " has expired: logins and pushes fail" : " expires soon"),
+                     jwt.subject + (expired ? " was" : " is") + " valid until " + format_time(end));
+    f.variant = jwt.subject;
     if (expired) f.since = end;
   }
 

@@ -208,6 +208,13 @@ struct account_claims {
   std::string info_url;
   claim_strings tags;
   int64_t version = 0;
+  bool strict_signing_key_usage = false;
+
+  /// Whether the key may sign users. Under the account's or its operator's strict signing key
+  /// usage the identity key may not, even if it is listed as a signing key.
+  bool may_sign(std::string_view key, bool strict_operator) const;
+  /// Whether the key may sign activations and callout answers: a scoped key signs users only.
+  bool may_sign_unscoped(std::string_view key, bool strict_operator) const;
 };
 
 // -- others ----------------------------------------------------------------------------------------

@@ -330,6 +330,8 @@ claim_faults check_claims(const account_claims& a, int64_t now_s) {
   for (const auto& [key, scope] : a.signing_keys) {
     if (!is_account_key(key)) out.push_back(quoted(key) + " is not a valid account signing key");
   }
+  if (a.strict_signing_key_usage && a.signing_keys.empty())
+    out.push_back("strict signing key usage requires at least one signing key");
   check_info(a.description, a.info_url, out);
   if (!a.cluster_traffic.empty() && a.cluster_traffic != "system" && a.cluster_traffic != "owner")
     out.push_back("unknown cluster traffic option: " + quoted(a.cluster_traffic));
@@ -401,7 +403,7 @@ std::vector<claim_remark> remarks_on(const account_claims& claims, int64_t now_s
 
 result<int64_t> check_activation(const claim_import& wanted, std::string_view importer,
                                  const account_claims& exporter, const revocation_list& revoked,
-                                 int64_t now_s) {
+                                 int64_t now_s, bool strict_operator) {
   const auto refuse = [](std::string why) { return error{errc::unauthorized, std::move(why)}; };
   if (wanted.token.empty()) return refuse("the export needs an activation token");
   claim_faults faults;
@@ -411,11 +413,13 @@ result<int64_t> check_activation(const claim_import& wanted, std::string_view im
   if (!token) return token.error();
   if (faults = check_claims(*token, now_s); !faults.empty()) return refuse(faults.front());
   if (token->data.expires != 0 && token->data.expires <= now_s) return refuse("claim is expired");
-  const bool by_account = token->issuer_account.empty();
-  if (by_account ? token->data.issuer != exporter.data.subject
-                 : token->issuer_account != exporter.data.subject
-                       || exporter.signing_keys.count(token->data.issuer) == 0)
+  const std::string& issuer = token->data.issuer;
+  if ((token->issuer_account.empty() ? issuer : token->issuer_account) != exporter.data.subject
+      || (issuer != exporter.data.subject && !exporter.signing_keys.contains(issuer)))
     return refuse("activation token is not signed by the exporting account");
+  if (!exporter.may_sign_unscoped(issuer, strict_operator))
+    return refuse("key " + issuer + " may not sign activation tokens: issue the token again with "
+                  "an unscoped signing key of the exporting account");
   if (is_revoked(revoked, token->data.subject, token->data.issued_at))
     return refuse("activation token is revoked");
   return token->data.expires;

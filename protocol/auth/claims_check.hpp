@@ -33,12 +33,12 @@ struct claim_remark {
 std::vector<claim_remark> remarks_on(const account_claims& claims, int64_t now_s);
 
 /// Whether the import's activation token lets `importer` (a public account key) import this from an
-/// account with these keys: signed by it, for the importer, for this subject and kind, in its time,
-/// not revoked by the export. The second at which it ends, 0: never. An error names the reason. Attack
-/// cases 15 and 16.
+/// account with these keys: signed by an unscoped signer, for the importer, for this subject and kind,
+/// in its time, not revoked by the export. The second at which it ends, 0: never.
+/// An error names the reason. Attack cases 15 and 16.
 result<int64_t> check_activation(const claim_import& wanted, std::string_view importer,
                                  const account_claims& exporter, const revocation_list& revoked,
-                                 int64_t now_s);
+                                 int64_t now_s, bool strict_operator = false);
 
 /// "2.9.0": the version that an operator asserts servers to have at least. Errors: `malformed`.
 struct asserted_version {

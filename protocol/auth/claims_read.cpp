@@ -296,6 +296,7 @@ bool read_member(std::string_view n, const element& x, user_claims& out) {
 bool read_member(std::string_view n, const element& x, account_claims& out) {
   return take(n, x, slot{"imports", out.imports}, slot{"exports", out.exports},
               slot{"limits", out.limits}, slot{"signing_keys", out.signing_keys},
+              slot{"strict_signing_key_usage", out.strict_signing_key_usage},
               slot{"revocations", out.revocations},
               slot{"default_permissions", out.default_permissions},
               slot{"mappings", out.mappings}, slot{"authorization", out.authorization},

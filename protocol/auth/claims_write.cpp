@@ -175,6 +175,7 @@ void write_rules(json_writer& w, const account_claims& a) {
   list(w, "exports", a.exports, [&](const claim_export& e) { write_export(w, e); });
   object(w, "limits", [&] { write_limits(w, a.limits); });
   list(w, "signing_keys", a.signing_keys, [&](const auto& one) { write_signing_key(w, one.first, one.second); });
+  w.member_if("strict_signing_key_usage", a.strict_signing_key_usage);
   write_revocations(w, a.revocations);
   object(w, "default_permissions", [&] { write_permissions(w, a.default_permissions); });
   write_mappings(w, a.mappings);

@@ -237,9 +237,8 @@ TEST_CASE("callout: sealed both ways where there is a key", "[auth][callout][xke
   const auto judge = d.question->judge;
   CHECK(judge(*service.seal(token, node_key)).what == outcome::accepted);
   CHECK(judge(token).what == outcome::accepted);
-  // Who can seal need not sign with the issuer's key; who cannot, must.
   const std::string by_other = w.answer(key, w.user(key, "APP"), {}, go::seed_ask);
-  CHECK(judge(*service.seal(by_other, node_key)).what == outcome::accepted);
+  CHECK(judge(*service.seal(by_other, node_key)).what == outcome::refused);
   CHECK(judge(by_other).what == outcome::refused);
   const auto stranger = curve_key::generate();
   CHECK(judge(*stranger.seal(token, node_key)).why.starts_with(

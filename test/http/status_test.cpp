@@ -117,6 +117,15 @@ TEST_CASE("status: a certificate is announced two weeks before it expires", "[ht
   CHECK(node.after(14 * 24h + 1s) == "certificate_expired");
 }
 
+TEST_CASE("status: an operator is announced two weeks before it expires", "[http]") {
+  surveyed_node node;
+  node.process.operators.resize(2); // the second never expires
+  node.process.operators[0].data.expires = std::chrono::system_clock::to_time_t(node.at + 15 * 24h);
+  CHECK(node.after(23h).empty());
+  CHECK(node.after(1h) == "operator_expiring");
+  CHECK(node.after(14 * 24h) == "operator_expired");
+}
+
 TEST_CASE("status: a screen is clipped between characters", "[http]") {
   CHECK(clip_to_screen("a\xc3\xa4z\n\nb\nc\n", 2, 3) == "a\xc3\xa4\n\nb\n");
 }

@@ -450,11 +450,11 @@ class OperatorSealed(OperatorMode):
             shown = [x for x in self.server.json("/connz?auth=1")["connections"] if x["cid"] == c.info["client_id"]][0]
             self.assertEqual(shown["account"], account.public)
 
-    def test_sealed_answers_need_no_known_signer(self):
+    def test_sealed_answers_need_a_known_signer(self):
         s = self.service()
         c, r = self.asked(s)
         self.answer(s, r, self.seal(r, response(Key(ACCOUNT), r, user_of(self.app, r, None))))
-        c.expect("PONG\r\n")
+        c.expect_closed(VIOLATION)
 
     def test_answer_in_clear(self):
         s = self.service()

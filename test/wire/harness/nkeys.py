@@ -129,9 +129,11 @@ class Operator:
                                 name="OP")
         self.system_jwt = self.account(self.system, name="SYS")
 
-    def account(self, key, limits=None, expires=None, name="A", signer=None, **nats):
+    def account(self, key, limits=None, expires=None, name="A", signer=None, issued=None, **nats):
         all_limits = {**NO_LIMITS, "imports": -1, "exports": -1, "wildcards": True, "conn": -1, "leaf": -1, **(limits or {})}
         more = {"exp": expires} if expires else {}
+        if issued:
+            more["iat"] = issued
         return (signer or self.key).jwt(key.public, {"type": "account", "limits": all_limits, **nats}, name=name, **more)
 
     def config(self, *accounts, resolver="MEM"):
