@@ -78,7 +78,9 @@ void client_connection::read() {
   char* at = r.read_at();
   if (lead) std::memcpy(at, partial_->data(), lead);
   const bool whole = !large || partial_bytes_ + direct == core_.needed();
-  const size_t room = wide_reads_ ? r.read_room() : std::min(r.read_room(), usual_read_bytes);
+  // An unfinished control line may itself be longer than a usual read.
+  const size_t most = std::max(usual_read_bytes, lead + least_read_bytes);
+  const size_t room = wide_reads_ ? r.read_room() : std::min(r.read_room(), most);
   if (whole) iov[pieces++] = {at + lead, room - lead};
 
   io_result got = transport_->read(iov, pieces);
