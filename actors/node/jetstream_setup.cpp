@@ -48,6 +48,13 @@ void warn_of_unimported_streams(const node_storage& storage,
       missing, theirs, storage.path);
 }
 
+void apply_feature_flags(jetstream::subject_formats& formats,
+                         const config::server_options& options) {
+  const auto flags = config::merged_feature_flags(options.feature_flags);
+  formats.long_acks = flags.at("js_ack_fc_v2");
+  formats.scoped_replies = flags.at("js_api_reply_v2");
+}
+
 std::shared_ptr<const jetstream::stream_tools>
 make_stream_tools(const config::server_options& options, node_context& node,
                   const std::shared_ptr<node_storage>& storage,
@@ -63,7 +70,7 @@ make_stream_tools(const config::server_options& options, node_context& node,
   tools.compactors = storage->compactors.get();
   tools.next_id = &node.next_client_id;
   tools.max_payload = options.max_payload;
-  tools.long_ack_subjects = config::merged_feature_flags(options.feature_flags).at("js_ack_fc_v2");
+  apply_feature_flags(*tools.formats, options);
   for (const hub_handle& hub : hubs)
     tools.hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
   tools.sync_interval = js.sync_interval;
@@ -191,6 +198,7 @@ void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
   if (storage) switch_on(std::move(storage), node_phase::running);
   const auto now = running();
   if (!now) return;
+  apply_feature_flags(*now->parts.tools->formats, *env_.context->policy()->options);
   // Also after switching on: logins may have fetched accounts meanwhile.
   if (env_.context->policy()->options->jetstream)
     return order_manager(*env_.system, now->manager, jetstream::policy_changed{}, caf::infinite);

@@ -26,10 +26,10 @@ void consumer_actor::start() {
   const std::string short_acks = ack_prefix(s.stream, name);
   const std::string long_acks = ack_prefix(s.domain, s.account_hash, s.stream, name);
   std::set<std::string> filters{"$JS.API.CONSUMER.MSG.NEXT." + s.stream + "." + name};
-  // Both forms, since a client may acknowledge a delivery from before a restart.
+  // Both forms, since a client may answer a delivery from before a restart or a reload.
   if (core_->config().ack != ack_policy::none) filters.insert({short_acks + ">", long_acks + ">"});
   if (core_->config().flow_control)
-    filters.insert(flow_control_prefix(s.long_subjects ? long_acks : short_acks) + "*");
+    filters.insert({flow_control_prefix(short_acks) + "*", flow_control_prefix(long_acks) + "*"});
   subscriptions_.set(filters);
   tools_.hub.add_internal_producer(id_, [this](bool waits) { waits ? hold() : release(); });
   core_->wake_by([this] { wake(); });

@@ -31,9 +31,6 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
     : host_(host), log_(log), number_(from.number), name_(from.name), created_(from.created),
       config_(std::move(config)), ledger_(log, from.number, from.state),
       cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(now) {
-  const consumer_settings& s = host.settings;
-  ack_prefix_ = s.long_subjects ? ack_prefix(s.domain, s.account_hash, s.stream, name_)
-                                : ack_prefix(s.stream, name_);
   // A crash may have kept the removal of a message and lost its ack.
   for (const message& m : from.state.pending)
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
@@ -425,7 +422,7 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
   about.time_ns = m.time;
   about.pending = cursor_.remaining() - (deliveries == 1 && cursor_.remaining() > 0 ? 1 : 0);
   ack_subject_.clear();
-  append_ack_subject(ack_subject_, ack_prefix_, about);
+  append_ack_subject(ack_subject_, current_ack_prefix(), about);
   delivery d{config_.deliver_subject, m.subject, ack_subject_, m.headers, m.body};
   std::string headers;
   if (config_.headers_only) {
@@ -483,9 +480,20 @@ void consumer_core::pin(waiting_pull& request, std::int64_t now) {
   events(now).pinned(pin_.group, pin_.id);
 }
 
+const std::string& consumer_core::current_ack_prefix() {
+  const consumer_settings& s = host_.settings;
+  const bool wants_long = s.formats->long_acks.load(std::memory_order_relaxed);
+  if (ack_prefix_.empty() || wants_long != has_long_prefix_) {
+    has_long_prefix_ = wants_long;
+    ack_prefix_ = wants_long ? ack_prefix(s.domain, s.account_hash, s.stream, name_)
+                             : ack_prefix(s.stream, name_);
+  }
+  return ack_prefix_;
+}
+
 void consumer_core::request_flow_control() {
   if (!window_.open_request().empty()) return;
-  window_.requested(flow_control_prefix(ack_prefix_) + host_.ids.next());
+  window_.requested(flow_control_prefix(current_ack_prefix()) + host_.ids.next());
   host_.port.post(
       {config_.deliver_subject, std::string(flow_control_headers), {}, window_.open_request()});
 }

@@ -133,6 +133,7 @@ private:
   void note_delivery(stream_seq seq, std::uint32_t deliveries, std::int64_t bytes,
                      std::int64_t now);
   void pin(waiting_pull& request, std::int64_t now);
+  const std::string& current_ack_prefix();
   void request_flow_control();
   std::string heartbeat() const;
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
@@ -161,6 +162,7 @@ private:
   } pin_;
 
   std::string ack_prefix_, ack_subject_;
+  bool has_long_prefix_ = false;
   stream_seq untaken_{}; // nobody took its last delivery
   bool bound_ = false;
   std::int64_t sample_percent_ = 0, sample_credit_ = 0;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "actors/jetstream/stream/stream_port.hpp"
+#include "actors/jetstream/stream/subject_formats.hpp"
 #include "protocol/nuid.hpp"
 #include "storage/stream_store.hpp"
 
@@ -13,7 +14,7 @@ namespace troupe::jetstream {
 
 struct consumer_settings {
   std::string stream, domain, account_hash;
-  bool long_subjects = false; // acks and flow control name domain and account: js_ack_fc_v2
+  subject_formats_ptr formats = std::make_shared<subject_formats>();
   std::int64_t max_payload = 1 << 20;
 };
 

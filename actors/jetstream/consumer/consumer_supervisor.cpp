@@ -22,7 +22,7 @@ consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus&
       turns_(turns), tools_{bus,
                             *stream.tools->hubs.at(turns.home().index()),
                             {stream.config.name, stream.facts.domain,
-                             account_hash(stream.account->name()), stream.tools->long_ack_subjects,
+                             account_hash(stream.account->name()), stream.tools->formats,
                              stream.tools->max_payload},
                             [this](consumer_actor& actor) {
                               schedule(actor);

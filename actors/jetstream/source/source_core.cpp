@@ -133,19 +133,28 @@ consumer_config source_core::wanted_consumer() {
   return c;
 }
 
+std::string source_core::new_reply_subject(const std::string& consumer) {
+  std::string subject = "$JSC.R.";
+  if (host_.formats->scoped_replies.load(std::memory_order_relaxed))
+    subject += (host_.domain.empty() ? "_" : host_.domain) + "." + account_hash(host_.account) + "."
+               + config_.name + "." + consumer + ".";
+  return subject + host_.ids.next();
+}
+
 void source_core::ask(std::int64_t now) {
   if (is_mirror_) at_.sequence = value(host_.stream.store().totals().last);
   phase_ = phase::asking;
   deadline_ = later_by(now, answer_patience);
-  inbox_ = "$JSC.R." + host_.ids.next();
   header_builder headers;
   if (!is_mirror_) headers.add(stream_identity_header, at_.identity);
   if (config_.consumer) {
+    inbox_ = new_reply_subject(config_.consumer->name);
     deliver_subject_ = config_.consumer->deliver_subject;
     return host_.port.post(
         {api_subject("RESET") + "." + config_.consumer->name, headers.finish(), {}, inbox_, true});
   }
   const consumer_config wanted = wanted_consumer();
+  inbox_ = new_reply_subject(wanted.name);
   deliver_subject_ = wanted.deliver_subject;
   if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
   std::string subject = api_subject("CREATE");
@@ -163,7 +172,7 @@ void source_core::on_siblings_changed() {
 
 void source_core::delete_consumer(const std::string& name) {
   if (!config_.consumer && phase_ != phase::halted)
-    host_.port.post({api_subject("DELETE") + "." + name, {}, {}, "$JSC.R." + host_.ids.next()});
+    host_.port.post({api_subject("DELETE") + "." + name, {}, {}, new_reply_subject(name)});
 }
 
 void source_core::on_answer(const published_message& m, std::int64_t now) {

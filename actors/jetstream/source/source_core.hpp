@@ -13,6 +13,7 @@
 
 #include "actors/jetstream/stream/stream_intake.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
+#include "actors/jetstream/stream/subject_formats.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/source_header.hpp"
@@ -26,6 +27,7 @@ struct source_host {
   stream_core& stream;
   stream_port& port;
   std::string account, domain;
+  subject_formats_ptr formats = std::make_shared<subject_formats>();
   nuid ids{};
   std::optional<stream_seq> wanted_read{}; // a copy was put off until this message is in memory
 };
@@ -59,6 +61,8 @@ private:
   enum class phase : std::uint8_t { pausing, asking, copying, halted };
 
   std::string api_subject(const std::string& call) const;
+  /// For a request about this consumer of the origin.
+  std::string new_reply_subject(const std::string& consumer);
   std::string stable_name() const;
   consumer_config wanted_consumer();
   void delete_consumer(const std::string& name);

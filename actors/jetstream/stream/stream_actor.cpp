@@ -118,8 +118,9 @@ void stream_actor::start_parts() {
                                        config.persist == persist_mode::async});
   consumers_.emplace(*core_, log_.get(), supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(observe::wall_nanoseconds());
-  sources_.emplace(source_host{*core_, bus_, setup_.account->name(), setup_.facts.domain},
-                   log_.get());
+  sources_.emplace(
+      source_host{*core_, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
+      log_.get());
   sources_->configure();
   for (const storage::stored_consumer& one : stored) {
     if (one.name == source_set::checkpoint_name) sources_->load(one);

@@ -11,6 +11,7 @@
 #include "actors/jetstream/api/manager_link.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
+#include "actors/jetstream/stream/subject_formats.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/routing/account.hpp"
 #include "storage/stream_store.hpp"
@@ -35,7 +36,7 @@ struct stream_tools {
   std::uint64_t most_waiting_messages = 100'000;
   std::uint64_t most_waiting_bytes = 128 << 20;
   std::int64_t max_payload = 1 << 20;
-  bool long_ack_subjects = false; // the feature flag js_ack_fc_v2
+  std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
 };
 
 struct stream_setup {
