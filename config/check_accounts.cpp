@@ -78,7 +78,7 @@ private:
 
   void check_latency(const tree_node& account, const export_options& e) {
     auto where = "Error adding service latency sampling for " + go_quote(e.subject);
-    if (ctx_.options.no_system_account) return error(where + ": system account not setup");
+    if (system_account_of(ctx_.options).empty()) return error(where + ": system account not setup");
     auto& results = e.latency->subject;
     verdict why;
     if (!is_valid_publish_subject(results) || find_export(account.services, results))

@@ -437,7 +437,6 @@ void check_field(load_context& ctx, const option_row& row, const std::string& ke
 } // namespace
 
 void check_option(load_context& ctx, const option_row& row, const std::string& key, const value& v) {
-  if (row.state == support::ignored && row.type == option_type::any) return;
   check_field(ctx, row, key, v);
   if (row.name() == "default_js_domain") check_texts(ctx, v);
 }

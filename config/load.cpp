@@ -4,6 +4,7 @@
 #include "config/duration.hpp"
 #include "config/json.hpp"
 #include "config/load_context.hpp"
+#include "config/option_paths.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -42,9 +43,8 @@ bool asks_for_nothing(const value& v, const option_row& row) {
 
 } // namespace
 
-void load_context::notice(const value& at, const option_row& row) {
-  auto name = row.block.empty() ? std::string(row.name())
-                                : std::string(row.block) + "." + std::string(row.name());
+void load_context::notice(const value& at, const option_row& row, std::string_view path) {
+  auto name = path.empty() ? option_path(row) : std::string(path) + "." + std::string(row.name());
   auto text = "option \"" + name + "\" is not built yet";
   if (row.state != support::unbuilt_security) {
     out.notices.push_back({at.at, text + " and has no effect"});
@@ -140,7 +140,8 @@ struct setter {
     auto n = ctx.integer(v);
     if (!n) return;
     if (*n > row.max) return ctx.error(v, key + " value is too big");
-    if (*n < row.min) return ctx.error(v, key + " value can not be negative");
+    const char* const cannot = row.name() == "max_connect_line" ? "cannot" : "can not"; // as in Go
+    if (*n < row.min) return ctx.error(v, key + " value " + cannot + " be negative");
     ctx.options.*field = static_cast<Int>(*n);
   }
   void operator()(std::string server_options::*field) {
@@ -250,6 +251,8 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
     load_listen(ctx, name, v);
   } else if (load_operators(ctx, name, v)) {
     return true;
+  } else if (name == "allowed_algorithms") {
+    load_allowed_algorithms(ctx, v);
   } else if (name == "proxies") {
     load_proxies(ctx, v);
   } else if (name == "websocket") {
@@ -403,6 +406,7 @@ load_result load(const value& root, server_options base, const parse_environment
   finish_operators(ctx);
   load_users_and_accounts(ctx, *m);
   check_callout_accounts(ctx, root.at);
+  check_key_algorithms(ctx, root);
   for (auto name : {"trace_verbose", "trace_headers"})
     for (auto& [key, v] : *m)
       if (auto row = find_option("", key); row && row->name() == name)

@@ -72,6 +72,9 @@ void load_cluster(load_context& ctx, const std::string& key, const value& v) {
   o.user = login.text("user");
   o.pass = login.text("pass");
   o.auth_timeout = login.seconds("timeout");
+  if (login.flag("proxy_required"))
+    ctx.out.notices.push_back(
+        {login.at("proxy_required")->at, "\"proxy_required\" has no effect on routes"});
   o.routes = block.texts("routes");
   o.advertise = block.text("advertise");
   o.no_advertise = block.flag("no_advertise");

@@ -22,8 +22,8 @@ struct load_context {
   /// The text is Go's for a field used in a way that still works.
   void warn(const value& at, std::string_view field, std::string_view reason);
   /// An option that is known but not built: a notice. When it should protect something it is an
-  /// error, unless `allow_unsupported` is set.
-  void notice(const value& at, const option_row& row);
+  /// error, unless `allow_unsupported` is set. `path`: that of the row's block, if it has several.
+  void notice(const value& at, const option_row& row, std::string_view path = {});
   void unknown(const value& at, const std::string& key);
   /// The row of a key; null after an error with `text`, or the usual one without.
   const option_row* known(std::string_view block, const std::string& key, const value& at,
@@ -101,6 +101,12 @@ std::vector<subject_mapping> load_mappings(load_context& ctx, const value& v, st
 bool load_operators(load_context& ctx, std::string_view name, const value& v);
 /// What an operator's claim says where the file is silent. After all options.
 void finish_operators(load_context& ctx);
+/// The allowed_algorithms option -> options.allowed_algorithms.
+void load_allowed_algorithms(load_context& ctx, const value& v);
+/// Refuses a file's post-quantum keys, and JWTs that allowed_algorithms excludes. After all options.
+void check_key_algorithms(load_context& ctx, const value& root);
+/// Refuses a leaf remote's credentials file that is post-quantum.
+void check_leaf_credentials(load_context& ctx, const value& at, const std::string& path);
 /// Whom a tls block is for. Servers of a cluster are known by their URLs, clients are not.
 enum class tls_user : uint8_t { clients, servers };
 /// A tls block, of whatever listener; nothing if it is none.

@@ -37,7 +37,7 @@ void load_gateway(load_context& ctx, const std::string& key, const value& v) {
   if (const value* field = login.at("permissions"))
     ctx.out.notices.push_back({field->at, "\"permissions\" has no effect on gateways"});
   if (const value* field = login.at("proxy_required"))
-    ctx.notice(*field, *find_option("route_auth", "proxy_required"));
+    ctx.notice(*field, *find_option("route_auth", "proxy_required"), "gateway.authorization");
   for (const block_view& remote : block.blocks("gateways", "remote_gateway"))
     o.gateways.push_back(read_remote_gateway(ctx, remote));
   o.reject_unknown = block.flag("reject_unknown");

@@ -59,6 +59,8 @@ leaf_remote_options read_leaf_remote(load_context& ctx, const block_view& block)
   o.isolate = block.flag("isolate_leafnode_interest");
   o.request_isolation = block.flag("request_isolation");
   o.disabled = block.flag("disabled");
+  if (const value* field = block.at("credentials"); field && !o.disabled)
+    check_leaf_credentials(ctx, *field, o.credentials);
   o.ignore_discovered_servers = block.flag("ignore_discovered_servers");
   if (const value* field = block.at("jetstream_cluster_migrate"))
     ctx.notice(*field, *find_option("remote_leaf", "jetstream_cluster_migrate"));

@@ -36,12 +36,27 @@ void add_url(load_context& ctx, const value& v) {
   else ctx.error(v, problem + std::string("unsupported url ") + go_quote(*s) + " (it begins with http://)");
 }
 
+void load_clockskew(load_context& ctx, const value& v) {
+  constexpr nanoseconds most = 5min;
+  const std::string what = "error parsing ocsp allowed_clockskew: ";
+  auto n = v.get<int64_t>();
+  auto s = v.get<std::string>();
+  if (!n && !s) return ctx.error(v, what + "unsupported type " + type_name(v));
+  const result<nanoseconds> skew = n ? result<nanoseconds>(seconds_of(*n)) : parse_duration(*s);
+  if (!skew) return ctx.error(v, what + skew.error().context);
+  if (*skew < 0s || *skew > most)
+    return ctx.error(v, what + format_duration(*skew) + " is not between 0 and " + format_duration(most));
+  ctx.options.ocsp.allowed_clockskew = *skew;
+}
+
 void load_block(load_context& ctx, const map& m) {
   for (auto& [key, v] : m) {
     auto row = ctx.known("ocsp", key, v, problem + std::string("unsupported field ") + go_quote(key));
     if (!row) continue;
     if (row->name() == "mode") {
       load_mode(ctx, v);
+    } else if (row->name() == "allowed_clockskew") {
+      load_clockskew(ctx, v);
     } else {
       ctx.options.ocsp.urls.clear();
       if (auto list = v.get<array>())

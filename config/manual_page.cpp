@@ -195,6 +195,7 @@ std::string configuration_manual() {
     const size_t end = std::min(rest.find('\n'), rest.size());
     const auto line = rest.substr(0, end);
     rest.remove_prefix(std::min(end + 1, rest.size()));
+    if (line.starts_with("<a id=")) continue;
     const bool is_text = !line.empty() && line[0] != '|' && line[0] != '#';
     if (line.starts_with("## ")) out += ".SH " + plain_roff(line.substr(3)) + "\n";
     else if (line.starts_with("| `")) out += option_entry(line);

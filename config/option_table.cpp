@@ -1,5 +1,7 @@
 #include "config/option_table.hpp"
 
+#include "config/option_paths.hpp"
+
 #include <algorithm>
 #include <cctype>
 
@@ -18,7 +20,7 @@ constexpr int64_t port_max = 65535;
 
 // block, names, type, default, reload, support, doc, nested, field, min, max
 constexpr option_row top[] = {
-    {"", "listen", any, "0.0.0.0:4222", live, built, "Client address, host:port or port."},
+    {"", "listen", address, "0.0.0.0:4222", live, built, "Client address, host:port or port."},
     {"", "host net", text, "0.0.0.0", live, built, "Client listen host.", "", &o::host},
     {"", "port", integer, "4222", live, built, "Client listen port, -1 for any free one.", "",
      &o::port, -1, port_max},
@@ -29,7 +31,8 @@ constexpr option_row top[] = {
      &o::server_tags},
     {"", "server_metadata", map, "", live, built, "Free key and value pairs shown in /varz.", "*",
      &o::server_metadata},
-    {"", "feature_flags", map, "", live, built, "Named switches of the NATS server.", "*",
+    {"", "feature_flags", map, "", live, built,
+     "Named switches of the NATS server: js_ack_fc_v2 and js_api_reply_v2 put domain and account into subjects.", "*",
      &o::feature_flags},
     {"", "reactors", integer, "one per core", restart, built,
      "Troupe only: units of ownership, each with its own event loop; at most 62 are used.", "", &o::reactors, 0, 64},
@@ -72,10 +75,10 @@ constexpr option_row top[] = {
      "Nanoseconds of waiting for a lock that make a sample of the block profile, 0 for none.", "",
      &o::prof_block_rate},
 
-    {"", "http", any, "off", live, built, "Monitoring address, host:port or port."},
+    {"", "http", address, "off", live, built, "Monitoring address, host:port or port."},
     {"", "http_port monitor_port", integer, "0", live, built, "Monitoring port, 0 for none.", "",
      &o::http_port, -1, port_max},
-    {"", "https", any, "off", live, built, "Monitoring address with TLS."},
+    {"", "https", address, "off", live, built, "Monitoring address with TLS."},
     {"", "https_port", integer, "0", live, built, "Monitoring port with TLS.", "",
      &o::https_port, -1, port_max},
     {"", "http_base_path", text, "/", live, built, "Path in front of every monitoring page.", "",
@@ -83,6 +86,10 @@ constexpr option_row top[] = {
 
     {"", "max_control_line", integer, "4096", live, built, "Bytes of the longest protocol line.",
      "", &o::max_control_line, any_min, int32_max},
+    {"", "max_connect_line", integer, "max_control_line", live, built,
+     "Bytes of the longest CONNECT. The default is 64KB at least with an operator, a callout or ML-DSA in "
+     "allowed_algorithms, unless max_control_line is below 4096. Other servers get 16 times max_control_line at least.",
+     "", &o::max_connect_line, 0, int32_max},
     {"", "max_payload", integer, "1MB", live, built, "Bytes of the largest message.", "",
      &o::max_payload, any_min, int32_max},
     {"", "max_pending", integer, "64MB", live, built, "Bytes waiting for one slow reader.", "",
@@ -120,41 +127,44 @@ constexpr option_row top[] = {
      &o::reconnect_error_reports},
 
     {"", "authorization", map, "", live, built, "Who may connect.", "authorization"},
+    {"", "allowed_algorithms", text_or_list, "all", live, built,
+     "Algorithms of JWTs and keys: ed25519-nkey; ed25519, which also allows JWTs with that older name; ML-DSA-44, "
+     "ML-DSA-65, ML-DSA-87. The list must allow Ed25519: Troupe refuses post-quantum keys."},
     {"", "no_auth_user", text, "", live, built, "User of clients that present nothing.", "",
      &o::no_auth_user},
-    {"", "system_account system", any, "$SYS", restart, built, "Name of the system account."},
+    {"", "system_account system", text, "$SYS", restart, built, "Name of the system account."},
     {"", "no_system_account no_system no_sys_acc", boolean, "false", restart, built,
-     "Run without a system account.", "", &o::no_system_account},
+     "Do not create $SYS. A system_account that is named stays.", "", &o::no_system_account},
 
-    {"", "accounts", any, "", live, built, "Accounts, their users, imports, exports.",
+    {"", "accounts", list_or_map, "", live, built, "Accounts, their users, imports, exports.",
      "*account"},
     {"", "mappings maps", map, "", live, built, "Subject mappings of the global account.",
      "*mapping"},
     {"", "tls", map, "", live, built, "TLS for clients.", "tls"},
     {"", "allow_non_tls", boolean, "false", restart, built, "Take plain clients beside TLS.", "",
      &o::allow_non_tls},
-    {"", "ocsp", any, "", live, built, "OCSP stapling.", "ocsp"},
-    {"", "ocsp_cache", any, "local", live, built, "Cache of OCSP answers.", "ocsp_cache"},
+    {"", "ocsp", boolean_or_map, "", live, built, "OCSP stapling.", "ocsp"},
+    {"", "ocsp_cache", boolean_or_map, "local", live, built, "Cache of OCSP answers.", "ocsp_cache"},
     {"", "proxy_protocol", boolean, "false", restart, built,
      "Take PROXY headers (1 and 2) on the ports of clients and WebSocket, which only proxies should reach.", "",
      &o::proxy_protocol},
     {"", "proxies", map, "", live, built, "Trusted proxies.", "proxies"},
     {"", "default_sentinel", text, "", live, built, "JWT of clients that present nothing."},
-    {"", "operator operators root roots root_operator root_operators", any, "", live,
+    {"", "operator operators root roots root_operator root_operators", text_or_list, "", live,
      built, "Operator JWTs that are trusted. A reload takes renewed ones."},
-    {"", "trusted_keys trusted", any, "", restart, built,
+    {"", "trusted_keys trusted", text_or_list, "", restart, built,
      "Operator keys that are trusted."},
-    {"", "resolver account_resolver accounts_resolver", any, "", live, built,
+    {"", "resolver account_resolver accounts_resolver", text_or_map, "", live, built,
      "Where account JWTs come from.", "resolver"},
     {"", "resolver_tls", map, "", live, built, "TLS towards the resolver.", "tls"},
     {"", "resolver_preload", map, "", live, built, "Account JWTs known from the start.", "*"},
-    {"", "resolver_pinned_accounts", any, "", live, built, "Accounts that may log in."},
+    {"", "resolver_pinned_accounts", text_or_list, "", live, built, "Accounts that may log in."},
     {"", "cluster", map, "", live, built, "Routes to the servers of this cluster.", "cluster"},
     {"", "gateway", map, "", live, built, "Links to other clusters.", "gateway"},
     {"", "leafnodes leaf", map, "", live, built, "Leaf node connections.", "leafnodes"},
     {"", "websocket ws", map, "", live, built, "WebSocket listener.", "websocket"},
     {"", "mqtt", map, "", restart, unbuilt, "MQTT listener.", "mqtt"},
-    {"", "jetstream", any, "off", live, built, "Streams and consumers.", "jetstream"},
+    {"", "jetstream", boolean_text_or_map, "off", live, built, "Streams and consumers.", "jetstream"},
     {"", "store_dir storedir", text, "", live, built, "Where JetStream stores; fixed while it is on.", "",
      &o::store_dir},
     {"", "default_js_domain", map, "", live, built, "JetStream domain by account.", "*"},
@@ -193,6 +203,13 @@ bool is_option(std::string_view key) {
   return false;
 }
 
+bool is_text_option(std::string_view key) {
+  for (auto rows : {top_level_options(), block_options()})
+    for (auto& row : rows)
+      if (row.type == text && has_name(row.names, key)) return true;
+  return false;
+}
+
 bool is_secret_option(std::string_view key) {
   return has_name("pass password token seed jwt key ek encryption_key prev_key prev_ek prev_encryption_key "
                   "encryption_password srk_password",
@@ -213,14 +230,12 @@ std::vector<const option_row*> unsupported_options() {
 
 std::string unsupported_text() {
   std::string out = "Options that are accepted but have no effect yet:\n";
-  for (auto row : unsupported_options()) {
-    std::string name(row->block);
-    name += name.empty() ? "" : ".";
-    name += row->name();
-    out += "    " + name + std::string(name.size() < 40 ? 40 - name.size() : 1, ' ');
-    out += row->doc;
-    out += row->state == unbuilt_security ? " (NOT ENFORCED)\n" : "\n";
-  }
+  for (auto row : unsupported_options())
+    for (const std::string& name : option_paths(*row)) {
+      out += "    " + name + std::string(name.size() < 40 ? 40 - name.size() : 1, ' ');
+      out += row->doc;
+      out += row->state == unbuilt_security ? " (NOT ENFORCED)\n" : "\n";
+    }
   return out;
 }
 
@@ -250,6 +265,7 @@ constexpr compared special[] = {
     {"lame_duck_grace_period", unlike<&o::lame_duck_grace_period>},
     {"http", unlike<&o::http_host>},
     {"authorization", unlike<&o::authorization>},
+    {"allowed_algorithms", unlike<&o::allowed_algorithms>},
     {"accounts", unlike<&o::accounts>},
     {"mappings", unlike<&o::mappings>},
     {"proxies", unlike<&o::trusted_proxies>},

@@ -17,7 +17,27 @@
 
 namespace troupe::config {
 
-enum class option_type : uint8_t { boolean, integer, text, duration, number, list, map, any };
+enum class option_type : uint8_t {
+  boolean,
+  integer,
+  text,
+  duration,
+  list,
+  map,
+  // The option's loader checks these.
+  address,  // a port, or "host:port"
+  interval, // seconds, or a duration
+  bytes,    // an integer, or a text with a unit
+  integer_or_text,
+  boolean_or_text,
+  boolean_or_map,
+  boolean_text_or_map,
+  text_or_list,
+  text_or_map,
+  text_list_or_map,
+  list_or_map,
+  any,
+};
 
 /// What a reload does with a changed value.
 enum class apply : uint8_t { live, restart };
@@ -27,6 +47,7 @@ enum class support : uint8_t {
   unbuilt,          // accepted, has no effect yet
   unbuilt_security, // accepted, and what it should protect is not protected
   ignored,          // has no effect in the NATS server either, or none is wanted here
+  refused,          // known, so that the error can say why it may not stand there
 };
 
 using target =
@@ -62,6 +83,8 @@ const option_row* find_option(std::string_view block, std::string_view key);
 
 /// Whether some block, or the top, knows an option of that name.
 bool is_option(std::string_view key);
+/// Whether an option of that name takes a text, in whatever block.
+bool is_text_option(std::string_view key);
 /// Whether an option of that name may hold a secret, in whatever block: no message shows its value.
 bool is_secret_option(std::string_view key);
 /// Whether an option of that name is a secret or a name, which may read as a number, or as anything.

@@ -32,6 +32,14 @@ constexpr char env_key[] = "pk";
 constexpr char unexpected_nul[] = "Unexpected EOF. (there is a NUL byte in the text)";
 constexpr size_t max_notices = 100;
 
+/// For a value of this option behind which the line goes on.
+const char* advice_on_quotes(std::string_view key) {
+  if (is_secret_option(key)) return " (a secret with blanks or signs in it needs quotes)";
+  if (find_option("", key) == find_option("", "server_name"))
+    return " (a text with blanks in it needs quotes, but a server name cannot contain spaces)";
+  return is_text_option(key) ? " (a text with blanks in it needs quotes)" : "";
+}
+
 /// Bcrypt hashes may stand without quotes; their dollar does not start a variable.
 bool is_bcrypt(std::string_view name) {
   return name.starts_with("2a$") || name.starts_with("2b$") || name.starts_with("2y$");
@@ -196,7 +204,7 @@ bool parser::members(scope where, map& into, int depth) {
     }
     auto end = lex_.after_value(where);
     if (end.kind == item_kind::failure)
-      return fail(end, secret ? " (a secret with blanks or signs in it needs quotes)" : "");
+      return fail(end, it.kind == item_kind::key ? advice_on_quotes(it.text) : "");
     by_mark = end.kind == item_kind::map_end;
     closed = by_mark || end.kind == item_kind::end_of_input;
     behind_secret = secret && (end.text == "," || end.text == ";") && lex_.at_letter();

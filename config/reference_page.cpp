@@ -1,5 +1,6 @@
 #include "config/reference_page.hpp"
 
+#include "config/option_paths.hpp"
 #include "config/option_table.hpp"
 
 #include <algorithm>
@@ -22,14 +23,18 @@ includes it. `include 'users/*.conf'` takes all that match, in the order of thei
 
 - **Integers** take units: `k m g t p e` are powers of 1000; `kb ki kib` and so on powers of 1024.
 - **Durations** are texts: `"500ms"`, `"2m"`, `"1h30m"`. A plain number is seconds, and is warned about.
+  Where the type is `seconds or duration`, there is no warning.
+- **Sizes** are integers, or texts that end in `K`, `M`, `G` or `T` (powers of 1024). An **address** is a port or
+  `"host:port"`.
 - **Reload**: `live` takes effect when the file is read again (SIGHUP, `troupe --signal reload`); `restart` makes a
   reload that changes it fail as a whole, and nothing changes.
 - **State**: `works`; `not yet`: accepted with a warning and without effect; `not yet, refused`: it should protect
-  something, so a server in which that is built does not start with it (`--allow_unsupported` starts it UNPROTECTED);
-  `no effect`: accepted, and nothing is wanted.
+  something, so the server does not start with it (`--allow_unsupported` starts it UNPROTECTED); `refused`: always an
+  error; `no effect`: accepted, and nothing is wanted.
 
 `troupe -t -c FILE` checks a file and prints every problem with its place. `troupe --unsupported` lists what is not
-built. What a block may hold is in the table of that name.
+built. A heading is the path of a block in the file: `NAME` stands for a name of your choice, and `users.N` for each
+map in the list `users`.
 )";
 
 std::string_view type_text(option_type type) {
@@ -42,16 +47,36 @@ std::string_view type_text(option_type type) {
     return "text";
   case option_type::duration:
     return "duration";
-  case option_type::number:
-    return "number";
   case option_type::list:
     return "list";
   case option_type::map:
     return "map";
+  case option_type::address:
+    return "address";
+  case option_type::interval:
+    return "seconds or duration";
+  case option_type::bytes:
+    return "size";
+  case option_type::integer_or_text:
+    return "integer or text";
+  case option_type::boolean_or_text:
+    return "boolean or text";
+  case option_type::boolean_or_map:
+    return "boolean or map";
+  case option_type::boolean_text_or_map:
+    return "boolean, text or map";
+  case option_type::text_or_list:
+    return "text or list";
+  case option_type::text_or_map:
+    return "text or map";
+  case option_type::text_list_or_map:
+    return "text, list or map";
+  case option_type::list_or_map:
+    return "list or map";
   case option_type::any:
     break;
   }
-  return "several";
+  return "any";
 }
 
 std::string_view state_text(support state) {
@@ -62,6 +87,8 @@ std::string_view state_text(support state) {
     return "not yet";
   case support::unbuilt_security:
     return "not yet, refused";
+  case support::refused:
+    return "refused";
   case support::ignored:
     break;
   }
@@ -99,7 +126,7 @@ std::string nested_text(std::string_view nested) {
   if (nested.empty() || nested == "*") return {};
   bool each = nested[0] == '*';
   std::string block(each ? nested.substr(1) : nested);
-  return std::string(each ? " Any names, each with " : " See ") + "[" + block + "](#" + block + ").";
+  return std::string(each ? " Any names, each as in [" : " See [") + block_paths(block).front() + "](#" + block + ").";
 }
 
 std::string row_text(const option_row& row) {
@@ -110,25 +137,21 @@ std::string row_text(const option_row& row) {
   auto fallback = row.default_text.empty() ? std::string{} : code(row.default_text);
   return "| " + names_text(row.names) + " | " + std::string(type_text(row.type)) + " | " + fallback
          + " | " + bounds_text(row) + " | " + (row.reload == apply::live ? "live" : "restart")
-         + " | " + std::string(state_text(row.state)) + " | " + doc + nested_text(row.nested)
-         + " |\n";
+         + " | " + std::string(state_text(row.state)) + " | " + doc
+         + (row.state == support::refused ? "" : nested_text(row.nested)) + " |\n";
 }
 
 constexpr std::string_view table_head =
     "| option | type | default | bounds | reload | state | |\n|---|---|---|---|---|---|---|\n";
 
-/// "`authorization.users`, `account.users`": the options that hold the block.
-std::string holders(std::string_view block) {
-  std::string out;
-  for (auto rows : {top_level_options(), block_options()})
-    for (auto& row : rows) {
-      auto nested = row.nested.starts_with('*') ? row.nested.substr(1) : row.nested;
-      if (nested != block || row.block == block) continue;
-      auto name = row.block.empty() ? std::string(row.name())
-                                    : std::string(row.block) + "." + std::string(row.name());
-      out += (out.empty() ? "" : ", ") + code(name);
-    }
-  return out;
+/// The block's first path as a heading, then its others. Links use the table's name of the block.
+std::string block_head(std::string_view block) {
+  const std::vector<std::string> paths = block_paths(block);
+  std::string others;
+  for (size_t i = 1; i < paths.size(); ++i)
+    others += (i == 1 ? "Also in " : ", ") + code(paths[i]);
+  return "\n<a id=\"" + std::string(block) + "\"></a>\n\n## " + paths.front() + "\n\n"
+         + (others.empty() ? "" : others + ".\n\n");
 }
 
 } // namespace
@@ -143,9 +166,7 @@ std::string reference_page() {
     if (std::find(blocks.begin(), blocks.end(), row.block) == blocks.end())
       blocks.push_back(row.block);
   for (auto block : blocks) {
-    out += "\n## " + std::string(block) + "\n\n";
-    if (auto in = holders(block); !in.empty()) out += "Held by " + in + ".\n\n";
-    out += table_head;
+    out += block_head(block) + std::string(table_head);
     for (auto& row : block_options())
       if (row.block == block) out += row_text(row);
   }

@@ -152,8 +152,7 @@ result<void> check_pinned_accounts(const server_options& o) {
   const cluster_options& cluster = o.cluster;
   std::vector<std::string> accounts = cluster.accounts;
   // The system's is among them without being named.
-  std::string system = o.system_account;
-  if (system.empty() && !o.no_system_account) system = default_system_account;
+  const std::string system = system_account_of(o);
   if (has_cluster(o) && cluster.pool_size >= 0 && !system.empty()
       && std::find(accounts.begin(), accounts.end(), system) == accounts.end())
     accounts.push_back(system);

@@ -8,6 +8,7 @@
 #include "actors/auth/secret_check.hpp"
 #include "actors/auth/signature.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe {
 
@@ -79,6 +80,8 @@ public:
 
   auth_decision check(const login_request& q) const override {
     if (!required_) return auth_decision::accept(anonymous_, shown_name(q.who));
+    if (const auto usable = check_not_post_quantum(q.who.nkey); !usable)
+      return auth_decision::refuse(usable.error().context);
     std::string shown = shown_name(q.who);
     const bool silent = q.who.user.empty() && q.who.pass.empty() && q.who.auth_token.empty()
                         && (q.who.nkey.empty() || nkeys_.empty());  // an nkey that nobody has says nothing

@@ -46,6 +46,7 @@ struct asked_login {
   std::shared_ptr<const node_keys> keys;
   std::function<int64_t()> now_s;
   zone_offset zones;
+  algorithm_list algorithms;
   login_request login;
   std::string user_key;  // public key made for this login
   std::string server_id;
@@ -111,6 +112,8 @@ auth_decision asked_login::judge(std::string_view answer) const {
   if (!response) return refuse(response.error().context);
   auto user = decode_user_jwt(response->jwt);
   if (!user) return refuse(user.error().context);
+  const bool is_legacy = response->data.legacy_algorithm || user->data.legacy_algorithm;
+  if (auto allowed = check_algorithm(algorithms, is_legacy); !allowed) return refuse(allowed.error().context);
   if (proxy_missing || (user->limits.proxy_required && login.proxy_key.empty()))
     return finished(refuse_for_proxy(shown), shown);
   if (const claim_faults faults = check_claims(*user, now_s(), zones); !faults.empty())
@@ -159,6 +162,7 @@ auth_decision ask_service(std::shared_ptr<const callout_terms> terms,
   asked->keys = env.keys;
   asked->now_s = env.now_s;
   asked->zones = env.zones;
+  asked->algorithms = env.algorithms;
   asked->login = login;
   asked->user_key = nkey_pair::generate(nkey_role::user).public_key();
   asked->server_id = env.server.id;

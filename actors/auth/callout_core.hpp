@@ -38,6 +38,7 @@ struct callout_environment {
   std::chrono::nanoseconds timeout{};
   std::function<int64_t()> now_s;  // wall clock
   zone_offset zones;
+  std::vector<std::string> algorithms;  // allowed_algorithms
 };
 
 /// What the configuration, or an account of operator mode, lays down for its callout.

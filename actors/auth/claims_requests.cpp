@@ -70,6 +70,8 @@ claims_answer claims_requests::offer(const std::string& jwt, const std::optional
     return claims_answer::failed(subject, invalid, mappings.error().context);
   if (!trust->trusts(issuer))
     return claims_answer::failed(subject, failed, "jwt not signed by a trusted operator");
+  if (auto allowed = check_algorithm(trust->algorithms, claims->data.legacy_algorithm); !allowed)
+    return claims_answer::failed(subject, failed, allowed.error().context);
   if (auto valid = accounts_->check_issuer(issuer); !valid)
     return claims_answer::failed(subject, failed, valid.error().context);
   const auto verdict = put(here, {jwt, claims->data.issued_at}, subject, origin);
@@ -106,6 +108,7 @@ result<void> claims_requests::check_deletion(const generic_claims& request, expi
   if (data.subject != data.issuer) return refuse("not self signed");
   if (!trust->trusts(data.issuer)) return refuse("not trusted");
   if (auto valid = accounts_->check_issuer(data.issuer); !valid) return valid;
+  if (auto allowed = check_algorithm(trust->algorithms, data.legacy_algorithm); !allowed) return allowed;
   if (data.not_before > now_s) return refuse("delete claim is not yet valid");
   if (expired == expired_jwt::refused && data.expires > 0 && now_s >= data.expires)
     return refuse("delete claim is expired");

@@ -136,6 +136,7 @@ result<int64_t> check_import_allowed(const claim_import& i, const result<config:
     return int64_t{0};
   }
   if (!offered->token_required) return int64_t{0};
+  if (auto allowed = check_jwt_algorithm(i.token, importer.algorithms); !allowed) return allowed.error();
   return check_activation(i, importer.key(), exporter->claims, offered->revocations, now_s, exporter->strict);
 }
 
@@ -158,6 +159,8 @@ result<operator_account_ptr> read_operator_account(std::string jwt, std::string_
   if (!claims) return claims.error();
   if (!trust.trusts(claims->data.issuer))
     return error{errc::unauthorized, "Account JWT not signed by trusted operator"};
+  if (auto allowed = check_algorithm(trust.algorithms, claims->data.legacy_algorithm); !allowed)
+    return allowed.error();
   if (const claim_faults faults = account_faults(*claims, now_s, expired); !faults.empty())
     return error{errc::unauthorized, "account validation failed: " + faults.front()};
   if (claims->data.subject != key)
@@ -167,6 +170,7 @@ result<operator_account_ptr> read_operator_account(std::string jwt, std::string_
   account->jwt = std::move(jwt);
   if (key == trust.system_account) account->implied_exports = system_exports(account->claims);
   account->strict = trust.strict(account->claims.data.issuer);
+  account->algorithms = trust.algorithms;
   account->default_permissions = to_permissions(account->claims.default_permissions);
   return operator_account_ptr(std::move(account));
 }

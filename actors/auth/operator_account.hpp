@@ -22,6 +22,7 @@ struct operator_account {
   account_claims claims;
   std::string jwt;
   bool strict = false;  // its operator demands signing keys
+  std::vector<std::string> algorithms;  // allowed for its activation tokens; empty: all
   std::optional<config::permissions> default_permissions;
   /// What the system account exports although its claims do not say so.
   std::vector<claim_export> implied_exports;

@@ -4,7 +4,9 @@
 #include <exception>
 #include <set>
 
+#include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe {
 
@@ -129,6 +131,9 @@ result<operator_account_ptr> operator_accounts::read_from_source(const std::stri
   const auto trusted = trust();
   auto jwt = fetch_jwt(*from, key);
   if (!jwt && from->may_wait()) env_.log_warning("Account fetch failed: " + jwt.error().context);
+  // The provisional system account would put back the key that such a JWT has replaced.
+  if (jwt && key == trusted->system_account)
+    if (auto usable = check_jwt_algorithm(*jwt, trusted->algorithms); !usable) return usable.error();
   auto account = jwt ? read(std::move(*jwt), key, expired_jwt::refused)
                      : result<operator_account_ptr>(jwt.error());
   if (account || key != trusted->system_account || !from->may_begin_empty() || had_system_jwt_) return account;
@@ -141,6 +146,7 @@ result<operator_account_ptr> operator_accounts::read_from_source(const std::stri
 /// the fetch may have outdated its result, which is then fetched again.
 result<operator_account_ptr> operator_accounts::load(const std::string& key) {
   constexpr int most_attempts = 8;
+  if (auto usable = check_not_post_quantum(key); !usable) return usable.error();
   if (!is_public_nkey(key, nkey_role::account))
     return error{errc::malformed, "will only fetch valid account keys"};
   for (int attempt = 0; attempt < most_attempts; ++attempt) {
@@ -263,7 +269,7 @@ void operator_accounts::look_again_at(const std::string& key, account_source& be
 }
 
 void operator_accounts::apply_trust() {
-  std::vector<std::string> untrusted;
+  std::vector<std::string> untrusted, excluded;
   std::vector<operator_account_ptr> changed;
   {
     std::lock_guard lock(mutex_);
@@ -271,9 +277,13 @@ void operator_accounts::apply_trust() {
       const std::string& issuer = e.account->claims.data.issuer;
       if (!trust_->trusts(issuer)) {
         untrusted.push_back(key);
-      } else if (!e.account->jwt.empty() && e.account->strict != trust_->strict(issuer)) {
+      } else if (!check_algorithm(trust_->algorithms, e.account->claims.data.legacy_algorithm)) {
+        excluded.push_back(key);
+      } else if (!e.account->jwt.empty()
+                 && (e.account->strict != trust_->strict(issuer) || e.account->algorithms != trust_->algorithms)) {
         auto account = std::make_shared<operator_account>(*e.account);
-        account->strict = !account->strict;
+        account->strict = trust_->strict(issuer);
+        account->algorithms = trust_->algorithms;
         changed.push_back(e.account = std::move(account));
       }
     }
@@ -281,6 +291,10 @@ void operator_accounts::apply_trust() {
   for (const std::string& key : untrusted) {
     env_.log_warning("Account " + key + " is closed: the operator no longer lists the key that signed it. "
                      "Sign its JWT with a current key");
+    remove(key);
+  }
+  for (const std::string& key : excluded) {
+    env_.log_warning("Account " + key + " is closed: allowed_algorithms excludes its JWT. Issue it again");
     remove(key);
   }
   for (const operator_account_ptr& account : changed) {

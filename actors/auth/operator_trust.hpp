@@ -37,6 +37,7 @@ struct operator_trust {
   std::set<std::string, std::less<>> pinned;  // accounts that may log in; empty: all
   std::string system_account;
   std::string default_sentinel;
+  std::vector<std::string> algorithms;  // allowed_algorithms
 };
 
 }  // namespace troupe

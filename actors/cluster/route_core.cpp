@@ -33,6 +33,7 @@ void route_core::begin(state first, const peer_info& self, nanos now) {
   self_ = self;
   begun_ = now;
   limits_.max_control_line = settings_.max_control_line;
+  limits_.max_connect_line = settings_.max_connect_line;
   limits_.max_payload = settings_.max_payload;
   handshake_ends_ = now + settings_.handshake_timeout;
   heartbeat_.on_input(now);

@@ -24,6 +24,7 @@ gateway_core::gateway_core(gateway_port& port, const links::link_settings& setti
       state_(target_ ? state::expects_info : state::expects_connect),
       heartbeat_(settings.ping_interval, settings.ping_max) {
   limits_.max_control_line = settings.max_control_line;
+  limits_.max_connect_line = settings.max_connect_line;
   limits_.max_payload = 0; // no payload is buffered before the login
 }
 

@@ -62,6 +62,7 @@ size_t leaf_core::on_bytes(std::string_view in, nanos now) {
   limits.leaf_lines = true;
   limits.accounts = false;
   limits.max_control_line = settings_.max_control_line;
+  limits.max_connect_line = settings_.max_connect_line;
   std::string_view rest = in;
   for (peer_op op; state_ != state::closed && !is_waiting() && !stream_changed_;) {
     limits.max_payload = bounds_.max_payload;

@@ -7,6 +7,7 @@
 #include "actors/auth/signature.hpp"
 #include "config/parser.hpp"
 #include "protocol/auth/jwt.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -39,6 +40,8 @@ result<remote_login> read_remote_login(const config::leaf_remote_options& remote
   // In a file without a JWT the first block is the seed, which must never be sent.
   const bool has_jwt = std::ranges::count(login.jwt, '.') == 2;
   sodium_memzero(text->data(), text->size());
+  if (!key && names_post_quantum_refusal(key.error().context))
+    return error{key.error().code, file + ": " + key.error().context};
   if (!has_jwt || !key)
     return error{errc::malformed, file + " malformed: it needs a user's JWT and seed"};
   login.key = *key;

@@ -6,6 +6,7 @@
 #include "actors/leaf/leaf_report.hpp"
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -41,7 +42,8 @@ void leaf_registry::conclude_login(leaf_link& link, const auth_decision& verdict
   node_.counters[reactor::current()->index()]->auth_errors.add(1);
   const std::string& user = link.membership.shown_user;
   link.log_error("authentication error" + (user.empty() ? "" : " - User " + go_quote(user)));
-  log::debug("{} - Login refused: {}", link.label(), verdict.why);
+  if (names_post_quantum_refusal(verdict.why)) link.log_error("Login refused: " + verdict.why);
+  else log::debug("{} - Login refused: {}", link.label(), verdict.why);
   observe::incident event;
   event.category = to_text(verdict.reason);
   event.reason = verdict.why;

@@ -145,6 +145,7 @@ result<leaf_rules_ptr> make_leaf_rules(const node_policy& policy, uint16_t port)
   if (!self) return self.error();
   rules->self = std::move(*self);
   rules->settings.max_control_line = policy.settings.max_control_line;
+  rules->settings.max_connect_line = policy.settings.max_connect_line;
   rules->settings.login_timeout = own.auth_timeout;
   rules->settings.ping_interval = own.ping_interval;
   rules->settings.ping_max = own.ping_max;

@@ -15,6 +15,7 @@
 #include <optional>
 #include <stop_token>
 
+#include "actors/auth/algorithm_guard.hpp"
 #include "actors/auth/callout_core.hpp"
 #include "actors/auth/operator_core.hpp"
 #include "actors/auth/zone_files.hpp"
@@ -46,6 +47,7 @@ constexpr auto listener_patience = 10s;
 session_settings settings_from(const config::server_options& o) {
   session_settings s;
   s.max_control_line = static_cast<uint32_t>(o.max_control_line);
+  s.max_connect_line = static_cast<uint32_t>(config::connect_line_bound(o));
   s.max_payload = o.max_payload;
   s.max_pending = o.max_pending;
   s.max_subscriptions = o.max_subscriptions;
@@ -118,8 +120,7 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
   if (auto traced = config::trace_filter::parse(options.trace_connections))
     policy->traced = *traced;
   policy->max_connections = options.max_connections;
-  if (!options.no_system_account)
-    policy->system_account = options.system_account.empty() ? "$SYS" : options.system_account;
+  policy->system_account = config::system_account_of(options);
   policy->auth = make_authenticator(options, *policy);
   policy->settings.auth_required = policy->auth->required();
   policy->settings.operator_mode = operators != nullptr;
@@ -158,7 +159,7 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
 
 std::shared_ptr<const authenticator> node::parts::make_authenticator(
   const config::server_options& options, const node_policy& policy) const {
-  auto usual = usual_authenticator(options, policy);
+  auto usual = guard_algorithms(usual_authenticator(options, policy), options);
   return custom ? custom(options, std::move(usual)) : usual;
 }
 
@@ -175,6 +176,7 @@ std::shared_ptr<const authenticator> node::parts::usual_authenticator(
                    .xkey = {}};
   asking.timeout = options.authorization.timeout;
   asking.now_s = observe::wall_seconds;
+  asking.algorithms = options.allowed_algorithms;
   if (operators) {
     asking.zones = operators->environment().zones;
     return make_operator_authenticator(

@@ -128,6 +128,7 @@ result<operator_parts> make_operator_accounts(
   std::shared_ptr<session_renewal> renewal, std::function<void(const std::string&)> on_rules) {
   auto trust = operator_trust::make(options.operators, options.system_account);
   if (!trust) return trust.error();
+  trust->algorithms = options.allowed_algorithms;
   auto source = make_account_source(options.operators.resolver);
   if (!source) return source.error();
   // As the NATS server: somebody has to be there at the start.
@@ -170,9 +171,11 @@ result<operator_parts> make_operator_accounts(
 result<std::function<void()>> prepare_operator_reload(
   const config::server_options& before, const config::server_options& after,
   const operator_parts& running) {
-  if (before.operators == after.operators) return std::function<void()>([] {});
+  if (before.operators == after.operators && before.allowed_algorithms == after.allowed_algorithms)
+    return std::function<void()>([] {});
   auto trust = operator_trust::make(after.operators, after.system_account);
   if (!trust) return trust.error();
+  trust->algorithms = after.allowed_algorithms;
   const config::resolver_options& resolver = after.operators.resolver;
   std::shared_ptr<account_source> source;
   if (resolver != before.operators.resolver) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "config/duration.hpp"
+#include "config/feature_flags.hpp"
 #include "config/load.hpp"
 #include "config/operator_checks.hpp"
 #include "config/option_table.hpp"
@@ -73,6 +74,7 @@ std::string configured_no_auth_user(const server_options& o) {
 /// An option's value as Go prints it. Blocks, which may hold secrets, have none.
 std::string value_text(const option_row& row, const server_options& o) {
   if (row.name() == "no_auth_user") return configured_no_auth_user(o);
+  if (row.name() == "max_connect_line") return text_of(config::connect_line_bound(o));
   if (row.field.index() != 0)
     return std::visit(
       [&](auto member) -> std::string {
@@ -87,6 +89,7 @@ std::string value_text(const option_row& row, const server_options& o) {
   if (name == "lame_duck_duration") return text_of(o.lame_duck_duration);
   if (name == "lame_duck_grace_period") return text_of(o.lame_duck_grace_period);
   if (name == "http") return o.http_host;
+  if (name == "allowed_algorithms") return text_of(o.allowed_algorithms);
   if (name == "write_timeout") {
     using enum config::write_timeout_policy;
     return o.write_timeout == close ? "close" : o.write_timeout == retry ? "retry" : "default";
@@ -162,11 +165,27 @@ void add_proxy_lines(const server_options& before, const server_options& after,
   if (!added.empty()) lines.push_back("Reloaded: proxies trusted keys " + added + " were added");
 }
 
+/// Unknown flags are named, so that a misspelt one is noticed.
+void add_flag_lines(const server_options& before, const server_options& after,
+                    std::vector<std::string>& lines) {
+  const std::string start = "Reloaded: feature_flags";
+  const size_t earlier = lines.size();
+  const auto known = config::merged_feature_flags(before.feature_flags);
+  for (auto& [flag, on] : config::merged_feature_flags(after.feature_flags))
+    if (known.at(flag) != on) lines.push_back(start + " " + flag + " = " + text_of(on));
+  std::string unknown;
+  for (auto& [flag, on] : after.feature_flags)
+    if (!known.contains(flag)) unknown += (unknown.empty() ? "" : ", ") + flag;
+  if (!unknown.empty()) lines.push_back(start + ", unsupported: " + unknown);
+  if (lines.size() == earlier) lines.push_back(start);
+}
+
 void add_lines(const option_row& row, const server_options& before, const server_options& after,
                std::vector<std::string>& lines) {
   auto name = row.name();
   if (name == "authorization") return add_authorization_lines(before, after, lines);
   if (name == "tls") return add_tls_lines(before, after, lines);
+  if (name == "feature_flags") return add_flag_lines(before, after, lines);
   if (name == "proxies") return add_proxy_lines(before, after, lines);
   if (name == "no_auth_user" && configured_no_auth_user(before) == configured_no_auth_user(after)) return;
   if (name == "no_fast_producer_stall")

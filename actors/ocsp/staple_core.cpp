@@ -38,13 +38,15 @@ staple_plan plan_staple(config::ocsp_mode mode, bool must_staple) {
   return {must_staple ? staple_need::wanted : staple_need::none, false};
 }
 
-result<void> in_force(const ocsp_answer& answer, wall_moment now) {
+result<void> in_force(const ocsp_answer& answer, wall_moment now, nanoseconds skew) {
   if (answer.next_update && *answer.next_update < now)
     return error{errc::malformed,
                  "invalid ocsp NextUpdate, is past time: " + time_text(*answer.next_update)};
-  if (answer.this_update > now)
+  if (answer.this_update > now + skew)
     return error{errc::malformed,
-                 "invalid ocsp ThisUpdate, is future time: " + time_text(answer.this_update)};
+                 "invalid ocsp ThisUpdate, is future time: " + time_text(answer.this_update)
+                   + " (allowed clock skew " + go_duration_text(skew.count())
+                   + "; correct the clocks, or raise ocsp.allowed_clockskew)"};
   return {};
 }
 

@@ -26,8 +26,8 @@ struct staple_plan {
 };
 staple_plan plan_staple(config::ocsp_mode mode, bool must_staple);
 
-/// `malformed` says what is wrong with the answer's times.
-result<void> in_force(const ocsp_answer& answer, wall_moment now);
+/// `malformed` says what is wrong with the answer's times. The responder's clock may be `skew` ahead.
+result<void> in_force(const ocsp_answer& answer, wall_moment now, std::chrono::nanoseconds skew);
 
 /// Until the next question after an answer: half of what is left of it, a day if it has no end, two
 /// minutes if it has ended; a second at least.

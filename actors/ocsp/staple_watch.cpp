@@ -111,7 +111,8 @@ struct staple_watch::watched {
 };
 
 staple_watch::staple_watch(const config::server_options& options, const std::stop_token& node_stops)
-    : urls_(options.ocsp.urls), with_node_(node_stops, [this] { stop_.request_stop(); }) {
+    : urls_(options.ocsp.urls), skew_(options.ocsp.allowed_clockskew),
+      with_node_(node_stops, [this] { stop_.request_stop(); }) {
   if (!options.store_dir.empty()) folder_ = options.store_dir + "/ocsp";
 }
 
@@ -191,7 +192,7 @@ result<ocsp_answer> staple_watch::accept(watched& w, std::string der) {
   const wall_moment now = moment_of_now().wall;
   auto answer = read_ocsp_answer(der, w.cert.get(), w.issuer.get(), whole_seconds(now));
   if (!answer) return answer;
-  if (auto ok = in_force(*answer, now); !ok) return ok.error();
+  if (auto ok = in_force(*answer, now, skew_); !ok) return ok.error();
   w.show({std::move(der), answer->next_update});
   return answer;
 }

@@ -53,6 +53,7 @@ private:
 
   std::string folder_;  // empty: nothing is kept
   std::vector<std::string> urls_;
+  std::chrono::nanoseconds skew_;
   std::vector<std::unique_ptr<watched>> watched_;
   std::function<void()> end_node_;
   std::stop_source stop_;

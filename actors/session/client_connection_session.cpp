@@ -13,6 +13,7 @@
 #include "actors/session/client_hub.hpp"
 #include "actors/session/stages.hpp"
 #include "actors/session/websocket_stage.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/encoder.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/writer.hpp"
@@ -113,7 +114,8 @@ auth_outcome client_connection::admit(const auth_decision& decision) {
   if (decision.what != auth_decision::outcome::accepted) {
     hub_.counters().auth_errors.add(1);
     note_failure(decision.why);
-    log_debug("Login refused: " + decision.why);
+    if (names_post_quantum_refusal(decision.why)) log_error("Login refused: " + decision.why);
+    else log_debug("Login refused: " + decision.why);
     return {.reason = decision.reason,
             .heard_by = decision.heard_by,
             .why = decision.heard_by.empty() ? std::string() : decision.why};

@@ -57,6 +57,7 @@ void client_core::arm_first_ping(nanos now) {
 
 size_t client_core::on_bytes(std::string_view in, nanos now) {
   limits_.max_control_line = settings_->max_control_line;
+  limits_.max_connect_line = settings_->max_connect_line;
   limits_.max_payload = max_payload();
   size_t used = 0;
   bool active = false;

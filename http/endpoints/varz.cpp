@@ -8,6 +8,7 @@
 #include "config/load.hpp"
 #include "config/version.hpp"
 #include "http/render.hpp"
+#include "protocol/auth/algorithms.hpp"
 #include "protocol/auth/claims_write.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/peer/route_url.hpp"
@@ -244,6 +245,7 @@ void write_limits(json_writer& w, const varz_view& view, const config::server_op
   w.member("https_port", o.https_port == 0 ? 0 : port_of(node, "http", o.https_port));
   w.member("auth_timeout", in_seconds(o.authorization.timeout));
   w.member("max_control_line", o.max_control_line);
+  w.member("max_connect_line", config::connect_line_bound(o));
   w.member("max_payload", o.max_payload);
   w.member("max_pending", o.max_pending);
   write_cluster(w, view.cluster, o);
@@ -339,6 +341,9 @@ std::string render_varz(const varz_view& view) {
       w.member(name, 0);
     w.end_object();
     write_operators(w, options.operators.jwts);
+    w.member_if("allowed_algorithms", options.allowed_algorithms);
+    // Keys of the server and of operators are never post-quantum.
+    w.member_if("key_algorithms", algorithm_list{std::string(legacy_algorithm)});
     write_proxies(w, options.trusted_proxies);
     if (view.node.tls_cert_not_after)
       w.member("tls_cert_not_after", format_time(*view.node.tls_cert_not_after));

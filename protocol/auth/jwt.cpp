@@ -8,15 +8,14 @@
 
 #include "protocol/auth/claims_read.hpp"
 #include "protocol/auth/claims_write.hpp"
+#include "protocol/auth/jwt_keys.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {
 namespace {
-
-constexpr std::string_view old_algorithm = "ed25519"; // of version 1
-constexpr std::string_view algorithm = "ed25519-nkey";
 
 error bad_jwt(std::string why) { return {errc::malformed, std::move(why)}; }
 
@@ -50,6 +49,11 @@ result<bool> read_header(std::string_view chunk) {
   simdjson::dom::object object;
   if (document->get(object) != simdjson::SUCCESS) return bad_jwt("JWT header is not an object");
   for (const auto& [name, value] : object) {
+    // Both change what the signature means (RFC 7515 4.1.11, RFC 7797).
+    if (name == "crit")
+      return bad_jwt("jwt: critical header parameter \"crit\" is not supported; issue the JWT without it");
+    if (bool encoded = false; name == "b64" && (value.get(encoded) != simdjson::SUCCESS || !encoded))
+      return bad_jwt("jwt: unencoded payload option \"b64\" is not supported; issue the JWT without it");
     std::string_view* wanted = same_field_name(name, "typ")   ? &type
                                : same_field_name(name, "alg") ? &alg
                                                               : nullptr;
@@ -57,10 +61,34 @@ result<bool> read_header(std::string_view chunk) {
       return bad_jwt("JWT header has a field of the wrong type");
   }
   if (lower_case(type) != "jwt") return bad_jwt("JWT header: not a supported type");
-  const std::string name = lower_case(alg);
-  if (name != old_algorithm && name != algorithm)
-    return bad_jwt("JWT header: unexpected algorithm");
-  return name == old_algorithm;
+  if (is_ml_dsa(alg)) return post_quantum_refusal(alg);
+  const auto name = canonical_algorithm(alg);
+  if (!name) return bad_jwt("JWT header: unexpected algorithm");
+  return *name == legacy_algorithm;
+}
+
+/// A token before its signature is checked. `claims` lies in the reader.
+struct opened_token {
+  parts chunks;
+  bool is_legacy = false;
+  simdjson::dom::element claims;
+};
+
+result<opened_token> open_token(std::string_view token, json_reader& reader) {
+  const auto p = split(token);
+  if (!p) return p.error();
+  const auto is_legacy = read_header(p->header);
+  if (!is_legacy) return is_legacy.error();
+  const auto json = base64url_decode(p->claims);
+  if (!json) return bad_jwt("JWT claims are not base64url");
+  const auto document = reader.read(*json);
+  if (!document) return bad_jwt("JWT claims are not JSON");
+  if (auto usable = check_claim_keys(*document); !usable) return usable.error();
+  return opened_token{*p, *is_legacy, *document};
+}
+
+bool signs_claims_only(const opened_token& token, const unverified_claims& read) {
+  return std::holds_alternative<generic_claims>(read.claims) ? token.is_legacy : read.version <= 1;
 }
 
 using roles = std::initializer_list<nkey_role>;
@@ -153,20 +181,14 @@ std::optional<std::string> base64url_decode(std::string_view text) {
 // -- decoding --------------------------------------------------------------------------------------
 
 result<any_claims> decode_jwt(std::string_view token) {
-  const auto p = split(token);
-  if (!p) return p.error();
-  const auto old_header = read_header(p->header);
-  if (!old_header) return old_header.error();
-  const auto json = base64url_decode(p->claims);
-  if (!json) return bad_jwt("JWT claims are not base64url");
   json_reader reader;
-  const auto document = reader.read(*json);
-  if (!document) return bad_jwt("JWT claims are not JSON");
-  auto claims = read_claims(*document);
+  const auto opened = open_token(token, reader);
+  if (!opened) return opened.error();
+  auto claims = read_claims(opened->claims);
   if (!claims) return claims.error();
-  const bool generic = std::holds_alternative<generic_claims>(claims->claims);
-  const bool old = generic ? *old_header : claims->version <= 1;
-  if (auto fine = verify(*p, claims->claims, old); !fine) return fine.error();
+  const bool old = signs_claims_only(*opened, *claims);
+  if (auto fine = verify(opened->chunks, claims->claims, old); !fine) return fine.error();
+  std::visit([&](auto& one) { one.data.legacy_algorithm = opened->is_legacy || old; }, claims->claims);
   return std::move(claims->claims);
 }
 
@@ -190,19 +212,27 @@ result<authorization_response_claims> decode_authorization_response_jwt(std::str
 }
 
 result<generic_claims> decode_generic_jwt(std::string_view token) {
-  const auto p = split(token);
-  if (!p) return p.error();
-  const auto old = read_header(p->header);
-  if (!old) return old.error();
-  const auto json = base64url_decode(p->claims);
-  if (!json) return bad_jwt("JWT claims are not base64url");
   json_reader reader;
-  const auto document = reader.read(*json);
-  if (!document) return bad_jwt("JWT claims are not JSON");
-  auto claims = read_generic_claims(*document);
+  const auto opened = open_token(token, reader);
+  if (!opened) return opened.error();
+  auto claims = read_generic_claims(opened->claims);
   if (!claims) return claims.error();
-  if (auto fine = verify(*p, any_claims{*claims}, *old); !fine) return fine.error();
+  // The legacy name may also head a token of version 2.
+  const any_claims any{*claims};
+  if (auto fine = verify(opened->chunks, any, opened->is_legacy); !fine)
+    if (!opened->is_legacy || !verify(opened->chunks, any, false)) return fine.error();
+  claims->data.legacy_algorithm = opened->is_legacy;
   return claims;
+}
+
+result<void> check_jwt_algorithm(std::string_view token, const algorithm_list& allowed) {
+  json_reader reader;
+  const auto opened = open_token(token, reader);
+  if (!opened) return opened.error().code == errc::unauthorized ? opened.error() : result<void>();
+  if (check_algorithm(allowed, true)) return {};
+  // Version 1 does not sign its header, so anybody can put the newer name there.
+  const auto claims = read_claims(opened->claims);
+  return check_algorithm(allowed, opened->is_legacy || (claims && signs_claims_only(*opened, *claims)));
 }
 
 // -- encoding --------------------------------------------------------------------------------------
@@ -351,7 +381,7 @@ std::optional<std::string> find_decorated_jwt(std::string_view text) {
 
 std::optional<std::string> find_decorated_seed(std::string_view text) {
   const auto is_seed = [](std::string_view s) {
-    return s.size() == nkey_seed_chars && s.starts_with('S');
+    return s.starts_with('S') && (s.size() == nkey_seed_chars || read_post_quantum_key(s));
   };
   for (std::string& block : blocks_of(text)) {
     if (is_seed(block)) return std::move(block);

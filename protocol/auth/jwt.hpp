@@ -4,13 +4,15 @@
 // issue such claims, and nothing of it is believed before the signature is checked. Whether the
 // issuer is trusted, and whether it is too early or too late, is for the caller: claims_check.hpp.
 // Errors: `malformed`, `limit_exceeded` for a token of more than max_jwt_bytes, `unauthorized` for a
-// signature that does not hold. Texts never contain the token.
+// signature that does not hold or a key that Troupe cannot use (jwt_keys.hpp).
+// Texts never contain the token.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "protocol/auth/algorithms.hpp"
 #include "protocol/auth/claims.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/result.hpp"
@@ -29,6 +31,10 @@ result<authorization_request_claims> decode_authorization_request_jwt(std::strin
 result<authorization_response_claims> decode_authorization_response_jwt(std::string_view token);
 /// Of any kind, read as generic.
 result<generic_claims> decode_generic_jwt(std::string_view token);
+
+/// Refuses a token for its algorithm or its keys alone: post-quantum, or excluded by `allowed`.
+/// Verifies nothing, and passes what is no token.
+result<void> check_jwt_algorithm(std::string_view token, const algorithm_list& allowed);
 
 /// Signs claims: `data` with issuer, time of issue and id filled in, and the "nats" object.
 std::string encode_jwt(claims_data data, std::string_view nats_json, const nkey_pair& issuer,

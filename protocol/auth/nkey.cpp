@@ -5,6 +5,8 @@
 
 #include <sodium.h>
 
+#include "protocol/auth/post_quantum.hpp"
+
 namespace troupe {
 namespace {
 
@@ -131,6 +133,7 @@ bool has_small_order(const nkey_public& key) {
 } // namespace
 
 result<decoded_public_nkey> decode_public_nkey(std::string_view text) {
+  if (auto usable = check_not_post_quantum(text); !usable) return usable.error();
   if (text.size() != nkey_public_chars) return bad_nkey("nkey: wrong length");
   const auto bytes = unseal(text);
   if (!bytes) return bytes.error();
@@ -168,6 +171,7 @@ nkey_pair nkey_pair::from_raw_seed(nkey_role role, const std::array<uint8_t, nke
 }
 
 result<decoded_public_nkey> decode_nkey_seed(std::string_view seed_text) {
+  if (auto usable = check_not_post_quantum(seed_text); !usable) return usable.error();
   if (seed_text.size() != nkey_seed_chars) return bad_nkey("nkey seed: wrong length");
   auto bytes = unseal(seed_text);
   if (!bytes) return bytes.error();

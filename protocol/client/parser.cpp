@@ -37,9 +37,11 @@ void finish(op_kind kind, size_t consumed, op& out) {
   out.needed = 0;
 }
 
-size_t control_line_bound(const parser_limits& limits) {
-  size_t bound = limits.max_control_line;
-  return limits.kind == connection_kind::client ? bound : bound * peer_line_factor;
+size_t control_line_bound(op_kind kind, const parser_limits& limits) {
+  const size_t usual = limits.max_control_line;
+  const size_t own = kind == op_kind::connect ? limits.max_connect_line : 0;
+  if (limits.kind == connection_kind::client) return own != 0 ? own : usual;
+  return std::max(own, usual * peer_line_factor);
 }
 
 /// The payload of `size` bytes starts at in[body]; exactly CRLF has to follow it.
@@ -228,7 +230,8 @@ const op_rule* match_name(std::string_view in, connection_kind kind, bool& parti
   if (rule == nullptr) return partial ? wait(0, out) : fail(violation::unknown_op, out);
 
   control_line line;
-  switch (read_control_line(in, rule->name.size(), rule->line, control_line_bound(limits), line)) {
+  const size_t bound = control_line_bound(rule->kind, limits);
+  switch (read_control_line(in, rule->name.size(), rule->line, bound, line)) {
   case line_state::incomplete:
     return wait(0, out);
   case line_state::unknown_op:

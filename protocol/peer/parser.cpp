@@ -204,7 +204,10 @@ void read_peer_line(std::string_view in, const peer_rule& rule, const peer_parse
 /// PING, PONG, CONNECT, INFO, +OK and -ERR are the same for all kinds of connections.
 void read_common_line(std::string_view in, const peer_parser_limits& limits, peer_op& out) {
   op common;
-  next_op(in, {.kind = connection_kind::router, .max_control_line = limits.max_control_line},
+  next_op(in,
+          {.kind = connection_kind::router,
+           .max_control_line = limits.max_control_line,
+           .max_connect_line = limits.max_connect_line},
           common);
   out.argument = common.argument;
   switch (common.kind) {

@@ -47,13 +47,16 @@ TEST_CASE("staple: the mode and the certificate's wish decide", "[ocsp]") {
 }
 
 TEST_CASE("staple: an answer is in force between its times", "[ocsp]") {
-  CHECK(in_force(answer(0s, 1s), noon));
-  CHECK(in_force(answer(1s, 0s), noon));
-  CHECK(in_force(answer(1h, std::nullopt), noon));
-  CHECK(in_force(answer(1h, -1s), noon).error().context
+  CHECK(in_force(answer(0s, 1s), noon, 0s));
+  CHECK(in_force(answer(1s, 0s), noon, 0s));
+  CHECK(in_force(answer(1h, std::nullopt), noon, 0s));
+  CHECK(in_force(answer(1h, -1s), noon, 0s).error().context
         == "invalid ocsp NextUpdate, is past time: 2027-01-15T07:59:59Z");
-  CHECK(in_force(answer(-1s, 1h), noon).error().context
-        == "invalid ocsp ThisUpdate, is future time: 2027-01-15T08:00:01Z");
+  CHECK(in_force(answer(-30s, 1h), noon, 30s));
+  CHECK_FALSE(in_force(answer(1h, -1s), noon, 30s));
+  CHECK(in_force(answer(-31s, 1h), noon, 30s).error().context
+        == "invalid ocsp ThisUpdate, is future time: 2027-01-15T08:00:31Z (allowed clock skew 30s; "
+           "correct the clocks, or raise ocsp.allowed_clockskew)");
 }
 
 TEST_CASE("staple: the next question comes at half of what is left, within bounds", "[ocsp]") {

@@ -3,7 +3,7 @@
 
     extract_options.py PATH/TO/nats-server/server > go_options.txt
 
-`go_options.txt` beside this file is that list for 2.15.3. The test `option table: knows every option of the NATS
+`go_options.txt` beside this file is that list for 2.15.4. The test `option table: knows every option of the NATS
 server` holds the table to it, so a new server is followed by writing the list anew. Only names are taken.
 """
 

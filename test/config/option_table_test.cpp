@@ -1,9 +1,11 @@
 #include "config/load.hpp"
+#include "config/option_paths.hpp"
 #include "config/option_table.hpp"
 #include "config/reference_page.hpp"
 #include "test/catch.hpp"
 #include "test/data_path.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -85,9 +87,29 @@ TEST_CASE("option table: rows are complete and unambiguous", "[config]") {
       CHECK(names.emplace(row->block, name).second);
     CHECK(row->doc.ends_with('.'));
     CHECK(row->min <= row->max);
+    CHECK(row->type != option_type::any);
     auto nested = std::string(row->nested.substr(row->nested.find_first_not_of('*') == 1));
     CHECK((nested.empty() || nested == "*" || blocks.contains(nested)));
   }
+}
+
+TEST_CASE("option paths: each key on the way to an option is one that a file may have", "[config]") {
+  for (auto row : all_rows())
+    for (std::string path : option_paths(*row)) {
+      INFO(path);
+      std::replace(path.begin(), path.end(), '.', ' ');
+      const option_row* at = nullptr;
+      for (auto& key : words(path)) {
+        if (key == "NAME" || key == "N") continue;
+        const std::string_view block = at ? at->nested : "";
+        at = find_option(block.substr(block.starts_with('*') ? 1 : 0), key);
+        REQUIRE(at);
+      }
+      CHECK(at == row);
+    }
+  const std::string listed = unsupported_text();
+  CHECK(listed.find(" accounts.NAME.jetstream.cluster_traffic ") != std::string::npos);
+  CHECK(listed.find(" gateway.authorization.proxy_required ") != std::string::npos);
 }
 
 TEST_CASE("reference page: docs/configuration.md is what the table says", "[config]") {
@@ -111,6 +133,7 @@ TEST_CASE("option table: every built option of the top level, given another valu
       {"lame_duck_duration", "\"40s\""},
       {"lame_duck_grace_period", "\"7s\""},
       {"server_metadata", "{a: b}"},
+      {"allowed_algorithms", "ed25519"},
       {"feature_flags", "{a: true}"},
       {"authorization", "{user: u, password: p}"},
       {"accounts", "{A {}}"},

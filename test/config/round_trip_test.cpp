@@ -93,6 +93,7 @@ private:
 
   void top() {
     set(".feature_flags", "{x: true}", "{y: true}");
+    set(".allowed_algorithms", "ed25519", "[ed25519-nkey, ML-DSA-44]");
     set(".system_account", "x", "y");
     set(".logtime", "false", "true");
     set(".log_format", "json", "text");

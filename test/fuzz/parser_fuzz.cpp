@@ -61,7 +61,8 @@ void check(std::string_view in, const parser_limits& limits, const op& o) {
     require(o.consumed == 0 && o.error == violation::none);
     require(o.needed == 0 || o.needed > in.size());
     const size_t factor = limits.kind == connection_kind::client ? 1 : 16;
-    if (o.needed == 0) require(in.size() <= 2 * factor * limits.max_control_line + 10);
+    const size_t line = std::max<size_t>(factor * limits.max_control_line, limits.max_connect_line);
+    if (o.needed == 0) require(in.size() <= 2 * line + 10);
     if (o.needed != 0 && limits.max_payload >= 0) {
       require(o.needed
               <= 2 * limits.max_control_line + 10 + static_cast<size_t>(limits.max_payload) + 2);
@@ -131,6 +132,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
                                      : connection_kind::client;
   limits.headers = (data[0] & 8) == 0;
   limits.max_control_line = (data[0] & 16) != 0 ? 8 + (data[1] & 31) : 4096;
+  limits.max_connect_line = (data[0] & 128) != 0 ? data[2] : 0;
   limits.max_payload = (data[0] & 32) != 0 ? (data[1] >> 5) * 8 : (data[0] & 64) != 0 ? -1 : 65536;
   uint32_t state = data[2] + 1U;
   const std::string_view stream{reinterpret_cast<const char*>(data) + 3, size - 3};

@@ -304,7 +304,7 @@ TEST_CASE("varz: sums the reactors and counts requests", "[http]") {
   CHECK(body.starts_with(R"({
   "server_id": "NID",
   "server_name": "n1",
-  "version": "2.15.3",
+  "version": "2.15.4",
   "proto": 1,
   "go": "troupe0.1.0",
   "host": "0.0.0.0",
@@ -318,6 +318,7 @@ TEST_CASE("varz: sums the reactors and counts requests", "[http]") {
   "https_port": 0,
   "auth_timeout": 2,
   "max_control_line": 4096,
+  "max_connect_line": 4096,
   "max_payload": 1048576,
   "max_pending": 67108864,
   "cluster": {},
@@ -335,6 +336,12 @@ TEST_CASE("varz: sums the reactors and counts requests", "[http]") {
   CHECK(contains(body, "\"in_msgs\": 7,"));
   CHECK(contains(body, "\"slow_consumers\": 1,"));
   CHECK(contains(body, "\"http_req_stats\": {\n    \"/subsz\": 1,\n    \"/varz\": 1\n  },"));
+}
+
+TEST_CASE("varz: ends with the configuration and the counts by kind", "[http]") {
+  fake_source source;
+  pages from(source, fixed_now);
+  auto body = router(from, "").handle("/varz").body;
   CHECK(body.ends_with(R"(  "config_load_time": "2026-11-21T19:13:00.5Z",
   "config_digest": "sha256:00",
   "feature_flags": {
@@ -361,7 +368,10 @@ TEST_CASE("varz: sums the reactors and counts requests", "[http]") {
     "waits": 0,
     "wait_time": 0,
     "max_wait_time": 0
-  }
+  },
+  "key_algorithms": [
+    "ed25519"
+  ]
 })"));
 }
 

@@ -371,6 +371,21 @@ TEST_CASE("Servers may send control lines sixteen times as long", "[protocol][pa
         == violation::control_line_too_long);
 }
 
+TEST_CASE("CONNECT has a bound of its own", "[protocol][parser]") {
+  const auto connect = [](size_t bytes) { return "CONNECT " + std::string(bytes, 'x') + "\r\n"; };
+  parser_limits limits{.max_control_line = 10, .max_connect_line = 20};
+  CHECK(parse(connect(20), limits).kind == op_kind::connect);
+  CHECK(error_of(connect(21), limits) == violation::control_line_too_long);
+  CHECK(error_of("CONNECT " + std::string(21, 'x'), limits) == violation::control_line_too_long);
+  CHECK(error_of("INFO 12345678901\r\n", limits) == violation::control_line_too_long);
+  limits.kind = connection_kind::router;
+  CHECK(parse(connect(160), limits).kind == op_kind::connect);
+  CHECK(error_of(connect(161), limits) == violation::control_line_too_long);
+  limits.max_connect_line = 200;
+  CHECK(parse(connect(200), limits).kind == op_kind::connect);
+  CHECK(error_of(connect(201), limits) == violation::control_line_too_long);
+}
+
 TEST_CASE("Splitting a stream changes nothing", "[protocol][parser]") {
   const std::vector<std::string> streams{
       "CONNECT {}\r\nPING\r\nSUB foo q 1\r\nPUB foo 5\r\nhello\r\nHPUB a b 12 "

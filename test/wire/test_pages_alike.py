@@ -13,6 +13,7 @@ import unittest
 
 from harness import RawClient, Server, WireCase, connect_line, pub, server_binary, wait_until
 from harness.server import is_troupe
+from harness.shape import OPTIONAL
 
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "golden", "pages_alike.json")
 CONFIG = """
@@ -145,10 +146,12 @@ class Busy:
         if isinstance(value, dict):
             # What was on its way when a connection ended is a matter of moments.
             more = (*more, "pending_bytes") if "stop" in value else more
-            return {k: self.kept(v, k, more) for k, v in value.items() if k not in ("git_commit", "feature_flags")}
+            return {k: self.kept(v, k, more) for k, v in value.items() if k not in OPTIONAL}
         if isinstance(value, list):
             kept = [self.kept(v, "", more) for v in value]
             return sorted(kept, key=str) if key in UNORDERED else kept
+        if key == "version" and isinstance(value, str):
+            return re.sub(r"^(2\.15)\.\d+$", r"\1", value)
         if key == "cid":
             return self.names.get(value, "<other>")
         return value

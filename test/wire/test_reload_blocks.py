@@ -2,9 +2,9 @@
 
 import unittest
 
-from harness import connect_line, msg, pub, wait_until
+from harness import RawClient, connect_line, msg, pub, wait_until
 from harness.nkeys import ACCOUNT, USER, Key
-from harness.reload_case import ReloadOptionCase
+from harness.reload_case import ReloadOptionCase, troupe_only
 from harness.xkey import CurveKey
 from test_callout import SUBJECT, Request, response, user_of
 
@@ -287,6 +287,38 @@ class AuthCallout(UserCase):
         with self.running(self.config(more=", allowed_accounts: [APP, APP2]"), login=LOGIN, cut=None) as t:
             t.reload(self.config(more=", allowed_accounts: [APP]"))
             self.assertEqual(self.asked(t), b"PONG\r\n")
+
+@troupe_only
+class Logins(ReloadOptionCase):
+    """Options at the top of the file that bound a login."""
+
+    def test_allowed_algorithms(self) -> None:
+        """What it excludes is in test_algorithms.py."""
+        with self.running("") as t:
+            self.assertNotIn("allowed_algorithms", t.varz())
+            t.reload("allowed_algorithms: [ED25519, ML-DSA-65, ed25519]\n")
+            self.assertEqual([t.varz()[x] for x in ("allowed_algorithms", "key_algorithms", "max_connect_line")],
+                             [["ed25519", "ML-DSA-65", "ed25519-nkey"], ["ed25519"], 65536])
+            t.refused("\nallowed_algorithms: ML-DSA-65\n", r"\S*server.conf:2:1: allowed_algorithms: ML-DSA-65 is not supported")
+
+    def test_max_connect_line(self) -> None:
+        too_long = "-ERR 'maximum control line exceeded'\r\n"
+
+        def connect(size: int) -> RawClient:
+            c = t.raw()
+            c.read_info()
+            return c.send_quietly(f'CONNECT {{"verbose":false,"lang":"{"x" * (size - 27)}"}}\r\nPING\r\n')
+
+        with self.running("") as t:
+            connect(4097).expect_closed(too_long)
+            t.reload("max_connect_line: 200000\n")
+            self.assertEqual(t.varz()["max_connect_line"], 200000)
+            connect(200001).expect_closed(too_long)
+            connect(200000).expect("PONG\r\n").send(f"SUB {'a' * 5000} 1\r\n").expect_closed(too_long)
+            t.reload("max_connect_line: 100\n")
+            connect(101).expect_closed(too_long)
+            connect(100).expect("PONG\r\n").send(f"SUB {'a' * 4000} 1\r\n").fence()
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -107,6 +107,9 @@ class Names(ReloadOptionCase):
         with self.running("") as t:
             t.reload("feature_flags: {js_ack_fc_v2: true}\n", go_refuses="config reload not supported for FeatureFlags: old=")
             self.assertTrue(t.varz()["feature_flags"]["js_ack_fc_v2"])
+            self.assertIn("Reloaded: feature_flags js_ack_fc_v2 = true\n", t.server.log())
+            t.reload("feature_flags: {js_ack_fc_v2: true, js_akc: true}\n")
+            self.assertIn("Reloaded: feature_flags, unsupported: js_akc\n", t.server.log())
 
     @troupe_only
     def test_reactors(self):

@@ -119,6 +119,10 @@ class TlsReload(ReloadOptionCase):
             t.reload(self.config(WITH_CA, "verify: optional"))
             self.over_tls(t)
             self.fails(t, client_context(CA, STRANGER))
+            if IS_TROUPE:  # nats-server 2.15.3 keeps the field
+                t.reload(self.config(WITH_CA, "verify: true"))
+                t.reload(PLAIN_TOO)
+                self.assertNotIn("tls_verify", {**t.info(), **t.varz()})
 
     def test_verify_and_map(self):
         users = 'authorization { users: [{user: t, password: p}, {user: "CN=client,O=Troupe"}] }\n'
@@ -244,6 +248,22 @@ class Ocsp(ReloadOptionCase):
 
     def test_url(self):
         self.stapling("ocsp {{ mode: always }}\n", 'ocsp {{ mode: always, url: "{1}" }}\n', 0, 1)
+
+    @troupe_only
+    def test_allowed_clockskew(self) -> None:
+        ca = Authority("Early OCSP CA")
+        responder = Responder(ca)
+        self.addCleanup(responder.close)
+        responder.begins = 20
+        certificate = ca.issue("stapled", extensions=responder.extension)
+        config = tls("handshake_first: auto", f'ca_file: "{ca.file}"', certificate=certificate) + PLAIN_TOO
+        with self.running(config + "ocsp { mode: always }\n") as t:
+            self.assertIn("good", stapled(t.server.port, ca))
+            responder.begins = 120
+            t.refused(config + "ocsp { mode: always, allowed_clockskew: 60 }\n",
+                      r".*is future time: .*allowed clock skew 1m0s; .*raise ocsp.allowed_clockskew")
+            t.reload(config + 'ocsp { mode: always, allowed_clockskew: "3m" }\n')
+            self.assertIn("good", stapled(t.server.port, ca))
 
     @troupe_only
     def test_urls(self):

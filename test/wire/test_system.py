@@ -441,6 +441,15 @@ class WithoutSystemAccount(WireCase):
         self.assertIn(b"503", c.read_op())
 
 
+class NamedSystemAccount(WireCase):
+    config = "no_system_account: true, system_account: S, accounts { S { users: [{user: s, password: p}] } }\n"
+
+    def test_no_system_account_suppresses_only_the_default(self) -> None:
+        c = self.client(user="s", headers=True, no_responders=True, **{"pass": "p"})
+        c.send("SUB inbox 1\r\n").send(pub("$SYS.REQ.SERVER.PING", b"", "inbox"))
+        self.assertIn(b'"statsz"', c.read_op())
+
+
 class OtherAccounts(SystemCase):
     """What every account may ask about itself, and about nobody else."""
 

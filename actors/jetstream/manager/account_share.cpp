@@ -10,9 +10,7 @@ namespace troupe::jetstream {
 namespace {
 
 bool is_system_account(const std::string& name, const config::server_options& options) {
-  if (options.no_system_account) return false;
-  return options.system_account.empty() ? name == config::default_system_account
-                                        : name == options.system_account;
+  return name == config::system_account_of(options);
 }
 
 bool grants_storage(const claim_jetstream_limits& claimed) {

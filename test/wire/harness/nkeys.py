@@ -16,7 +16,7 @@ L = 2 ** 252 + 27742317777372353535851937790883648493
 D = -121665 * pow(121666, P - 2, P) % P
 SQRT_M1 = pow(2, (P - 1) // 4, P)
 
-OPERATOR, ACCOUNT, USER, SERVER, SEED = 14 << 3, 0, 20 << 3, 13 << 3, 18 << 3
+OPERATOR, ACCOUNT, USER, SERVER, SEED, CURVE = 14 << 3, 0, 20 << 3, 13 << 3, 18 << 3, 23 << 3
 
 
 def _add(p, q):
@@ -114,6 +114,24 @@ class Key:
         head = base64url(b'{"typ":"JWT","alg":"ed25519-nkey"}')
         body = f"{head}.{base64url(json.dumps(claims).encode())}"
         return f"{body}.{self.sign_text(body)}"
+
+
+def with_header(signer: Key, token: str, **header: object) -> str:
+    """The token's claims under a header with these fields, signed again."""
+    head = base64url(json.dumps({"typ": "JWT", "alg": "ed25519-nkey", **header}).encode())
+    body = f"{head}.{token.split('.')[1]}"
+    return f"{body}.{signer.sign_text(body)}"
+
+
+class PostQuantumKey:
+    """The texts of an ML-DSA-44 key, or of X-Wing for the role CURVE: well formed, but of random bytes."""
+
+    def __init__(self, role: int) -> None:
+        third, size = (0x60, 1216 + 1312) if role == CURVE else (0xA0, 1312)
+        key = bytes([role + 3, 0xE1, third]) + os.urandom(size)
+        self.public = _text(key)
+        self.id = _text(key[:2] + bytes([third + 8]) + hashlib.sha256(key).digest())
+        self.seed = _text(base64.b32decode(f"S{self.public[:4]}AAA")[:4] + os.urandom(32))
 
 
 NO_LIMITS = {"subs": -1, "data": -1, "payload": -1}

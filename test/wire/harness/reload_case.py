@@ -156,8 +156,8 @@ def option_rows():
     page = run_binary("--help_config").stdout.decode()
     rows, block = {}, None
     for line in page.splitlines():
-        if line.startswith("## "):
-            block = "" if line == "## Top level" else line[3:].strip()
+        if line == "## Top level" or line.startswith("<a id="):
+            block = "" if line.startswith("#") else line.split('"')[1]
         elif line.startswith("| `") and block is not None:
             cells = [x.strip() for x in re.split(r"(?<!\\)\|", line)[1:-1]]
             rows[block, cells[0].split("`")[1]] = tuple(cells[4:6])

@@ -1,0 +1,57 @@
+#include "actors/auth/algorithm_guard.hpp"
+
+#include "protocol/auth/jwt.hpp"
+
+namespace troupe {
+namespace {
+
+class algorithm_guard final : public authenticator {
+public:
+  algorithm_guard(std::shared_ptr<const authenticator> inner, const config::server_options& options)
+      : inner_(std::move(inner)), allowed_(options.allowed_algorithms),
+        reads_jwts_(options.operators.enabled()), allows_legacy_(check_algorithm(allowed_, true)) {}
+
+  auth_decision check(const login_request& request) const override {
+    if (reads_jwts_)
+      if (const auto usable = check_jwt_algorithm(request.who.jwt, allowed_); !usable)
+        return auth_decision::refuse("User JWT not valid: " + usable.error().context);
+    return inner_->check(request);
+  }
+  user_rules_ptr renewed(const user_rules& user) const override {
+    return excludes(user) ? nullptr : inner_->renewed(user);
+  }
+  session_ending ending_of(const user_rules& user) const override {
+    return excludes(user) ? session_ending{} : inner_->ending_of(user);
+  }
+
+  bool required() const override { return inner_->required(); }
+  bool wants_nonce() const override { return inner_->wants_nonce(); }
+  bool admits_silent() const override { return inner_->admits_silent(); }
+  bool asks_services() const override { return inner_->asks_services(); }
+  bool has_account(const std::string& key) const override { return inner_->has_account(key); }
+  void load_account(const std::string& key,
+                    const std::function<void(const std::string&)>& done) const override {
+    inner_->load_account(key, done);
+  }
+
+private:
+  /// After a callout the JWT that the client showed is not the one that its rules come from.
+  bool excludes(const user_rules& user) const {
+    if (allows_legacy_) return false;
+    return user.legacy_algorithm || (user.by_callout && !check_jwt_algorithm(user.jwt, allowed_));
+  }
+
+  std::shared_ptr<const authenticator> inner_;
+  algorithm_list allowed_;
+  bool reads_jwts_, allows_legacy_;
+};
+
+} // namespace
+
+std::shared_ptr<const authenticator> guard_algorithms(std::shared_ptr<const authenticator> inner,
+                                                      const config::server_options& options) {
+  if (!options.operators.enabled() && !options.authorization.callout) return inner;
+  return std::make_shared<algorithm_guard>(std::move(inner), options);
+}
+
+} // namespace troupe
