@@ -8,10 +8,8 @@ import time
 import unittest
 
 from harness import WireCase, connect_line, hpub, msg, pub, wait_until
+from harness.expiry import before_expiry
 from harness.nkeys import ACCOUNT, NO_LIMITS, OPERATOR, USER, Key, Operator, user_jwt
-
-# Seconds in which a session is opened before its account ends: a sanitizer's build takes its time.
-SOON = 8 if os.environ.get("WIRE_SANITIZED") else 2
 
 
 class ClaimsCase(WireCase):
@@ -140,22 +138,27 @@ class Full(ClaimsCase):
         session.fence()
 
     def test_account_expires(self):
-        server, c, a, key, session = self.live({"expires": int(time.time()) + SOON})
+        server, c, a, key, session = before_expiry(lambda end: self.live({"expires": end}))
         session.expect_closed("-ERR 'Account Authentication Expired'\r\n")
         self.assertEqual(self.reason_of(server, session), "Authentication Expired")
         self.login(server, a).expect_closed("-ERR 'Authorization Violation'\r\n")
 
     def test_account_gets_an_end_and_loses_it(self):
+        def push(c, a, end=None):
+            self.assertIn("data", self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(a, expires=end)))
+
+        def loses_its_end(end):
+            server, c, a, key, session = self.live({"expires": end})
+            push(c, a)
+            return server, c, a, session.fence()
         server, c, a, key, session = self.live()
-        self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(a, expires=int(time.time()) + SOON))
+        before_expiry(lambda end: push(c, a, end))
         session.expect_closed("-ERR 'Account Authentication Expired'\r\n")
-        server, c, a, key, session = self.live({"expires": int(time.time()) + SOON})
-        self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(a))
+        server, c, a, session = before_expiry(loses_its_end)
         late = self.login(server, a).expect("PONG\r\n")
         timer = self.login(server, a).expect("PONG\r\n")
-        self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(a, expires=int(time.time()) + SOON))
-        timer.expect_closed("-ERR 'Account Authentication Expired'\r\n")
-        for one in (session, late):
+        before_expiry(lambda end: push(c, a, end))
+        for one in (timer, session, late):
             one.expect_closed("-ERR 'Account Authentication Expired'\r\n")
 
     def test_account_is_deleted(self):
@@ -252,24 +255,27 @@ class Full(ClaimsCase):
 
     def test_an_activation_ends(self):
         server = self.node(FULL)
-        c, giver, taker = self.sys(server), Key(ACCOUNT), Key(ACCOUNT)
-        end = int(time.time()) + SOON
+        c = self.sys(server)
+
+        def activate(kind, end):
+            giver, taker = Key(ACCOUNT), Key(ACCOUNT)
+            token = giver.jwt(taker.public, {"type": "activation", "subject": "s", "kind": kind}, exp=end)
+            one = {"name": "s", "subject": "s", "type": kind}
+            self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(giver, exports=[{**one, "token_req": True}]))
+            self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(
+                taker, imports=[{**one, "account": giver.public, "token": token}]))
+            g, t = self.login(server, giver).expect("PONG\r\n"), self.login(server, taker).expect("PONG\r\n")
+            sender, hearer = (g, t) if kind == "stream" else (t, g)
+            hearer.send("SUB s 1\r\n").fence()
+
+            def hears():
+                sender.send(pub("s", "x")).fence()
+                return len(hearer.read_to_fence())
+            self.assertEqual(hears(), 1)
+            return hears, end
         for kind in ("stream", "service"):
             with self.subTest(kind=kind):
-                giver, taker, end = Key(ACCOUNT), Key(ACCOUNT), int(time.time()) + SOON
-                token = giver.jwt(taker.public, {"type": "activation", "subject": "s", "kind": kind}, exp=end)
-                one = {"name": "s", "subject": "s", "type": kind}
-                self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(giver, exports=[{**one, "token_req": True}]))
-                self.push(c, "$SYS.REQ.CLAIMS.UPDATE", self.op.account(
-                    taker, imports=[{**one, "account": giver.public, "token": token}]))
-                g, t = self.login(server, giver).expect("PONG\r\n"), self.login(server, taker).expect("PONG\r\n")
-                sender, hearer = (g, t) if kind == "stream" else (t, g)
-                hearer.send("SUB s 1\r\n").fence()
-
-                def hears():
-                    sender.send(pub("s", "x")).fence()
-                    return len(hearer.read_to_fence())
-                self.assertEqual(hears(), 1)
+                hears, end = before_expiry(lambda end: activate(kind, end))
                 wait_until(lambda: hears() == 0, "the end of the activation")
                 self.assertGreaterEqual(time.time(), end - 1)
 
