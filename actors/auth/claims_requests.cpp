@@ -59,8 +59,10 @@ claims_answer claims_requests::offer(const std::string& jwt, const std::optional
   const std::string& issuer = claims->data.issuer;
   if (trust->strict_operators.contains(issuer) && !trust->trusts(issuer))
     return claims_answer::failed(subject, failed, "operator requires issuer to be a signing key");
-  if (!here.is_full() && !accounts_->issued_at(subject) && !(here.directory && here.directory->fetch(subject)))
+  if (!here.is_full() && !accounts_->issued_at(subject) && !(here.directory && here.directory->fetch(subject))) {
+    (void)accounts_->update(subject, jwt);  // a fetch that is under way starts again
     return {subject, here.words("skipped"), {}};
+  }
   const char* invalid = here.is_cache ? "jwt update cache validation failed" : "jwt validation failed";
   // A server that was away must learn that an account has expired since.
   const auto expired = origin == jwt_origin::peer ? expired_jwt::accepted : expired_jwt::refused;

@@ -71,6 +71,8 @@ uint64_t& operator_accounts::changes_of(const std::string& key) {
 
 result<void> operator_accounts::put(operator_account_ptr account) {
   const std::string key = account->key();
+  if (!account->jwt.empty() && !trust_->trusts(account->claims.data.issuer))  // a reload came between
+    return error{errc::unauthorized, "Account JWT not signed by trusted operator"};
   if (auto it = accounts_.find(key); it != accounts_.end()) {
     const claims_data& held = it->second.account->claims.data;
     if (held.issued_at > account->claims.data.issued_at && trust_->trusts(held.issuer))
@@ -109,8 +111,14 @@ result<std::string> operator_accounts::fetch_jwt(account_source& from, const std
   auto jwt = from.fetch(key);
   const peer_lookup ask_peers = peer_lookup_for(from);
   if (jwt || jwt.error().code != errc::not_found || !ask_peers) return jwt;
+  const auto changes = [&] {
+    std::lock_guard lock(mutex_);
+    return changes_of(key);
+  };
+  const uint64_t before = changes();
   jwt = ask_peers(key);
-  if (!jwt) return jwt;
+  // `load` repeats an overtaken lookup. Stored, its answer would undo a deletion without a tombstone.
+  if (!jwt || changes() != before) return jwt;
   if (const auto valid = read(*jwt, key, expired_jwt::refused); !valid) return valid.error();
   const auto saved = from.save(key, *jwt, jwt_origin::peer, *trust());
   if (!saved) return saved.error();
@@ -217,7 +225,8 @@ result<bool> operator_accounts::update(const std::string& key, std::string jwt) 
   ++changes_of(key);
   if (auto it = accounts_.find(key); it == accounts_.end() || it->second.account->jwt == jwt) return false;
   lock.unlock();
-  auto account = read(std::move(jwt), key, expired_jwt::accepted);
+  // Also under an expired operator: its sessions stay open, so a reloaded revocation must reach them.
+  auto account = read_operator_account(std::move(jwt), key, *trust(), env_.now_s(), expired_jwt::accepted);
   if (!account) return account.error();
   lock.lock();
   ++changes_of(key);
@@ -261,8 +270,10 @@ void operator_accounts::replace(operator_trust trust, std::shared_ptr<account_so
 void operator_accounts::look_again_at(const std::string& key, account_source& before, account_source& now) {
   auto jwt = now.fetch(key);
   if (!jwt) return remove(key);
-  // An entry that did not change must not undo a push of the same second.
-  if (!before.may_wait() && !before.may_begin_empty() && issued_at(key))
+  // An entry that did not change must not undo a push. If it is newer, its key was not trusted before.
+  const auto held = issued_at(key);
+  const auto entry = decode_generic_jwt(*jwt);
+  if (!before.may_wait() && !before.may_begin_empty() && held && entry && entry->data.issued_at <= *held)
     if (const auto old = before.fetch(key); old && *old == *jwt) return;
   if (auto done = update(key, std::move(*jwt)); !done)
     env_.log_warning("Account " + key + ": " + done.error().context);

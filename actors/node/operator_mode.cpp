@@ -49,6 +49,15 @@ result<void> store_preloads(directory_source& directory, operator_accounts& acco
   return outcome;
 }
 
+/// Preloads belong to a memory source, which is read anew since other keys may be trusted now. A
+/// directory stays open for them: a second writer would race with the first and lack its state.
+bool needs_new_source(config::resolver_options before, const config::resolver_options& after) {
+  if (after.kind == config::resolver_kind::memory) return true;
+  if (after.kind == config::resolver_kind::full || after.kind == config::resolver_kind::cache)
+    before.preload = after.preload;
+  return before != after;
+}
+
 } // namespace
 
 void session_renewal::open(std::vector<hub_handle> hubs, std::shared_ptr<node_context> context) {
@@ -178,7 +187,7 @@ result<std::function<void()>> prepare_operator_reload(
   trust->algorithms = after.allowed_algorithms;
   const config::resolver_options& resolver = after.operators.resolver;
   std::shared_ptr<account_source> source;
-  if (resolver != before.operators.resolver) {
+  if (needs_new_source(before.operators.resolver, resolver)) {
     auto made = make_account_source(resolver);
     if (!made) return made.error();
     source = std::move(*made);

@@ -1,18 +1,16 @@
 """Which JWT of an account counts: pushes, preloads, deletions and what peers send."""
 
-import os
 import tempfile
-import time
 
 from harness import RawClient, Server, pub, wait_until
 from harness.account_server import AccountServer
+from harness.expiry import before_expiry
 from harness.nkeys import ACCOUNT, Key, Operator
-from harness.operator_case import FULL, OperatorCase
+from harness.operator_case import FULL, VIOLATION, OperatorCase
 
 OLDER = "jwt is older than the stored jwt, it must be re-issued"
 DELETED = "jwt was deleted, it must be re-issued"
 CACHE = "{type: cache, dir: jwt, timeout: '30s'}"
-SOON = 8 if os.environ.get("WIRE_SANITIZED") else 2
 
 
 class Pushes(OperatorCase):
@@ -54,7 +52,7 @@ class Pushes(OperatorCase):
         self.addCleanup(web.close)
         server = self.alone(f'operator: {self.op.jwt}\nresolver: URL("{web.url}")\n')
         session = self.admitted(server)
-        self.assertEqual(self.push(server, self.account(50, expires=int(time.time()) + SOON)), "jwt updated")
+        before_expiry(lambda end: self.assertEqual(self.push(server, self.account(50, expires=end)), "jwt updated"))
         session.wait_closed()
         self.rejected(server)
         self.assertEqual(self.push(server, self.account(10)), "jwt updated")
@@ -145,6 +143,29 @@ class Peers(OperatorCase):
                 server = self.alone(self.op.config(resolver=resolver))
                 self.rejected(server)  # nobody listens: long before the timeout
                 self.look_up_at_a_client(server)
+
+    def test_a_lookup_does_not_undo_what_overtook_it(self) -> None:
+        revoking = self.account(revocations={"*": self.now + 600})
+        for change, answer in ((lambda at: self.delete(at, self.deletion()), ""),
+                               (lambda at: self.push(at, revoking), revoking)):
+            server = self.alone(self.op.config(resolver=CACHE))
+            responder = self.admitted(server, self.op.system).send("SUB $SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP 1\r\n").fence()
+            client, inbox = self.login(server), responder.read_op().split()[3].decode()
+            change(server)
+            responder.send(pub(inbox, self.account(100)))
+            responder.send(pub(responder.read_op().split()[3].decode(), answer))
+            client.expect_closed(VIOLATION)
+            self.assertEqual(self.stored(server) or "", answer)
+
+    def test_a_peer_does_not_undo_a_push_of_the_same_second_after_a_reload(self) -> None:
+        pushed, replaced = sorted(self.account(name=name) for name in "AB")
+        server, other = self.alone(self.op.config((self.a, replaced), resolver=FULL)), Key(ACCOUNT)
+        self.assertEqual(self.push(server, pushed), "jwt updated")
+        server.reload(self.op.config((other, self.op.account(other)), resolver=FULL))
+        peer, inbox = self.responder(server, "$SYS.REQ.CLAIMS.PACK")
+        peer.send(pub(inbox, f"{self.a.public}|{replaced}"))
+        server.wait_log("a push of the same second replaced here")
+        self.assertEqual(self.stored(server), pushed)
 
     def test_another_cache_does_not_answer_before_the_client(self) -> None:
         first = self.node(more=self.op.config(resolver=CACHE))

@@ -1,16 +1,13 @@
 """Which keys may sign what, and operators over time: expiry, renewal, several of them."""
 
 import json
-import os
 import tempfile
-import time
 
 from harness import RawClient, Server, connect_line, msg, pub, run_binary, wait_until
 from harness.callout import SUBJECT, Request, response, user_of
+from harness.expiry import before_expiry
 from harness.nkeys import ACCOUNT, NO_LIMITS, OPERATOR, USER, Key, Operator, user_jwt
 from harness.operator_case import FULL, VIOLATION, OperatorCase
-
-SOON = 8 if os.environ.get("WIRE_SANITIZED") else 3
 
 
 def scope(key: Key) -> dict[str, object]:
@@ -117,11 +114,14 @@ class Operators(OperatorCase):
 
     def test_expiry_and_renewal(self) -> None:
         preload = (self.a, self.account(100))
-        self.reissue({"exp": int(time.time()) + SOON})
-        server = self.alone(self.op.config(preload))
-        session, console = self.admitted(server), self.admitted(server, self.op.system)
+
+        def start(end: int) -> tuple[Server, RawClient, RawClient]:
+            self.reissue({"exp": end})
+            server = self.alone(self.op.config(preload))
+            self.assertEqual(server.json("/healthz?operators-valid=true"), {"status": "ok"})
+            return server, self.admitted(server), self.admitted(server, self.op.system)
+        server, session, console = before_expiry(start)
         server.wait_log("is valid until")
-        self.assertEqual(server.json("/healthz?operators-valid=true"), {"status": "ok"})
         wait_until(lambda: server.http("/healthz?operators-valid=true")[0] == 503, "the expiry")
         self.assertEqual(server.json("/healthz"), {"status": "ok"})
         self.assertIn(self.op.key.public, self.problem(server, "operator_expired")["reason"])
@@ -132,6 +132,9 @@ class Operators(OperatorCase):
                               ("$SYS.REQ.SERVER.PING.HEALTHZ", json.dumps({"operators-valid": True}))):
             self.assertIn(b"JWT expired at", console.send(pub(subject, body, "answer")).read_op())
         server.reload(self.op.config(preload) + "max_payload: 4096\n")
+        self.op.system_jwt = self.op.account(self.op.system, revocations={"*": self.now + 600})
+        server.reload(self.op.config(preload))
+        self.assertIn(b"Revoked", console.wait_closed())
         self.reissue({"exp": self.now - 5})
         self.not_reloaded(server, self.op.config(preload), "JWT expired at")
         self.reissue()
@@ -161,6 +164,20 @@ class Operators(OperatorCase):
                 self.rejected(server)
                 detail = server.json(f"/accountz?acc={moved.public}")["account_detail"]
                 self.assertNotIn(self.a.public, [one["account"] for one in detail.get("imports", [])])
+
+    def test_a_preload_counts_once_its_key_is_trusted(self) -> None:
+        fresh = Key(OPERATOR)
+        revoking = (self.a, self.account(signer=fresh, revocations={"*": self.now + 600}))
+        for resolver in ("MEM", FULL):
+            with self.subTest(resolver=resolver):
+                self.reissue()
+                server = self.alone(self.op.config((self.a, self.account(100)), resolver=resolver))
+                session = self.admitted(server)
+                server.reload(self.op.config(revoking, resolver=resolver))
+                session.fence()
+                self.reissue(signing_keys=[fresh.public])
+                server.reload(self.op.config(revoking, resolver=resolver))
+                self.assertIn(b"Revoked", session.wait_closed())
 
     def test_what_a_reload_refuses(self) -> None:
         system = f"system_account: {self.op.system.public}\n"

@@ -32,7 +32,8 @@ class OperatorCase(StatusCase):
         return self.op.key.jwt(self.op.key.public, {"accounts": [self.a.public]}, iat=self.now - age, **times)
 
     def alone(self, config: str) -> Server:
-        return self.start(config=config, monitor=True)
+        """Its logins may take long, since tests act while one is under way."""
+        return self.start(config=config + "authorization {timeout: 30}\n", monitor=True)
 
     def login(self, server: Server, account: Key | None = None, signer: Key | None = None) -> RawClient:
         client = self.raw(server)
