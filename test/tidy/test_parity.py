@@ -13,8 +13,9 @@ def prose(page):
 
 
 def anchors(page):
-    """As GitHub makes them of headings."""
-    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in re.findall(r"^#+ (.*)$", prose(page), re.M)}
+    """Explicit ones, and those that GitHub makes of headings."""
+    explicit = set(re.findall(r'<a id="([^"]+)">', prose(page)))
+    return explicit | {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in re.findall(r"^#+ (.*)$", prose(page), re.M)}
 
 
 def links(page):
