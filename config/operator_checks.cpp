@@ -44,19 +44,20 @@ result<void> check_operator_reload(const operator_options& before, const operato
   const auto running = decode_operator_jwts(before.jwts);
   const std::string old_keys = operator_keys_text(running);
   const std::string new_keys = operator_keys_text(decode_operator_jwts(after.jwts));
-  const std::string refused = "config reload not supported for TrustedOperators: ";
+  const auto refuse = [](const std::string& why) {
+    return bad("config reload not supported for TrustedOperators: " + why);
+  };
   if (old_keys != new_keys)
-    return bad(refused + "old=" + old_keys + ", new=" + new_keys
-               + ": restart the server to add, remove or replace an operator");
+    return refuse("old=" + old_keys + ", new=" + new_keys
+                  + ": restart the server to add, remove or replace an operator");
   for (const operator_claims& one : operators_not_in(after, before.jwts)) {
     const std::string& key = one.data.subject;
     if (one.data.issuer != key)
-      return bad(refused + "updated operator \"" + key
-                 + "\" must be self-signed: sign it with the operator's identity key");
+      return refuse("updated operator \"" + key
+                    + "\" must be self-signed: sign it with the operator's identity key");
     for (const operator_claims& old : running)
       if (old.data.subject == key && old.system_account != one.system_account)
-        return bad(refused + "system_account changed for operator \"" + key
-                   + "\": restart the server");
+        return refuse("system_account changed for operator \"" + key + "\": restart the server");
   }
   return {};
 }
