@@ -16,9 +16,8 @@ std::vector<diagnostic> find_doubtful_options(const server_options& o) {
     say("the permissions in authorization hold for its only user, " + go_quote(auth.user)
         + ", too (nats-server ignores them there)");
   if (auth.default_permissions && auth.users.empty() && !auth.token.empty())
-    say("the permissions in authorization hold for clients with its token, too (nats-server "
-        "ignores "
-        "them there)");
+    say("the permissions in authorization hold for clients with its token, too "
+        "(nats-server ignores them there)");
   if (operators && o.system_account.empty() && !o.no_system_account)
     say("there is no system account: nobody can manage this server, or push accounts to it "
         "(name one with system_account, or in the operator's JWT)");

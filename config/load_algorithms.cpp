@@ -29,8 +29,20 @@ bool holds_keys(const option_row& row, bool operator_mode) {
 }
 
 result<void> check_key_or_jwt(const load_context& ctx, const std::string& text) {
-  if (text.find('.') == std::string::npos) return check_not_post_quantum(text);
+  if (std::ranges::count(text, '.') != 2) return check_not_post_quantum(text);
   return check_jwt_algorithm(text, ctx.options.allowed_algorithms);
+}
+
+/// Whether any text or name in `v` would be refused if it stood for a key or a JWT.
+bool has_unusable_text(const load_context& ctx, const value& v) {
+  if (const auto* text = v.get<std::string>()) return !check_key_or_jwt(ctx, *text);
+  if (const auto* list = v.get<array>())
+    for (const value& entry : *list)
+      if (has_unusable_text(ctx, entry)) return true;
+  if (const auto* entries = v.get<map>())
+    for (const auto& [key, entry] : *entries)
+      if (!check_not_post_quantum(key) || has_unusable_text(ctx, entry)) return true;
+  return false;
 }
 
 void check_keys_in_option(load_context& ctx, std::string_view option, const value& v,
@@ -57,7 +69,7 @@ void check_keys_in_block(load_context& ctx, std::string_view block, const value&
   if (fields == nullptr || block == "*") return;
   for (const auto& [key, field] : *fields) {
     // Finding the row costs more than the check, and a file may have thousands of users.
-    if (const auto* text = field.get<std::string>(); text && check_key_or_jwt(ctx, *text)) continue;
+    if (!has_unusable_text(ctx, field)) continue;
     const option_row* row = find_option(block, key);
     if (block.starts_with('*')) check_keys_in_block(ctx, block.substr(1), field);
     else if (row != nullptr && holds_keys(*row, ctx.options.operators.enabled()))
