@@ -5,6 +5,7 @@
 #include "config/json.hpp"
 #include "config/load_context.hpp"
 #include "config/option_paths.hpp"
+#include "protocol/auth/nkey.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -13,7 +14,19 @@
 
 namespace troupe::config {
 
+namespace {
+
+/// Errors quote a wrong key, and a seed is easily pasted where its public key belongs.
+void hide_seeds(std::string& text) {
+  for (size_t at = text.find('S'); at != std::string::npos; at = text.find('S', at + 1))
+    if (decode_nkey_seed(std::string_view(text).substr(at, nkey_seed_chars)))
+      text.replace(at, nkey_seed_chars, "[a seed, which is secret: write its public key]");
+}
+
+} // namespace
+
 void load_context::error(const value& at, std::string text) {
+  hide_seeds(text);
   if (!at.variable.empty()) text += " (from the variable " + go_quote(at.variable) + ")";
   out.errors.push_back({at.at, std::move(text)});
 }

@@ -72,3 +72,15 @@ TEST_CASE("login options: what works otherwise than it reads is warned of", "[co
   REQUIRE(routes.notices.size() == 1);
   CHECK(routes.notices[0].text == "\"proxy_required\" has no effect on routes");
 }
+
+TEST_CASE("login options: a seed in the place of a public key is not shown", "[config]") {
+  const std::string seed = nkey_pair::generate(nkey_role::account).seed();
+  for (const std::string& text :
+       {"trusted_keys: [" + seed + "]", "accounts { A { nkey: " + seed + " } }",
+        "authorization { auth_callout { auth_users: [u], issuer: " + seed + " } }"}) {
+    const std::string all = load_login_options(text).to_string();
+    INFO(all);
+    CHECK(all.find(seed) == std::string::npos);
+    CHECK(all.find("write its public key") != std::string::npos);
+  }
+}
