@@ -33,7 +33,7 @@ func (r *run) jetStream(s *server) (jetstream.JetStream, context.Context) {
 
 func keyValue(r *run) {
 	js, ctx := r.jetStream(r.start(-1, r.storeConfig()))
-	kv, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b", History: 3, LimitMarkerTTL: time.Minute})
+	kv, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b", History: 3, LimitMarkerTTL: 3 * time.Second})
 	r.must(err, "bucket")
 	watcher, err := kv.Watch(ctx, "lease", jetstream.UpdatesOnly())
 	r.must(err, "watch")
