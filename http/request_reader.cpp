@@ -2,7 +2,7 @@
 // the reader gives it whole lines, whatever the socket delivered.
 #include "http/request_reader.hpp"
 
-// Beast 1.74 asserts that five bytes of a last chunk have come, which a client can disprove.
+// Beast 1.74 asserts that a last chunk has at least five bytes: a shorter one would abort the node.
 #define BOOST_DISABLE_ASSERTS
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>

@@ -18,8 +18,8 @@ namespace troupe::links {
 /// What a server that connects has to show.
 struct login_rules {
   std::string user, pass; // both empty: nothing
-  std::vector<route_address>
-      routes; // the configured ones: a certificate may name one of their hosts
+  /// The configured addresses: a certificate may name one of their hosts.
+  std::vector<route_address> routes;
 };
 
 /// A server that has connected. `tls`: the rules of certificates, nullptr without TLS; `shown`: who
