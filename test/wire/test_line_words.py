@@ -120,7 +120,7 @@ class Entries(LineCase):
                 self.assert_refused(self.a.publish("old.s.1", "", header(**once, Nats_Schedule_Target="old.t", Nats_Schedule_Source=text)),
                                     {10203})
                 watcher.send(hpub("traced", header(Nats_Trace_Dest=text), "")).fence()
-        self.assertEqual(self.server.log().count("won't be able to trace"), 4)
+        wait_until(lambda: self.server.log().count("won't be able to trace") == 4, "a warning for each destination")
 
     def test_a_direct_get_mends_the_block_of_a_client(self) -> None:
         self.a.publish("old.a", "body", "HTTP\r\nKept: yes\r\nno end")
@@ -194,7 +194,7 @@ class Stores(LineCase):
         self.assertEqual(a.api("STREAM.INFO.COPY")["mirror"]["error"]["err_code"], 10049)
         reasons = wait_until(lambda: [p["reason"] for p in problems(server, "source_failed") if p["stream"] == "ALL"], "the problem")
         self.assertRegex(reasons[0], "(?s)invalid subject orders.*nats stream edit")
-        self.assertIn("a part of its configuration does not work", server.log())
+        server.wait_log("a part of its configuration does not work")
         for source in config["sources"]:
             source.pop("filter_subject", None)
         self.assertNotIn("error", a.api("STREAM.UPDATE.ALL", config))

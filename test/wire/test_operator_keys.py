@@ -57,7 +57,10 @@ class Signers(OperatorCase):
             receiver = self.admitted(server, importer).send("SUB prices 1\r\n").fence()
             self.admitted(server, signer=plain).send(pub("prices", "x")).fence()
             self.assertEqual(len(receiver.read_to_fence()), arrives)
-            self.assertEqual("with an unscoped signing key" in server.log(), not arrives)
+            if arrives:
+                self.assertNotIn("with an unscoped signing key", server.log())
+            else:
+                server.wait_log("with an unscoped signing key")
 
     def test_a_callout_answer_needs_a_current_unscoped_signer(self) -> None:
         plain, scoped, key = Key(ACCOUNT), Key(ACCOUNT), Key(USER)

@@ -56,7 +56,7 @@ class PendingBytes(SlowCase):
         varz = self.server.json("/varz")
         self.assertEqual(varz["slow_consumers"], before["slow_consumers"] + 1)
         self.assertEqual(varz["slow_consumer_stats"]["clients"], before["slow_consumer_stats"]["clients"] + 1)
-        self.assertIn("Slow Consumer Detected: MaxPending of 1048576 Exceeded", self.server.log())
+        self.server.wait_log("Slow Consumer Detected: MaxPending of 1048576 Exceeded")
 
     def test_what_was_written_is_a_clean_prefix(self):
         c, p = self.not_reading("slow.b"), self.client(deadline=30)
@@ -129,7 +129,7 @@ class WriteDeadline(SlowCase):
         closed = self.closed(c)
         self.assertEqual(closed["reason"], "Slow Consumer (Write Deadline)")
         self.assertEqual(self.server.json("/varz")["slow_consumer_stats"]["clients"], before + 1)
-        self.assertIn("Slow Consumer Detected: WriteDeadline of 300ms exceeded with", self.server.log())
+        self.server.wait_log("Slow Consumer Detected: WriteDeadline of 300ms exceeded with")
 
     def test_reader_in_time_is_left_alone(self):
         c, p = self.client(rcvbuf=4096), self.client(deadline=30)
@@ -180,7 +180,7 @@ class WriteTimeoutRetry(SlowCase):
         for _ in range(100):
             p.send(pub("retry.b", BLOCK)).fence()
         self.assertEqual(self.closed(c)["reason"], "Slow Consumer (Write Deadline)")
-        self.assertIn("Slow Consumer State: WriteDeadline of 1s exceeded with", self.server.log())
+        self.server.wait_log("Slow Consumer State: WriteDeadline of 1s exceeded with")
         self.assertGreater(self.server.json("/varz")["slow_consumers"], before + 1)
 
 
