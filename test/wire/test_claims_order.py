@@ -42,6 +42,15 @@ class Pushes(OperatorCase):
                 server.reload(self.op.config((self.a, self.account(10)), resolver=resolver))
                 self.admitted(server)
 
+    def test_an_expired_jwt_is_refused(self) -> None:
+        for resolver in ("MEM", FULL, CACHE):
+            with self.subTest(resolver=resolver):
+                server = self.alone(self.op.config((self.a, self.account(100)), resolver=resolver))
+                session = self.admitted(server)
+                self.assertIn("claim is expired", self.push(server, self.account(50, expires=self.now - 5)))
+                session.fence()
+                self.admitted(server)
+
     def test_a_cache_takes_a_push_for_a_file_that_nobody_has_used(self) -> None:
         server = self.alone(self.op.config((self.a, self.account(50)), resolver=CACHE))
         self.assertEqual(self.push(server, self.revoking(0)), "jwt updated cache")
