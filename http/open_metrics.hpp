@@ -16,7 +16,7 @@ namespace troupe::http {
 
 enum class metrics_format : uint8_t { open_metrics, prometheus_text };
 
-/// What a request's Accept wants more. `*/*` gets the older format, which every scraper reads; a request that accepts
+/// The format that Accept prefers. `*/*` gets the older format, which every scraper reads; a request that accepts
 /// neither, or has no Accept, gets OpenMetrics.
 metrics_format format_for(std::string_view accept);
 std::string_view content_type_of(metrics_format format);

@@ -13,7 +13,7 @@
 #include <filesystem>
 
 #include "actors/auth/url_source.hpp"
-#include "config/operator_checks.hpp"
+#include "actors/observe/snapshots.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 
@@ -85,7 +85,7 @@ result<std::optional<stored_jwt>> read_jwt_file(const std::string& path) {
 bool keeps_out(const stored_jwt& tombstone, int64_t issued_at, const operator_trust& trust) {
   const claims_data& data = tombstone.claims.data;
   return deletion_covers(data.issued_at, issued_at)
-         && (trust.trusts(data.issuer) || data.issued_at <= config::unix_seconds_now());
+         && (trust.trusts(data.issuer) || data.issued_at <= observe::wall_seconds());
 }
 
 /// Another process never sees half of it.

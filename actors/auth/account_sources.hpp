@@ -85,8 +85,8 @@ private:
   std::list<std::string> used_; // least lately first
 };
 
-/// What the options ask for; the caller stores preloads in a directory.
-/// Errors: what keeps a node from starting.
+/// Makes the configured resolver. For a directory, the caller stores the preloads.
+/// An error stops the node's start.
 result<std::shared_ptr<account_source>> make_account_source(
   const config::resolver_options& options);
 

@@ -1,4 +1,4 @@
-// The terms in which the cores of routes and gateways speak of their connections.
+// Types that the cores of routes and gateways share.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,7 @@
 
 namespace troupe::links {
 
-/// What a server that connects has to show.
+/// The credentials that a connecting server must present.
 struct login_rules {
   std::string user, pass; // both empty: nothing
   /// The configured addresses: a certificate may name one of their hosts.
@@ -31,9 +31,8 @@ bool may_be_route(const login_rules& rules, const config::tls_options* tls, cons
 /// user.
 bool checks_hash(const login_rules& rules, const config::tls_options* tls);
 
-/// What the certificate of the server at `address` may be issued to. Addresses that are learned
-/// from other servers are mostly numbers, and certificates name hosts: then the host of any
-/// configured route will do.
+/// The names that the certificate of the server at `address` may have. Gossip mostly gives IP
+/// addresses while certificates name hosts, so an IP address also accepts any configured host.
 std::vector<std::string> names_of_server(const std::vector<route_address>& routes,
                                          std::string_view address);
 

@@ -15,7 +15,7 @@ struct socket_settings {
   bool close_when_stuck = false; // after that deadline; otherwise the heartbeat decides
   /// Beyond it messages are dropped. Interest and PONGs are not: twice as much closes the link.
   size_t max_backlog = size_t{256} * 1024 * 1024;
-  /// The peer is taken to have the same: it would close the link at a line beyond its bound.
+  /// Bounds outgoing lines too: a peer with the same setting closes the link at a longer one.
   uint32_t max_control_line = default_max_control_line_bytes;
 };
 

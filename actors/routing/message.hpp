@@ -67,8 +67,8 @@ struct message {
   }
 };
 
-/// What keeps `m` from being written to a connection. A header block that a client wrote is passed
-/// on as it came, by consumers and service imports too: its length frames it.
+/// Finds the part of `m` that would break a protocol line. Consumers and service imports relay a
+/// client's header block unchecked, since its length frames it.
 inline line_flaw flaw_of(const message& m) {
   if (!is_line_word(m.subject)) return {"subject", m.subject};
   if (!is_line_word(m.stream_subject)) return {"subject", m.stream_subject};

@@ -33,7 +33,7 @@ struct peer_interest {
   bool leaf_line = false; // for a leaf connection
 };
 
-/// What keeps the line from being written to a peer that takes lines of `longest` bytes.
+/// Finds the part that would break the line, or make it longer than `longest` bytes.
 line_flaw flaw_of(const peer_interest& interest, size_t longest);
 
 /// Appends RS+ or LS+.
