@@ -53,9 +53,12 @@ def debian_package(name: str) -> str:
 
 def python_packages(kind: str, requirements: str) -> str:
     """A virtual environment with what the file lists. Raises CalledProcessError where that cannot be fetched."""
+    # The environment links to its interpreter, and sys.executable may be a link in a clone that is removed later.
+    python = os.path.realpath(sys.executable)
+
     def install(path: str) -> None:
-        subprocess.run([sys.executable, "-m", "venv", path], check=True)
+        subprocess.run([python, "-m", "venv", path], check=True)
         pip = [os.path.join(path, "bin", "pip"), "install", "-q", "--disable-pip-version-check"]
         subprocess.run([*pip, "-r", requirements], check=True)
 
-    return installed(cache(kind, requirements), install)
+    return installed(cache(kind, requirements, python), install)
