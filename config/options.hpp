@@ -111,6 +111,7 @@ struct server_options {
   nanoseconds write_deadline = 10s;
   write_timeout_policy write_timeout = write_timeout_policy::unset; // unset: close for clients
   bool no_fast_producer_stall = false;
+  config::slow_consumer_policy slow_consumer_policy = config::slow_consumer_policy::adaptive;
 
   // -- lame duck mode
   nanoseconds lame_duck_duration = 2min;

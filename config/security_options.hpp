@@ -185,6 +185,9 @@ struct account_limits {
   bool operator==(const account_limits&) const = default;
 };
 
+/// How long publishers wait for a subscriber that reads too slowly.
+enum class slow_consumer_policy : uint8_t { adaptive, evict, pace };
+
 struct account_options {
   std::string name;
   std::string nkey;  // public account key
@@ -195,6 +198,7 @@ struct account_options {
   account_limits limits;
   std::string trace_dest;
   int trace_sampling = 100;
+  std::optional<config::slow_consumer_policy> slow_consumer_policy;  // nothing: the server's
   std::optional<account_jetstream_options> jetstream;  // nothing: the account has none
   std::shared_ptr<const account_claims> claims;  // of operator mode, for the monitoring; else nullptr
   // Users of all accounts stand in authorization.users, with `account` set.

@@ -23,11 +23,7 @@
 
 namespace troupe::links {
 
-/// What a link has carried; bytes are those of headers and payloads.
-struct link_traffic {
-  uint64_t in_msgs = 0, in_bytes = 0, out_msgs = 0, out_bytes = 0;
-  bool operator==(const link_traffic&) const = default;
-};
+using observe::link_traffic;
 
 class link_socket : public server_link,
                     public io_handler,

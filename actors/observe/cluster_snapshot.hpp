@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct route_snapshot {
   std::vector<sub_snapshot> subs; // likewise
   uint64_t losses = 0;            // how often the connection to this server was lost
   std::string last_error;
+  std::optional<unsigned> reactor; // of its actor
+  uint64_t mailbox_depth = 0;
 
   /// What operators know it by.
   const std::string& name() const { return remote_name.empty() ? address : remote_name; }

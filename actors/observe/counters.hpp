@@ -8,6 +8,8 @@
 #include <atomic>
 #include <cstdint>
 
+#include "actors/observe/link_traffic.hpp"
+
 namespace troupe::observe {
 
 /// A number with a single writer and any readers.
@@ -52,6 +54,7 @@ struct alignas(64) reactor_counters {
   relaxed_i64 connections;       // open now
   relaxed_u64 total_connections; // ever accepted
   relaxed_i64 subscriptions;     // live now
+  relaxed_i64 remote_subscriptions; // that other servers have announced
 
   void msg_in(uint64_t n) { in_msgs.add(1), in_bytes.add(n); }
   void msg_out(uint64_t n) { out_msgs.add(1), out_bytes.add(n); }
@@ -66,16 +69,24 @@ struct alignas(64) reactor_counters {
   void connection_closed() { connections.sub(1); }
 };
 
-/// Traffic of one account's sessions on one reactor.
+/// An account's traffic over one kind of link.
+struct link_counters {
+  relaxed_u64 in_msgs, in_bytes, out_msgs, out_bytes;
+};
+
+/// Traffic of one account's sessions on one reactor, and of its links on the account's reactor.
 struct account_traffic {
   relaxed_u64 in_msgs, in_bytes, out_msgs, out_bytes, slow_consumers;
   relaxed_i64 subscriptions;  // live now
+  relaxed_i64 remote_subscriptions;  // that other servers have announced
+  link_counters routes, leafs, gateways;
 };
 
 /// An account's traffic over several reactors.
 struct account_traffic_totals {
   uint64_t in_msgs = 0, in_bytes = 0, out_msgs = 0, out_bytes = 0, slow_consumers = 0;
-  int64_t subscriptions = 0;
+  int64_t subscriptions = 0, remote_subscriptions = 0;
+  link_traffic routes, leafs, gateways;
   account_traffic_totals& operator+=(const account_traffic& t) {
     in_msgs += t.in_msgs.load();
     in_bytes += t.in_bytes.load();
@@ -83,7 +94,19 @@ struct account_traffic_totals {
     out_bytes += t.out_bytes.load();
     slow_consumers += t.slow_consumers.load();
     subscriptions += t.subscriptions.load();
+    remote_subscriptions += t.remote_subscriptions.load();
+    add(routes, t.routes);
+    add(leafs, t.leafs);
+    add(gateways, t.gateways);
     return *this;
+  }
+
+private:
+  static void add(link_traffic& sum, const link_counters& one) {
+    sum.in_msgs += one.in_msgs.load();
+    sum.in_bytes += one.in_bytes.load();
+    sum.out_msgs += one.out_msgs.load();
+    sum.out_bytes += one.out_bytes.load();
   }
 };
 

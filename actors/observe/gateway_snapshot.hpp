@@ -23,9 +23,11 @@ struct gateway_account_snapshot {
 
 /// One gateway connection. Messages leave by outbound connections and arrive by inbound ones.
 struct gateway_link_snapshot {
-  std::string cluster;                            // at the other end
-  std::string remote_name;                        // of the server there; empty: not known
-  connection_snapshot connection;                 // its `name` is the remote server's id
+  std::string cluster;            // at the other end
+  std::string remote_name;        // of the server there; empty: not known
+  connection_snapshot connection; // its `name` is the remote server's id
+  unsigned reactor = 0;           // of its actor
+  uint64_t mailbox_depth = 0;
   uint64_t dropped_msgs = 0;                      // because the remote server lagged behind
   std::vector<gateway_account_snapshot> accounts; // only when the query asks for interest
 };

@@ -4,6 +4,7 @@
 // wall clock, spans are nanoseconds. Rendering (field order, omitted fields) is http/'s business.
 #pragma once
 
+#include "actors/observe/link_traffic.hpp"
 #include "actors/observe/counters.hpp"
 #include "config/options.hpp"
 
@@ -150,6 +151,7 @@ struct actor_snapshot {
   nanoseconds uptime{0};
   std::vector<actor_snapshot> children;
   std::optional<link_figures> link = {};
+  std::optional<unsigned> reactor = {}; // of a pinned actor
 };
 
 /// A listener and the address it really got ("-1" ports resolved).
@@ -167,6 +169,7 @@ struct account_snapshot {
   int64_t connections = 0, leafnodes = 0, total_connections = 0;
   uint32_t subscriptions = 0;
   int64_t sent_msgs = 0, sent_bytes = 0, received_msgs = 0, received_bytes = 0;
+  link_traffic routes, leafs, gateways;
   int64_t slow_consumers = 0;
   wall_time updated{};   // when its rules were last set
   sublist_stats stats;

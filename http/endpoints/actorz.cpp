@@ -11,6 +11,7 @@ void write_actor(json_writer& w, const observe::actor_snapshot& a) {
   w.member("kind", a.kind);
   w.member("name", a.name);
   w.member("state", a.state);
+  if (a.reactor) w.member("reactor", uint64_t{*a.reactor});
   w.member("mailbox_depth", a.mailbox_depth);
   w.member("restarts", a.restarts);
   w.member_if("last_error", a.last_error);

@@ -35,7 +35,7 @@ import { withQuery } from "./dom.js";
  *   max_age: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
  *   consumer_count: number}}} Stream
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
- *   uptime: string, children?: Actor[]}} Actor
+ *   reactor?: number, uptime: string, children?: Actor[]}} Actor
  * @typedef {import("./dom.js").Values} Values
  */
 

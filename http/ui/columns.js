@@ -145,6 +145,7 @@ export const actors = [
   { title: "Name", value: (a) => a.name, wrap: true },
   { title: "Kind", value: (a) => a.kind },
   { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
+  { title: "Reactor", value: (a) => a.reactor },
   { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
   { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
   { title: "Last error", value: (a) => a.last_error, wrap: true },
