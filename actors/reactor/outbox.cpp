@@ -100,11 +100,35 @@ void outbox::consume(size_t n) {
 }
 
 void outbox::drained() {
+  fit_next_block();
+  clear();
+}
+
+void outbox::fit_next_block() {
   // One block sufficed since the box was last empty: the next one may be smaller.
   if (pieces_.size() == 1 && chunk_ && class_ > 0
       && static_cast<size_t>(write_ - chunk_->data())
            < buffer_pool::class_bytes[class_ - 1] - sizeof(buffer))
     --class_;
+}
+
+void outbox::take_all(buffer_pool& pool, outbox& other) {
+  constexpr size_t least_uncopied = 2048;
+  for (size_t i = other.head_; i < other.pieces_.size(); ++i) {
+    const piece& one = other.pieces_[i];
+    if (one.length < least_uncopied) append(pool, {one.data, one.length});
+    else append_ref(one.owner, {one.data, one.length});
+  }
+  other.drained();
+}
+
+void outbox::move_to(outbox& empty) {
+  fit_next_block();
+  empty.pieces_.swap(pieces_);
+  empty.head_ = std::exchange(head_, 0);
+  empty.foreign_ = foreign_;
+  empty.pending_ = pending_;
+  empty.referenced_ = referenced_;
   clear();
 }
 

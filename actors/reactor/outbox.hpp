@@ -19,7 +19,10 @@ namespace troupe {
 
 class outbox {
 public:
+  outbox() = default;
   ~outbox() { clear(); }
+  outbox(const outbox&) = delete;
+  outbox& operator=(const outbox&) = delete;
 
   /// Room for `n` contiguous bytes (n <= 60 KiB); follow with `commit(used)`.
   char* reserve(buffer_pool& pool, size_t n) {
@@ -35,6 +38,11 @@ public:
   void append(buffer_pool& pool, std::string_view bytes);
   /// Appends bytes that live in `owner`, without copying.
   void append_ref(buffer* owner, std::string_view bytes);
+
+  /// Appends all that waits in `other`, which is left empty. Long pieces change hands uncopied.
+  void take_all(buffer_pool& pool, outbox& other);
+  /// The same into a box that is empty and may belong to another reactor; nothing is copied.
+  void move_to(outbox& empty);
 
   size_t pending() const { return pending_; }
   /// Of these, what lies in blocks of its own.
@@ -67,6 +75,7 @@ private:
 
   void next_chunk(buffer_pool& pool, size_t n);
   void drained();
+  void fit_next_block();
 
   std::vector<piece> pieces_;
   uint32_t head_ = 0;       // first piece not yet written

@@ -244,10 +244,10 @@ bool reactor::turn_with(Sockets&& sockets) {
 }
 
 void reactor::finish_turn(nanos began, bool worked) {
-  run_early_flushes();
   // Flushing may close a connection, which may change interest: publish again before the next.
   do {
     publish_now();
+    run_early_flushes();
   } while (run_hooks(flush_, spare_flush_) || !publish_.empty());
   retire();
   if (!trim_timer_.armed() && holds_spare_memory()) timers_.arm(trim_timer_, now_ + trim_every);

@@ -39,7 +39,7 @@ client_connection::client_connection(caf::actor_config& cfg, client_hub& hub,
       hub_(hub),
       hub_ref_(hub.ctrl()),
       id_(id),
-      transport_(make_tcp_transport(socket.take_fd())),
+      io_(make_tcp_transport(socket.take_fd())),
       account_(hub.global_account()),
       shard_(&account_->shard(home().index())),
       core_(*this, &hub.policy().settings_of(socket.kind), home().now()),
@@ -121,7 +121,7 @@ void client_connection::core_timer_fired(void* self, nanos now) {
 void client_connection::on_core_timer(nanos now) {
   if (state_ != state::open) return;
   if (core_.deadline() <= now) {
-    if (write_deadline_.take_progress() || (gate_.held() && !blocked_)) core_.excuse_pings();
+    if (write_deadline_.take_progress() || (gate_.held() && !io_.is_blocked())) core_.excuse_pings();
     core_.on_deadline(now);
   }
   if (state_ == state::open) arm_core_timer();
@@ -129,12 +129,12 @@ void client_connection::on_core_timer(nanos now) {
 
 void client_connection::arm_flow_timer() {
   nanos next = nanos::max();
-  if (blocked_) next = write_deadline_.due(hub_.policy().settings.write_deadline);
+  if (io_.is_blocked()) next = write_deadline_.due(hub_.policy().settings.write_deadline);
   if (!held_.empty()) next = std::min(next, release_at_);
   if (state_ == state::lingering) next = linger_until_;
   if (opening_) next = opening_->deadline();
   // What waits in the stages below is read as soon as reading is allowed again.
-  if (reads() && transport_->has_input()) next = home().now();
+  if (reads() && io_.socket().has_input()) next = home().now();
   if (next != nanos::max()) home().timers().arm(flow_timer_, next);
 }
 
@@ -151,9 +151,9 @@ void client_connection::on_flow_timer(nanos now) {
     gate_.on_hold_expired();
     release_producers();
   }
-  if (blocked_) on_write_deadline(now);
+  if (io_.is_blocked()) on_write_deadline(now);
   if (state_ != state::open) return;
-  if (reads() && transport_->has_input()) on_io(EPOLLIN);
+  if (reads() && io_.socket().has_input()) on_io(EPOLLIN);
   if (state_ == state::open) arm_flow_timer();
 }
 
@@ -209,11 +209,11 @@ void client_connection::close(closed_reason reason) {
 }
 
 bool client_connection::drained() {
-  if (!out_.empty()) return false;
+  if (!io_.out().empty()) return false;
   if (stages_up_)
-    if (websocket_stage* ws = transport_->websocket())
+    if (websocket_stage* ws = io_.socket().websocket())
       ws->say_goodbye(close_code_of(reason_), to_text(reason_));
-  return transport_->wants() == 0;
+  return io_.socket().wants() == 0;
 }
 
 void client_connection::teardown() {
@@ -240,13 +240,11 @@ void client_connection::teardown() {
   core_timer_.cancel();
   flow_timer_.cancel();
   home().stop_waiting(*this);
-  out_.clear();
-  partial_.reset();
-  home().unwatch(std::exchange(slot_, UINT32_MAX));
+  io_.stop(home());
   // Counted no more before its socket closes: whoever sees the end may rely on that. As in the Go
   // server, who asked for no upgrade was no client.
   hub_.remove(*this, std::move(last), opened_ || kind_ != listener_kind::websocket);
-  transport_->close();
+  io_.socket().close();
 }
 
 } // namespace troupe

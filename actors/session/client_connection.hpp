@@ -6,9 +6,6 @@
 // The reactor calls it when the socket is ready or the turn ends; shards and other sessions of the
 // same reactor call it directly; everyone else sends it messages. Closing is always put off to
 // the end of the turn, so nobody loses the object under its feet.
-//
-// Reading: into the reactor's block. What is left of an operation is kept in `partial_`; a large
-// one gets a block of its own size, grown as its bytes arrive, and is read into that directly.
 #pragma once
 
 #include <memory>
@@ -17,9 +14,8 @@
 
 #include "actors/auth/permission_core.hpp"
 #include "actors/observe/log_fields.hpp"
-#include "actors/reactor/outbox.hpp"
+#include "actors/reactor/connection_io.hpp"
 #include "actors/reactor/pinned_actor.hpp"
-#include "actors/reactor/transport.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/session/client_core.hpp"
 #include "actors/session/flow_gate.hpp"
@@ -58,7 +54,7 @@ public:
   /// Whether it obeys the hub's newest.
   bool obeys() const;
   bool closing() const { return state_ > state::open; }
-  bool lags() const { return blocked_ && static_cast<int64_t>(out_.pending()) > gate_.quick_limit(); }
+  bool lags() const { return io_.is_blocked() && backlog() > gate_.quick_limit(); }
   bool is_in(const routing::account& account) const { return account_.get() == &account; }
   /// Queues an INFO; false: the client does not understand it, or not yet.
   bool announce_lame_duck();
@@ -198,23 +194,20 @@ private:
   void on_verdict(const auth_decision& decision);
   void resume_input();
 
+  struct reader;
   void read();
   void read_what_waits();
-  void take_input(buffer* block, std::string_view bytes);
-  void keep_rest(std::string_view rest);
-  void finish_partial(size_t bytes);
+  size_t take_input(std::string_view bytes);
   void read_failed(const io_result& r);
 
   bool deliver_traced(routing::subscription& sub, const routing::message& m);
 
+  int64_t backlog() const { return static_cast<int64_t>(io_.out().pending()); }
   void queue_flush(size_t early_bytes);
   void flush();
   /// Nothing is left to send, here or in the stages below.
   bool drained();
-  void flush_blocked(bool was_blocked);
   void on_write_deadline(nanos now);
-  void check_pins();
-  void flush_failed(const io_result& r);
   bool drops_instead(const routing::message& m);
   void on_congested(const routing::message& m);
   void release_producers();
@@ -255,7 +248,7 @@ private:
   client_hub& hub_;
   caf::strong_actor_ptr hub_ref_;  // keeps hub_ there until the last byte is flushed
   client_id id_;
-  std::unique_ptr<transport> transport_;
+  connection_io io_;
   std::unique_ptr<opening_core> opening_;  // only while it opens
   std::unique_ptr<proxy_header_reader> proxy_header_;  // only while one is read
   routing::account_ptr account_;
@@ -264,25 +257,18 @@ private:
   std::shared_ptr<routing::message_trace> trace_;  // of the message at hand
   std::unique_ptr<shadow_subscriptions> shadows_;  // where the account imports streams
   client_core core_;
-  outbox out_;
   flow_gate gate_;
   timer core_timer_;
   timer flow_timer_;  // write deadline, hold of producers, own hold, linger, opening
-
-  // Input not yet consumed: `partial_bytes_` bytes in `partial_`, which grows towards a large op.
-  buffer_ref partial_;
-  size_t partial_bytes_ = 0;
-  buffer* reading_from_ = nullptr;  // block behind the operations in progress
 
   std::vector<routing::producer_ref> held_;  // producers that wait for this consumer
   std::unique_ptr<profile> profile_;
   permission_state* guard_ = nullptr;  // profile_'s, when deliveries concern it
   std::unique_ptr<observe::connection_snapshot> last_words_;  // taken when closing begins
   nanos armed_for_ = nanos::max();
-  write_deadline write_deadline_;  // while `blocked_`
+  write_deadline write_deadline_;  // while the socket takes no more
   nanos release_at_{};  // when `held_` producers go on at the latest
   nanos linger_until_{};
-  size_t unpin_check_at_ = 0;  // backlog at which blocks kept by reference are looked at again
   uint64_t links_full_ = 0;  // links this producer waits for
   uint64_t out_msgs_ = 0, out_bytes_ = 0, stalls_ = 0;
   uint64_t counted_in_msgs_ = 0, counted_in_bytes_ = 0;
@@ -291,8 +277,6 @@ private:
   std::string ip_;
   uint16_t port_;
   uint32_t obeyed_;  // hub_'s policy_number()
-  uint32_t slot_ = UINT32_MAX;
-  uint32_t watched_ = 0;  // epoll events asked for
   closed_reason reason_ = closed_reason::unknown;
   state state_ = state::opening;
   listener_kind kind_;
@@ -306,7 +290,6 @@ private:
   bool opened_ = false;     // has been told INFO
   bool tls_first_ = false;  // TLS began before INFO
   bool filters_ = false;    // a subscription overlaps what is denied
-  bool blocked_ = false;  // the socket took no more
   bool wide_reads_ = false;  // large payloads come faster than they are read
   bool slow_ = false;     // was late once, and stayed (write_timeout: retry)
   bool counted_;          // among the connections of account_

@@ -27,8 +27,7 @@ std::string cause_of(const io_result& r) {
 } // namespace
 
 void client_connection::start(bool refused) {
-  watched_ = EPOLLIN;
-  slot_ = home().watch(transport_->fd(), watched_, this, this);
+  io_.watch(home(), this, this);
   const opening_rules rules = opening_rules_of(hub_.policy(), kind_);
   if (!rules.immediate()) opening_ = std::make_unique<opening_core>(rules, home().now());
   if (hub_.policy().auth_of(kind_).wants_nonce()) who().nonce = fresh_nonce();
@@ -73,7 +72,7 @@ void client_connection::open_up() {
         break;
       case opening_act::await_first_byte: {
         arm_flow_timer();
-        io_result seen = transport_->peek(byte);
+        io_result seen = io_.socket().peek(byte);
         if (seen.status == io_status::would_block) return;
         if (seen.status != io_status::ok && opening_->needs_tls() && kind_ == listener_kind::client) {
           // A port check, most likely: no error, however many there are.
@@ -118,7 +117,7 @@ bool client_connection::read_proxy_header() {
   std::string_view rest;
   while (header.is() == more) {
     iovec piece{room, std::min(sizeof room, header.wanted())};
-    io_result got = transport_->read(&piece, 1);
+    io_result got = io_.socket().read(&piece, 1);
     if (got.status == io_status::would_block) {
       arm_flow_timer();
       return false;
@@ -138,7 +137,7 @@ bool client_connection::read_proxy_header() {
     return false;
   }
   std::string own(header.is() == unrecognised ? header.taken() : rest);
-  if (!own.empty()) transport_ = make_replay_transport(std::move(own), std::move(transport_));
+  if (!own.empty()) io_.stages() = make_replay_transport(std::move(own), std::move(io_.stages()));
   if (header.source()) {
     ip_ = header.source()->ip;
     port_ = header.source()->port;
@@ -159,13 +158,13 @@ void client_connection::refuse_proxy_header(const std::string& why) {
 /// Runs the handshakes of all stages; whether they are done.
 bool client_connection::begin_stages() {
   // What was said in clear leaves before the first byte of another stage.
-  if (!out_.empty()) flush();
-  if (!out_.empty() || state_ != state::opening) return false;
+  if (!io_.out().empty()) flush();
+  if (!io_.out().empty() || state_ != state::opening) return false;
   if (!stages_up_ && !put_stages_up()) return false;
   if (step_elsewhere_) return false;
-  io_result done = transport_->handshake();
+  io_result done = io_.socket().handshake();
   if (done.status == io_status::would_block) {
-    if (handshake_step step = transport_->take_step()) {
+    if (handshake_step step = io_.socket().take_step()) {
       step_elsewhere_ = true;
       hub_.step_elsewhere(std::move(step), caf::actor_cast<client_handle>(ctrl()));
     }
@@ -178,12 +177,12 @@ bool client_connection::begin_stages() {
     return true;
   }
   // A refused upgrade has been logged by its stage.
-  const bool tls_failed = opening_->with_tls() && !transport_->tls();
-  if (!tls_failed && transport_->websocket()) {
+  const bool tls_failed = opening_->with_tls() && !io_.socket().tls();
+  if (!tls_failed && io_.socket().websocket()) {
     close(closed_reason::tls_handshake_failure);
     return false;
   }
-  std::string why = transport_->failure();
+  std::string why = io_.socket().failure();
   fail_handshake(why.empty() ? cause_of(done) : why);
   return false;
 }
@@ -196,7 +195,7 @@ bool client_connection::put_stages_up() {
   if (opening_->with_tls() && kind_ == listener_kind::client)
     log_debug("Starting TLS client connection handshake");
   arm_flow_timer();
-  transport_ = put_up_stages(hub_.policy(), kind_, opening_->with_tls(), std::move(transport_),
+  io_.stages() = put_up_stages(hub_.policy(), kind_, opening_->with_tls(), std::move(io_.stages()),
                              address());
   return true;
 }
@@ -238,7 +237,7 @@ void client_connection::take_turn() {
 void client_connection::on_half_closed() {
   if (state_ == state::opening) return fail_handshake("EOF");
   if (state_ != state::open || !login_waits()) return;
-  if (transport_->tls()) return close(closed_reason::client_closed);
+  if (io_.socket().tls()) return close(closed_reason::client_closed);
   half_closed_ = true;
   hub_.logins().half_closed(this);
   update_interest();
@@ -252,14 +251,14 @@ void client_connection::fail_handshake(const std::string& why) {
 
 /// Events say whose certificate has been revoked.
 void client_connection::tell_of_peer() {
-  const peer_verdict_ptr verdict = transport_->take_peer_verdict();
+  const peer_verdict_ptr verdict = io_.socket().take_peer_verdict();
   session_events* events = hub_.node().events.get();
   if (verdict && events) events->peer_judged(*verdict);
 }
 
 /// After a reload: whether the key of its certificate is still among those allowed.
 bool client_connection::still_pinned(const node_policy& policy) const {
-  const tls_session* session = transport_->tls();
+  const tls_session* session = io_.socket().tls();
   const tls_context_ptr& tls = tls_of(policy, kind_);
   if (!session || !tls) return true;
   if (tls->accepts_key(session->peers.empty() ? std::string() : session->peers[0].spki_sha256))
@@ -282,15 +281,15 @@ bool client_connection::join() {
 
 void client_connection::open_session() {
   const bool told = opening_ && opening_->info_is_sent();
-  if (const tls_session* tls = transport_->tls(); tls && log::debug_enabled()) {
+  if (const tls_session* tls = io_.socket().tls(); tls && log::debug_enabled()) {
     log_debug("TLS handshake complete");
     log_debug("TLS version " + std::string(tls->version) + ", cipher suite "
               + std::string(tls->cipher_suite));
   }
   opening_.reset();
-  if (websocket_stage* ws = transport_->websocket(); ws && ws->facts().leaf_node) {
+  if (websocket_stage* ws = io_.socket().websocket(); ws && ws->facts().leaf_node) {
     // The socket leaves this reactor's set before the leaf actor gets it. This session was never counted.
-    auto socket = std::exchange(transport_, make_tcp_transport(-1));
+    auto socket = std::exchange(io_.stages(), make_tcp_transport(-1));
     reason_ = closed_reason::client_closed;
     teardown();
     return hub_.pass_to_leafs(std::move(socket), ip_, port_);

@@ -19,8 +19,6 @@ namespace {
 /// cheaper to copy than to list: each piece costs the kernel a check and a copy of its own, and may
 /// keep a whole read block from being used again.
 constexpr size_t by_reference_bytes = 4096;
-/// How much a blocked backlog may grow before it is checked for pinned blocks again.
-constexpr size_t unpin_check_every = 512 * 1024;
 /// A backlog of this size is written at once instead of at the end of the turn, while it is still
 /// in the nearest cache. Of large payloads it is more: each write wakes its reader, and four of
 /// them to a write are too few.
@@ -35,9 +33,9 @@ bool overflows(const flow_gate& gate, const outbox& out) {
 } // namespace
 
 void client_connection::send(std::string_view bytes) {
-  out_.append(home().buffers(), bytes);
+  io_.out().append(home().buffers(), bytes);
   queue_flush(early_flush_bytes);
-  if (static_cast<int64_t>(out_.pending()) <= gate_.quick_limit()) return;
+  if (backlog() <= gate_.quick_limit()) return;
   // A client that asks without reading is the producer of its answers.
   routing::message answer;
   answer.producer = {home().index(), id_};
@@ -48,7 +46,7 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   if (m.trace) [[unlikely]] return deliver_traced(sub, m);
   if (state_ != state::open) return false;
   if (m.origin == this && !core_.echo()) return false;
-  if (static_cast<int64_t>(out_.pending()) > gate_.quick_limit() && drops_instead(m)) return false;
+  if (backlog() > gate_.quick_limit() && drops_instead(m)) return false;
   const std::string_view subject = m.shown_subject();
   if (guard_) [[unlikely]] {
     if (filters_) {
@@ -72,7 +70,7 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   buffer_pool& pool = home().buffers();
   size_t room = msg_line_bound(subject.size(), sid.size(), m.reply.size())
                 + (copy ? payload.size() + 2 : 0);
-  char* out = out_.reserve(pool, room);
+  char* out = io_.out().reserve(pool, room);
   char* p = out + (header_bytes > 0
                      ? write_hmsg_line(out, subject, sid, m.reply,
                                        static_cast<size_t>(header_bytes), payload.size())
@@ -82,13 +80,13 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   if (copy) {
     p = detail::copy_short(p, payload);
     p = detail::write_crlf(p);
-    out_.commit(static_cast<size_t>(p - out));
+    io_.out().commit(static_cast<size_t>(p - out));
   } else {
-    out_.commit(static_cast<size_t>(p - out));
-    out_.append_ref(m.owner, payload);
-    detail::write_crlf(out_.reserve(pool, crlf.size()));
-    out_.commit(crlf.size());
-    if (blocked_ && out_.pending() >= unpin_check_at_) check_pins();
+    io_.out().commit(static_cast<size_t>(p - out));
+    io_.out().append_ref(m.owner, payload);
+    detail::write_crlf(io_.out().reserve(pool, crlf.size()));
+    io_.out().commit(crlf.size());
+    io_.limit_pins(home());
   }
   ++out_msgs_;
   out_bytes_ += payload.size();
@@ -96,42 +94,32 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
     payload.size() < large_payload_bytes
       ? early_flush_bytes
       : std::min(early_flush_large_bytes, static_cast<size_t>(gate_.quick_limit()) / 2);
-  if (!queued || out_.pending() > early) queue_flush(early);
-  if (static_cast<int64_t>(out_.pending()) > gate_.quick_limit()) on_congested(m);
+  if (!queued || io_.out().pending() > early) queue_flush(early);
+  if (backlog() > gate_.quick_limit()) on_congested(m);
   return true;
 }
 
 bool client_connection::drops_instead(const routing::message&) {
   return hub_.policy().settings.no_fast_producer_stall
-         && gate_.beyond_mark(static_cast<int64_t>(out_.pending()));
+         && gate_.beyond_mark(backlog());
 }
 
 /// Early, that is before the turn ends, with a backlog of more than `early_bytes`.
 void client_connection::queue_flush(size_t early_bytes) {
-  if (blocked_) return;
+  if (io_.is_blocked()) return;
   if (!queued) home().flush_later(*this);
-  if (out_.pending() > early_bytes) home().flush_early(*this);
+  if (io_.out().pending() > early_bytes) home().flush_early(*this);
 }
 
 void client_connection::flush() {
-  constexpr size_t max_pieces = 512;
-  iovec iov[max_pieces];
-  const bool was_blocked = std::exchange(blocked_, false);
-  while (!out_.empty()) {
-    size_t n = out_.gather(iov, max_pieces);
-    size_t wanted = 0;
-    for (size_t i = 0; i < n; ++i) wanted += iov[i].iov_len;
-    io_result r = transport_->write(iov, static_cast<int>(n));
-    if (r.status == io_status::would_block) {
-      flush_blocked(was_blocked);
-      break;
-    }
-    if (r.status != io_status::ok) return flush_failed(r);
-    out_.consume(r.bytes);
-    if (r.bytes < wanted) {
-      flush_blocked(was_blocked);
-      break;
-    }
+  const bool was_blocked = io_.is_blocked();
+  if (io_.flush(home()).status != io_status::ok) {
+    if (state_ == state::open) close(closed_reason::write_error);
+    return;
+  }
+  if (io_.is_blocked()) {
+    if (!was_blocked) write_deadline_.begin(home().now());
+    if (!flow_timer_.armed()) arm_flow_timer();
   }
   if (out_msgs_ != counted_out_msgs_) {
     core_.delivered(home().now());
@@ -145,30 +133,13 @@ void client_connection::flush() {
   update_interest();
 }
 
-void client_connection::flush_blocked(bool was_blocked) {
-  if (!was_blocked) write_deadline_.begin(home().now());
-  blocked_ = true;
-  check_pins();
-  if (!flow_timer_.armed()) arm_flow_timer();
-}
-
-void client_connection::check_pins() {
-  if (out_.pins_too_much()) out_.unpin(home().buffers());
-  unpin_check_at_ = out_.pending() + unpin_check_every;
-}
-
-void client_connection::flush_failed(const io_result&) {
-  out_.clear();
-  if (state_ == state::open) close(closed_reason::write_error);
-}
-
 // -- back-pressure ---------------------------------------------------------------------------------
 
 void client_connection::on_congested(const routing::message& m) {
-  if (!gate_.holds(static_cast<int64_t>(out_.pending()))) return;
+  if (!gate_.holds(backlog())) return;
   if (m.producer.is_remote())
-    gate_.on_remote(static_cast<int64_t>(m.payload.size()), static_cast<int64_t>(out_.pending()));
-  if (overflows(gate_, out_)) return overflow();
+    gate_.on_remote(static_cast<int64_t>(m.payload.size()), backlog());
+  if (overflows(gate_, io_.out())) return overflow();
   // Answers have no subject and cannot be dropped.
   if (hub_.policy().settings.no_fast_producer_stall && !m.subject.empty()) return;
   // From the end: it has most likely just been put there, and what it had read before still comes.
@@ -187,11 +158,11 @@ void client_connection::release_producers() {
   if (state_ <= state::open) {
     const nanos now = home().now();
     if (n > 0 && release_at_ <= now) {
-      gate_.look(acknowledged_bytes(transport_->fd()), now);
+      gate_.look(acknowledged_bytes(io_.socket().fd()), now);
       release_at_ = now + flow_gate::look_every;
-      if (overflows(gate_, out_)) return overflow();
+      if (overflows(gate_, io_.out())) return overflow();
     }
-    n = gate_.release(n, static_cast<int64_t>(out_.pending()));
+    n = gate_.release(n, backlog());
   }
   const auto end = held_.begin() + static_cast<ptrdiff_t>(n);
   for (auto p = held_.begin(); p != end; ++p) hub_.release_producer_of(*p);
@@ -202,14 +173,14 @@ void client_connection::on_write_deadline(nanos now) {
   const session_settings& settings = hub_.policy().settings;
   const nanos limit = settings.write_deadline;
   if (now < write_deadline_.due(limit)) return;
-  const auto verdict = write_deadline_.judge(now, limit, acknowledged_bytes(transport_->fd()),
-                                             static_cast<int64_t>(out_.pending()));
+  const auto verdict = write_deadline_.judge(now, limit, acknowledged_bytes(io_.socket().fd()),
+                                             backlog());
   if (verdict == write_deadline::verdict::in_time) return;
   count_slow_consumer();
   const auto fields = log_fields(to_text(closed_reason::slow_consumer_write_deadline));
   log::info("{} - Slow Consumer {}: WriteDeadline of {} exceeded with {} chunks of {} total bytes.",
-            label(), slow_ ? "State" : "Detected", go_duration_text(limit.count()), out_.chunks(),
-            out_.pending());
+            label(), slow_ ? "State" : "Detected", go_duration_text(limit.count()), io_.out().chunks(),
+            io_.out().pending());
   if (settings.close_on_write_timeout || verdict == write_deadline::verdict::stuck)
     return close(closed_reason::slow_consumer_write_deadline);
   slow_ = true;
@@ -250,14 +221,9 @@ void client_connection::link_opened(reactor_index target) {
 }
 
 void client_connection::update_interest() {
-  if (slot_ == UINT32_MAX) return;
-  uint32_t wanted = (reads() ? uint32_t{EPOLLIN} : 0u) | (blocked_ ? uint32_t{EPOLLOUT} : 0u)
-                    | (watches_for_end() ? uint32_t{EPOLLRDHUP} : 0u) | transport_->wants();
-  if (wanted == watched_) return;
-  const bool begins_to_read = wanted & ~watched_ & EPOLLIN;
-  watched_ = wanted;
-  if (begins_to_read && transport_->has_input()) arm_flow_timer();
-  home().rewatch(slot_, wanted);
+  const uint32_t wanted =
+    (reads() ? uint32_t{EPOLLIN} : 0u) | (watches_for_end() ? uint32_t{EPOLLRDHUP} : 0u);
+  if (io_.set_events(home(), wanted) && io_.socket().has_input()) arm_flow_timer();
 }
 
 } // namespace troupe

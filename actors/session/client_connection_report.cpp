@@ -54,7 +54,7 @@ std::string client_connection::address() const {
 
 std::string client_connection::label() const {
   std::string text = address();
-  if (websocket_stage* ws = transport_->websocket(); ws && !ws->facts().forwarded_for.empty()) {
+  if (websocket_stage* ws = io_.socket().websocket(); ws && !ws->facts().forwarded_for.empty()) {
     const std::string& told = ws->facts().forwarded_for;
     text = bracketed(told) + "/" + text;
   }
@@ -169,7 +169,7 @@ observe::connection_snapshot client_connection::snapshot(bool with_subs) const {
   s.ip = ip_;
   // Behind a proxy all clients have its address. The log shows both. Any client can write X-Forwarded-For, so a
   // PROXY header counts more.
-  websocket_stage* const ws = named_by_proxy_ ? nullptr : transport_->websocket();
+  websocket_stage* const ws = named_by_proxy_ ? nullptr : io_.socket().websocket();
   if (ws && !ws->facts().forwarded_for.empty())
     s.ip = ws->facts().forwarded_for;
   s.port = port_;
@@ -177,7 +177,7 @@ observe::connection_snapshot client_connection::snapshot(bool with_subs) const {
   s.last_activity = observe::wall_now() - (steady_now() - core_.last_activity());
   if (s.last_activity < s.start) s.last_activity = s.start;
   s.rtt = core_.rtt();
-  s.pending_bytes = static_cast<int64_t>(out_.pending());
+  s.pending_bytes = backlog();
   s.in_msgs = static_cast<int64_t>(core_.in_msgs());
   s.in_bytes = static_cast<int64_t>(core_.in_bytes());
   s.out_msgs = static_cast<int64_t>(out_msgs_);
@@ -200,7 +200,7 @@ observe::connection_snapshot client_connection::snapshot(bool with_subs) const {
       s.tags = rules.tags;
     }
   }
-  if (const tls_session* tls = transport_->tls()) {
+  if (const tls_session* tls = io_.socket().tls()) {
     s.tls_version = tls->version;
     s.tls_cipher_suite = tls->cipher_suite;
     s.tls_first = tls_first_;

@@ -47,7 +47,7 @@ void client_connection::remember(connect_options& base) {
 }
 
 void client_connection::complete(connect_options& who) {
-  websocket_stage* ws = stages_up_ ? transport_->websocket() : nullptr;
+  websocket_stage* ws = stages_up_ ? io_.socket().websocket() : nullptr;
   if (!ws) return;
   const websocket::upgrade_facts& cookies = ws->facts();
   if (who.jwt.empty()) who.jwt = cookies.jwt;
@@ -63,7 +63,7 @@ auth_outcome client_connection::authenticate(const connect_options& options, boo
   if (kind_ == listener_kind::websocket) request.connection_type = "WEBSOCKET";
   request.host = ip_;
   request.client_id = value(id_);
-  if (const tls_session* tls = transport_->tls()) {
+  if (const tls_session* tls = io_.socket().tls()) {
     request.certificate = tls->identity;
     if (hub_.policy().auth_of(kind_).asks_services())
       request.tls = std::make_shared<authorization_request_claims::client_tls>(
@@ -195,7 +195,7 @@ void client_connection::renew_rules(const authenticator& auth) {
     if (how.err != err_text::authorization_violation)
       return how.err.empty() ? close(how.reason) : core_.end(how.err, how.reason);
     const told_login* told = hub_.told_by(id_);
-    const tls_session* tls = transport_->tls();
+    const tls_session* tls = io_.socket().tls();
     if (!told && !(tls && tls->identity) && !auth.admits_silent()) return end_login(how.reason);
     connect_options who;
     remember(who);
@@ -309,19 +309,6 @@ void client_connection::on_verdict(const auth_decision& decision) {
   home().flush_later(*this);
 }
 
-void client_connection::resume_input() {
-  has_verdict_ = false;
-  home().drain_inbound();
-  if (state_ != state::open) return;
-  if (partial_bytes_ > 0) {
-    buffer_ref rest = std::move(partial_);
-    partial_ = buffer_ref();
-    const size_t n = std::exchange(partial_bytes_, 0);
-    take_input(rest.get(), {rest->data(), n});
-  }
-  update_interest();
-}
-
 // -- INFO ------------------------------------------------------------------------------------------
 
 std::string client_connection::connect_info() {
@@ -353,7 +340,7 @@ bool client_connection::publish(const op& o) {
                            .reply = o.reply,
                            .payload = o.payload,
                            .header_bytes = o.header_bytes,
-                           .owner = reading_from_,
+                           .owner = io_.reading_from(),
                            .producer = {home().index(), id_},
                            .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
                            .origin = this,
