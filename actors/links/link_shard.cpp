@@ -49,6 +49,7 @@ link_shard::behavior_type link_shard::make_behavior() {
   });
   return {
       [](const routing::shard_peers_ptr&) {},
+      [](const routing::account_links_ptr&) {}, // it follows the shard on its reactor
       [this](const routing::interest_batch_ptr& batch) {
         if (account_) take_interest(*batch);
       },

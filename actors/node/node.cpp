@@ -216,19 +216,19 @@ result<void> node::parts::build_context() {
   for (unsigned i = 0; i < reactor_count; ++i)
     shards->exchanges.push_back(
       std::make_shared<routing::exchange>(drivers->at(static_cast<reactor_index>(i))));
+  shards->system_account = c.policy()->system_account;
   shards->use_cache = !options.disable_sublist_cache;
   // A reload of the file may bring the first remote of a leaf node.
   shards->has_routes = has_links(options) || !options.config_file.empty();
-  shards->on_spawned = [this](const routing::shard_handle& shard, const std::string& name) {
+  shards->on_spawned = [this](const caf::actor& account, const std::string& name) {
     // The first ones come before the root, which finds them in its parts.
-    if (root) caf::anon_send(root, shard_started{shard, name});
-    const auto* made = static_cast<routing::shard_actor*>(caf::actor_cast<caf::abstract_actor*>(shard));
-    if (made->home().index() == 0) jetstream->fetch_claims(made->account().name);
+    if (root) caf::anon_send(root, account_started{account, name});
+    jetstream->fetch_claims(name);
     if (root) links.accounts_changed();
   };
-  shards->on_ending = [this](const routing::shard_handle& shard) {
+  shards->on_ending = [this](const caf::actor& account) {
     // As urgent as the word of its end, so that it comes first.
-    if (root) caf::anon_send<caf::message_priority::high>(root, shard_ending{shard});
+    if (root) caf::anon_send<caf::message_priority::high>(root, account_ending{account});
   };
   c.accounts = std::make_shared<routing::account_directory>(std::move(shards));
   c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
@@ -414,11 +414,9 @@ result<void> node::start(const std::function<void()>& before_clients) {
 
   node_parts parts;
   parts.context = p_->context;
-  for (const routing::account_ptr& account : p_->context->accounts->all()) {
-    const auto shards = account->shard_handles();
-    for (size_t r = 0; r < shards.size(); ++r)
-      parts.shards.push_back({shards[r], account->shard_name(r)});
-  }
+  for (const routing::account_ptr& account : p_->context->accounts->all())
+    if (const auto actor = caf::actor_cast<caf::actor>(account->actor()))
+      parts.accounts.push_back({actor, account->name()});
   parts.hubs = p_->hubs;
   parts.spawn_listener = [p = p_.get()] { return p->spawn_listener(); };
   parts.adopt_listener = [p = p_.get()](bound_socket s) { return p->adopt_listener(std::move(s)); };

@@ -42,7 +42,7 @@ node_actor::node_actor(caf::actor_config& cfg, node_parts parts)
 }
 
 node_actor::behavior_type node_actor::make_behavior() {
-  for (const shard_started& s : parts_.shards) watch_over(s.shard, s.name);
+  for (const account_started& a : parts_.accounts) watch_over(a.actor, "account " + a.name);
   for (size_t i = 0; i < parts_.hubs.size(); ++i)
     watch_over(parts_.hubs[i], "clients of reactor " + std::to_string(i));
   if (parts_.listener) monitor(parts_.listener);
@@ -53,10 +53,10 @@ node_actor::behavior_type node_actor::make_behavior() {
   spawn_signals();
   return {
     [this](const signal_event& e) { on_signal(e.number); },
-    [this](const shard_started& what) { watch_over(what.shard, what.name); },
-    [this](const shard_ending& what) {
-      demonitor(what.shard.address());
-      essential_.erase(what.shard.address());
+    [this](const account_started& what) { watch_over(what.actor, "account " + what.name); },
+    [this](const account_ending& what) {
+      demonitor(what.actor.address());
+      essential_.erase(what.actor.address());
     },
     [this](const reactor_failed& what) {
       fail("Reactor " + std::to_string(what.reactor) + " failed: " + what.why);
@@ -92,7 +92,7 @@ void node_actor::on_exit() {
   essential_.clear();
   parts_.spawn_signals = nullptr;
   signals_ = nullptr;
-  parts_.shards.clear();
+  parts_.accounts.clear();
   parts_.hubs.clear();
   parts_.listener = nullptr;
   parts_.more_listeners.clear();
@@ -370,7 +370,7 @@ void node_actor::finish() {
 void node_actor::release_children() {
   if (parts_.system_account) parts_.system_account->end_client();
   for (auto& hub : parts_.hubs) send_exit(hub, caf::exit_reason::user_shutdown);
-  for (auto& s : parts_.shards) send_exit(s.shard, caf::exit_reason::user_shutdown);
+  for (auto& a : parts_.accounts) send_exit(a.actor, caf::exit_reason::user_shutdown);
   if (parts_.context->accounts) parts_.context->accounts->end();
   if (parts_.listener) send_exit(parts_.listener, caf::exit_reason::user_shutdown);
   for (further_listener& l : parts_.more_listeners)

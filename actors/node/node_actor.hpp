@@ -1,8 +1,8 @@
-// The root of the supervision tree: spawns shards, hubs and the listener in order, restarts what
+// The root of the supervision tree: spawns accounts, hubs and the listener in order, restarts what
 // may be restarted, runs lame duck mode and the staged stop.
 //
 // Lives on CAF's scheduler; its timers are CAF's, so tests drive it by virtual time. Stop order:
-// listener, clients (flushed), hubs, shards; the process then stops monitor, drivers and logger.
+// listener, clients (flushed), hubs, accounts; the process then stops monitor, drivers and logger.
 #pragma once
 
 #include <caf/event_based_actor.hpp>
@@ -22,7 +22,6 @@
 #include "actors/node/reload_actor.hpp"
 #include "actors/reactor/restart_budget.hpp"
 #include "actors/reactor/driver_pool.hpp"
-#include "actors/routing/shard_actor.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/session/session_messages.hpp"
 #include "actors/system/system_service.hpp"
@@ -34,14 +33,14 @@ namespace troupe {
 struct signal_event {
   int number = 0;
 };
-/// An account got a shard: the root monitors it from now on.
-struct shard_started {
-  routing::shard_handle shard;
-  std::string name;  // for the log
+/// An account got its actor and its shards: the root monitors the actor from now on.
+struct account_started {
+  caf::actor actor;
+  std::string name;
 };
-/// A shard is ended by order.
-struct shard_ending {
-  routing::shard_handle shard;
+/// An account's actor is ended by order.
+struct account_ending {
+  caf::actor actor;
 };
 /// Something that no actor answers for threw on a reactor.
 struct reactor_failed {
@@ -62,8 +61,8 @@ using node_handle = caf::typed_actor<
   // INT and TERM stop, USR1 reopens the log, USR2 is lame duck mode, HUP reloads.
   caf::reacts_to<signal_event>,
   // A new part of the tree.
-  caf::reacts_to<shard_started>,
-  caf::reacts_to<shard_ending>,
+  caf::reacts_to<account_started>,
+  caf::reacts_to<account_ending>,
   caf::reacts_to<reactor_failed>,
   caf::reacts_to<listener_moved>,
   // As SIGHUP, but whoever asks hears how it went.
@@ -93,7 +92,7 @@ struct further_listener {
 /// What the node is made of; filled before the actor starts.
 struct node_parts {
   std::shared_ptr<node_context> context;
-  std::vector<shard_started> shards;
+  std::vector<account_started> accounts;
   std::vector<hub_handle> hubs;
   /// Makes a listener on the client address; nullptr without one (tests).
   std::function<result<listener_handle>()> spawn_listener;
@@ -180,8 +179,8 @@ private:
 } // namespace troupe
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::signal_event)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::shard_started)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::shard_ending)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::account_started)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::account_ending)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::reactor_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::listener_moved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_step)

@@ -6,10 +6,17 @@
 #include <algorithm>
 
 #include "actors/observe/logger.hpp"
+#include "actors/routing/account_actor.hpp"
 #include "actors/routing/exchange.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/subject/transform.hpp"
 
 namespace troupe::routing {
+
+reactor_index shard_environment::reactor_of(std::string_view account) const {
+  if (account == system_account) return 0;
+  return static_cast<reactor_index>(fnv1a_32(account) % pool->size());
+}
 
 account::account(std::string name, bool is_system, std::shared_ptr<const shard_environment> env,
                  link_maker make_links)
@@ -73,13 +80,29 @@ account_links_ptr account::links() const {
 void account::relink() {
   std::lock_guard coming_into_being(spawn_mutex_);
   if (!ready_.load(std::memory_order_relaxed)) return;
-  account_links_ptr links = make_links_(*this);
-  std::lock_guard lock(mutex_);
-  links_ = std::move(links);
+  const account_links_ptr links = next_links();
+  {
+    std::lock_guard lock(mutex_);
+    links_ = links;
+  }
+  caf::anon_send(caf::actor_cast<account_handle>(actor()), links);
 }
 
-void account::refresh(reactor_index r) {
-  if (shard_actor* shard = shard_if_any(r)) shard->use(env_->exchange_of(r), links());
+account_links_ptr account::next_links() {
+  const std::shared_ptr<account_links> links = make_links_(*this);
+  if (links) links->version = ++links_made_;
+  return links;
+}
+
+void account::drop() {
+  std::lock_guard coming_into_being(spawn_mutex_);
+  dropped_ = true;
+  caf::anon_send(caf::actor_cast<account_handle>(actor()), account_dropped{});
+}
+
+caf::strong_actor_ptr account::actor() const {
+  std::lock_guard lock(mutex_);
+  return actor_;
 }
 
 bool account::is_abandoned_pull(std::string_view reply, reactor_index here) const {
@@ -103,7 +126,7 @@ observe::account_traffic_totals account::traffic() const {
 void account::spawn() {
   std::lock_guard coming_into_being(spawn_mutex_);
   if (ready_.load(std::memory_order_relaxed)) return;
-  account_links_ptr links = make_links_(*this);
+  account_links_ptr links = next_links();
   driver_pool& pool = *env_->pool;
   auto peers = std::make_shared<shard_peers>();
   // Lazy: not resumed before a first message, so this thread may still touch them.
@@ -114,38 +137,44 @@ void account::spawn() {
   for (const shard_handle& handle : peers->shards) {
     auto* shard = static_cast<shard_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
     shard->introduce(peers);
-    shard->use(env_->exchange_of(static_cast<reactor_index>(shards_.size())), links);
+    shard->use(env_->exchange_of(static_cast<reactor_index>(shards_.size())));
+    shard->use(links);
     shards_.push_back(shard);
   }
+  const auto supervisor = caf::actor_cast<caf::actor>(spawn_pinned<account_actor>(
+    pool.at(home()), account_parts{name(), weak_from_this(), peers->shards, env_}));
   {
     std::lock_guard lock(mutex_);
+    actor_ = caf::actor_cast<caf::strong_actor_ptr>(supervisor);
     handles_ = peers->shards;
     links_ = std::move(links);
   }
   ready_.store(true, std::memory_order_release);
-  if (env_->on_spawned)
-    for (size_t r = 0; r < peers->shards.size(); ++r) env_->on_spawned(peers->shards[r], shard_name(r));
+  if (env_->on_spawned) env_->on_spawned(supervisor, name());
+  if (dropped_) caf::anon_send(caf::actor_cast<account_handle>(supervisor), account_dropped{});
   // Somebody still had a last word: it goes nowhere, and nobody waits for these.
-  if (ended_) end_shards();
+  if (ended_) end_actor();
 }
 
 void account::end() {
   std::lock_guard coming_into_being(spawn_mutex_);
-  if (!std::exchange(ended_, true)) end_shards();
+  if (!std::exchange(ended_, true)) end_actor();
 }
 
 void account::close() {
   end();
   std::vector<shard_handle> gone;
+  caf::strong_actor_ptr supervisor;
   std::lock_guard lock(mutex_);
   gone.swap(handles_);
+  supervisor.swap(actor_);
 }
 
-void account::end_shards() {
-  for (const shard_handle& handle : shard_handles()) {
-    if (env_->on_ending) env_->on_ending(handle);
-    caf::anon_send_exit(handle, caf::exit_reason::user_shutdown);
-  }
+void account::end_actor() {
+  const auto supervisor = caf::actor_cast<caf::actor>(actor());
+  if (!supervisor) return;
+  if (env_->on_ending) env_->on_ending(supervisor);
+  caf::anon_send_exit(supervisor, caf::exit_reason::user_shutdown);
 }
 
 account_ptr account_directory::get(const std::string& name, bool is_system) {
@@ -234,7 +263,7 @@ void account_directory::note_imports(const config::account_options& of) {
   for (const config::import_options& i : of.imports) importers_[i.account].insert(of.name);
 }
 
-account_links_ptr account_directory::make_links(account& of) {
+std::shared_ptr<account_links> account_directory::make_links(account& of) {
   auto links = std::make_shared<account_links>();
   links->self = of.weak_from_this();
   const account::rules_ptr rules = of.rules();
@@ -279,12 +308,10 @@ void account_directory::close_exchange(reactor_index r) {
 }
 
 void account_directory::drop(const std::string& name) {
-  account_ptr last;  // ends outside the lock
-  std::lock_guard lock(mutex_);
-  if (auto it = accounts_.find(name); it != accounts_.end()) {
-    last = std::move(it->second);
-    accounts_.erase(it);
-  }
+  std::unique_lock lock(mutex_);
+  const auto last = accounts_.extract(name);  // ends outside the lock
+  lock.unlock();
+  if (last) last.mapped()->drop();
 }
 
 void account_directory::end() {

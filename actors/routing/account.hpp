@@ -3,7 +3,8 @@
 //
 // Shards come into being together, when a session first binds to the account, already introduced to
 // each other: a subscription made in the turn of a login is told to the others before the login is
-// confirmed. An account without a session costs its name and its rules.
+// confirmed. With them starts the `account_actor` that supervises them. An unused account costs its
+// name and its rules.
 //
 // Thread: any; what belongs to one reactor (its shard) is called on that reactor only. Accounts are
 // held by shared_ptr; the directory or the last reference ends the shards.
@@ -30,6 +31,7 @@ namespace troupe::routing {
 
 struct untaken_request;
 class account;
+class account_actor;
 class account_directory;
 using account_ptr = std::shared_ptr<account>;
 
@@ -39,6 +41,7 @@ struct account_links {
   import_table imports;
   mapping_set mappings;
   std::string cluster;  // this node's, for mappings
+  uint64_t version = 0;  // grows with each new one of the account
   std::weak_ptr<account> self;
   std::map<std::string, std::weak_ptr<account>> exporters;  // those it imports from
 
@@ -48,7 +51,6 @@ struct account_links {
     return it == exporters.end() ? nullptr : it->second.lock();
   }
 };
-using account_links_ptr = std::shared_ptr<const account_links>;
 
 /// What the shards of all accounts have in common.
 struct shard_environment {
@@ -57,18 +59,23 @@ struct shard_environment {
   std::vector<std::shared_ptr<exchange>> exchanges;                  // by reactor
   bool use_cache = true;
   bool has_routes = false;  // other servers want to know the interest here
+  std::string system_account;
+  /// By a hash of the name. The system account lives with its client, on reactor 0.
+  reactor_index reactor_of(std::string_view account) const;
   exchange* exchange_of(reactor_index r) const {
     return r < exchanges.size() ? exchanges[r].get() : nullptr;
   }
-  /// Told about each new shard, on the thread that needed it: whoever supervises monitors it.
-  std::function<void(const shard_handle&, const std::string& name)> on_spawned;
-  /// Told before a shard is ended by order: that is no failure.
-  std::function<void(const shard_handle&)> on_ending;
+  /// Told about each new `account_actor`, on the thread that needed it: the node monitors it.
+  std::function<void(const caf::actor&, const std::string& account)> on_spawned;
+  /// Told before one is ended by order: that is no failure.
+  std::function<void(const caf::actor&)> on_ending;
+  /// By reactor, each an `account_watcher`; empty: none. Complete before the drivers run.
+  std::vector<caf::weak_actor_ptr> watchers;
 };
 
 class account : public std::enable_shared_from_this<account> {
 public:
-  using link_maker = std::function<account_links_ptr(account&)>;
+  using link_maker = std::function<std::shared_ptr<account_links>(account&)>;
   using rules_ptr = std::shared_ptr<const config::account_options>;
 
   /// `make_links` is called when shards come into being, and for `relink`.
@@ -90,13 +97,12 @@ public:
   std::string name_tag() const;
   /// What a monitoring page shows, without what only its shards know.
   observe::account_snapshot snapshot() const;
-  /// What its shards should use; nullptr as long as there are none. Each is given it on its reactor
-  /// (`refresh`).
+  /// What its shards should use; nullptr as long as there are none. Its actor sends it to them.
   account_links_ptr links() const;
   /// Its rules, or those of an account it imports from, have changed.
   void relink();
-  /// On that reactor: hands the links of now to the shard there, if there is one.
-  void refresh(reactor_index r);
+  /// The directory has let go of it: other servers hear of it no more.
+  void drop();
 
   /// The account's shard on a reactor; makes all of them at the first call.
   shard_actor& shard(reactor_index r) {
@@ -110,10 +116,11 @@ public:
   /// `reply` is that of a pull request from another account, whose client has left.
   bool is_abandoned_pull(std::string_view reply, reactor_index here) const;
   std::vector<shard_handle> shard_handles() const;
-  /// What the log calls its shard on a reactor.
-  std::string shard_name(size_t reactor) const {
-    return "shard of account " + name() + " on reactor " + std::to_string(reactor);
-  }
+
+  /// The reactor of its actor and of its link shard.
+  reactor_index home() const { return env_->reactor_of(name()); }
+  /// nullptr as long as there are no shards.
+  caf::strong_actor_ptr actor() const;
 
   /// A session binds to it or leaves it.
   void enter() {
@@ -136,25 +143,28 @@ public:
   /// Sum over the reactors.
   observe::account_traffic_totals traffic() const;
 
-  /// Ends the shards. They stay where they are, for whoever leaves them later in the same turn.
+  /// Ends its actor, which ends the shards. They stay where they are, for whoever leaves them later in the same turn.
   void end();
   /// Lets go of them too: nobody may use them afterwards.
   void close();
 
 private:
   void spawn();
-  void end_shards();
+  account_links_ptr next_links();
+  void end_actor();
 
   std::shared_ptr<const account_info> info_;
   std::shared_ptr<const shard_environment> env_;
   link_maker make_links_;
   std::mutex spawn_mutex_;    // of coming into being; other accounts are looked at under it
-  mutable std::mutex mutex_;  // of rules_, links_, handles_
+  mutable std::mutex mutex_;  // of rules_, links_, actor_, handles_
   rules_ptr rules_;
   account_links_ptr links_;
   std::atomic<bool> ready_{false};
-  bool ended_ = false;  // under spawn_mutex_
+  bool ended_ = false, dropped_ = false;  // under spawn_mutex_
+  uint64_t links_made_ = 0;               // likewise
   std::atomic<observe::wall_time> updated_{observe::wall_now()};
+  caf::strong_actor_ptr actor_;
   std::vector<shard_handle> handles_;  // by reactor
   std::vector<shard_actor*> shards_;
   std::atomic<int64_t> connections_{0};
@@ -189,6 +199,7 @@ public:
   /// On its reactor, when that ends: no request goes from there to another account any more.
   void close_exchange(reactor_index r);
   exchange* exchange_of(reactor_index r) const { return env_->exchange_of(r); }
+  reactor_index reactor_of(std::string_view account) const { return env_->reactor_of(account); }
   /// Ends all shards, and those that come later.
   void end();
   /// When no reactor runs any more: lets go of all accounts and their shards.
@@ -203,7 +214,7 @@ private:
   std::string system_;
   std::string cluster_;
 
-  account_links_ptr make_links(account& of);
+  std::shared_ptr<account_links> make_links(account& of);
   void note_imports(const config::account_options& of);
 };
 

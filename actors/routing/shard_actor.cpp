@@ -69,8 +69,15 @@ shard_actor::behavior_type shard_actor::make_behavior() {
     },
     [this](const interest_batch_ptr& batch) { take_interest(*batch); },
     [this](const interest_wanted& what) { send_all_interest(what.by); },
+    [this](const account_links_ptr& links) { use(links); },
     [this](const delivery_batch_ptr& batch) { take_batch(*batch); },
   };
+}
+
+void shard_actor::use(account_links_ptr links) {
+  if (!links || !peers_ || (links_ && links_->version >= links->version)) return;
+  links_ = std::move(links);
+  for (const auto& [who, tell] : links_watchers_) tell();
 }
 
 void shard_actor::on_exit() {

@@ -44,6 +44,7 @@ struct shard_peers;
 using interest_batch_ptr = std::shared_ptr<const interest_batch>;
 using delivery_batch_ptr = std::shared_ptr<delivery_batch>;
 using shard_peers_ptr = std::shared_ptr<const shard_peers>;
+using account_links_ptr = std::shared_ptr<const account_links>;
 
 using shard_handle = caf::typed_actor<
   // The shards of this account on all reactors, by reactor index.
@@ -51,6 +52,8 @@ using shard_handle = caf::typed_actor<
   // Another reactor's interest began, ended or changed its weight.
   caf::reacts_to<interest_batch_ptr>,
   caf::reacts_to<interest_wanted>,
+  // The account's imports or mappings have changed.
+  caf::reacts_to<account_links_ptr>,
   // Messages for subscribers here.
   caf::reacts_to<delivery_batch_ptr>>;
 
@@ -64,6 +67,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::interest_batch_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::interest_wanted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::delivery_batch_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::shard_peers_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::account_links_ptr)
 
 namespace troupe::routing {
 
@@ -83,17 +87,14 @@ public:
 
   /// Before anybody else knows it: the account's shards on all reactors.
   void introduce(shard_peers_ptr peers) { peers_ = std::move(peers); }
-  /// What the account imports and maps from now on, and what carries its requests to others.
-  void use(exchange* requests, std::shared_ptr<const account_links> links) {
-    exchange_ = requests;
-    if (links_ == links) return;
-    links_ = std::move(links);
-    for (const auto& [who, tell] : links_watchers_) tell();
-  }
+  /// Likewise: the exchange that carries its requests to other accounts.
+  void use(exchange* requests) { exchange_ = requests; }
+  /// The account's imports and mappings from now on, unless it has newer ones.
+  void use(account_links_ptr links);
   /// For subscribers that no hub tells of a reload: `tell` is called when the imports have changed.
   void watch_links(const void* who, std::function<void()> tell) { links_watchers_[who] = std::move(tell); }
   void forget_links_watcher(const void* who) { links_watchers_.erase(who); }
-  /// On the links' reactor: how many other servers get a message; INT_MAX if some pass it on.
+  /// On the account's reactor: how many other servers get a message; INT_MAX if some pass it on.
   int count_servers(std::string_view subject) const { return count_servers_ ? count_servers_(subject) : 0; }
   void count_servers_by(std::function<int(std::string_view)> count) { count_servers_ = std::move(count); }
   /// Makes the draws for queue groups repeatable, for the simulation.

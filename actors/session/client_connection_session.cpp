@@ -265,6 +265,7 @@ bool client_connection::bind(routing::account_ptr account, bool limited) {
 
 /// What the account imports and maps may have changed, or the account itself.
 void client_connection::follow_account() {
+  shard_->use(account_->links());  // the message of the account's actor may still be on its way
   if (shard_->links() == links_) return;
   links_ = shard_->links();
   core_.map(!links_->mappings.empty());

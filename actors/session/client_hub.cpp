@@ -271,8 +271,6 @@ void client_hub::unasked_timer_fired(void* self, nanos) { static_cast<client_hub
 void client_hub::obey(const node_policy_ptr& policy) {
   const node_policy_ptr before = std::exchange(policy_, policy);
   ++policy_number_;
-  for (const routing::account_ptr& account : node_->accounts->all())
-    account->refresh(home().index());
   for (client_connection* c : upgrading_) c->obey(*policy_);
   if (leafs_.renew) leafs_.renew();
   obeying_.want();

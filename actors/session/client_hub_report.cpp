@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "actors/reactor/mailbox_depth.hpp"
+#include "actors/routing/account_actor.hpp"
 #include "actors/session/client_connection.hpp"
 #include "actors/session/client_hub.hpp"
 #include "protocol/subject/subject.hpp"
@@ -11,6 +12,7 @@ namespace troupe {
 namespace {
 
 constexpr size_t described_shards = 256;  // at most, under one hub in /actorz
+constexpr size_t described_accounts = 4096;  // likewise
 /// How many places of the tables of results are looked at for one slice, and for how many of them the
 /// other figures of an account count.
 constexpr size_t figures_slice = 4096;
@@ -64,6 +66,7 @@ observe::actor_snapshot describe_shard(routing::shard_actor& shard, reactor_inde
   one.kind = "shard";
   one.name = shard.account().name + " on reactor " + std::to_string(reactor);
   one.state = "running";
+  one.reactor = reactor;
   one.mailbox_depth = mailbox_depth(shard);
   one.uptime = uptime;
   return one;
@@ -217,11 +220,17 @@ actor_report_ptr client_hub::describe() {
   answer->state = "running";
   answer->uptime = steady_now() - started_;
 
+  std::vector<observe::actor_snapshot> accounts;
   for (const routing::account_ptr& account : node_->accounts->all()) {
-    if (answer->children.size() >= described_shards) break;
-    if (routing::shard_actor* shard = account->shard_if_any(home().index()))
+    routing::shard_actor* const shard = account->shard_if_any(home().index());
+    if (shard == nullptr) continue;
+    if (answer->children.size() < described_shards)
       answer->children.push_back(describe_shard(*shard, home().index(), answer->uptime));
+    if (account->home() != home().index() || accounts.size() >= described_accounts) continue;
+    if (const caf::strong_actor_ptr actor = account->actor())
+      accounts.push_back(static_cast<routing::account_actor*>(actor->get())->describe());
   }
+  std::move(accounts.begin(), accounts.end(), std::back_inserter(answer->children));
 
   observe::actor_snapshot clients;
   clients.kind = "clients";

@@ -92,7 +92,7 @@ TEST_CASE("node actor: in lame duck mode TERM and another USR2 change nothing, I
   CHECK(f.hubs[0]->ended);
 }
 
-TEST_CASE("node actor: TERM stops listener, then clients, then hubs and shards", "[node][stop]") {
+TEST_CASE("node actor: TERM stops listener, then clients, then hubs and accounts", "[node][stop]") {
   node_fixture f({3, 4});
   f.signal(SIGTERM);
   f.advance(20ms);
@@ -100,12 +100,12 @@ TEST_CASE("node actor: TERM stops listener, then clients, then hubs and shards",
   CHECK(f.exit_code == 0);
   CHECK(f.context->open_clients == 0);
   auto at = [&](const char* what) { return place(f.order, what); };
-  REQUIRE(at("shard 1 ends") < f.order.size());
+  REQUIRE(at("account 1 ends") < f.order.size());
   REQUIRE(at("listener ends") < f.order.size());
   CHECK(at("listener stops") < at("hub 0 closes"));
   CHECK(at("hub 0 closes") < at("hub 0 ends"));
   CHECK(at("hub 1 closes") < at("hub 0 ends"));
-  CHECK(at("hub 1 ends") < at("shard 0 ends"));
+  CHECK(at("hub 1 ends") < at("account 0 ends"));
 }
 
 TEST_CASE("node actor: a stop waits for clients that still take bytes, but not for ever",
@@ -188,7 +188,7 @@ TEST_CASE("node actor: a listener that cannot be restarted stops the node with a
   CHECK(f.exit_code == 1);
 }
 
-TEST_CASE("node actor: the end of a hub or shard stops the node with an error that names it",
+TEST_CASE("node actor: the end of a hub or account stops the node with an error that names it",
           "[node][supervision]") {
   const bool hub = GENERATE(true, false);
   // Nobody may end them in passing, in whatever words.
@@ -196,28 +196,28 @@ TEST_CASE("node actor: the end of a hub or shard stops the node with an error th
                                caf::exit_reason::kill);
   node_fixture f({2, 2});
   if (hub) caf::anon_send_exit(f.hub_handles[1], reason);
-  else caf::anon_send_exit(f.shard_handles[1], reason);
+  else caf::anon_send_exit(f.account_handles[1], reason);
   if (hub) f.context->open_clients -= 2;
   f.settle();
   const std::string error = f.describe()->last_error;
   CHECK(error.starts_with(hub ? "Essential actor ended: clients of reactor 1: "
-                              : "Essential actor ended: shard of account $G on reactor 1: "));
+                              : "Essential actor ended: account A1: "));
   f.advance(20ms);
   CHECK(f.stops == 1);
   CHECK(f.exit_code == 1);
   CHECK(f.context->open_clients == 0);
 }
 
-TEST_CASE("node actor: a shard that is ended by order is no failure", "[node][supervision]") {
+TEST_CASE("node actor: an account that is ended by order is no failure", "[node][supervision]") {
   node_fixture f({1, 1});
-  caf::anon_send<caf::message_priority::high>(f.node, shard_ending{f.shard_handles[1]});
-  caf::anon_send_exit(f.shard_handles[1], caf::exit_reason::user_shutdown);
+  caf::anon_send<caf::message_priority::high>(f.node, account_ending{f.account_handles[1]});
+  caf::anon_send_exit(f.account_handles[1], caf::exit_reason::user_shutdown);
   f.advance(20ms);
   CHECK(f.stops == 0);
   CHECK(f.describe()->last_error.empty());
   // One that came later is watched over as the first ones are.
-  auto later = f.spawn_shard();
-  caf::anon_send(f.node, shard_started{later, "shard of account A on reactor 0"});
+  auto later = f.spawn_account();
+  caf::anon_send(f.node, account_started{later, "later"});
   f.settle();
   caf::anon_send_exit(later, caf::exit_reason::user_shutdown);
   f.advance(20ms);
@@ -264,7 +264,7 @@ TEST_CASE("node actor: what the root throws stops everything below it, with an e
   CHECK(f.exit_code == 1);
   CHECK(f.hubs[0]->ended);
   CHECK(f.hubs[1]->ended);
-  CHECK(std::count(f.order.begin(), f.order.end(), "shard 0 ends") == 1);
+  CHECK(std::count(f.order.begin(), f.order.end(), "account 0 ends") == 1);
 }
 
 TEST_CASE("node actor: describes itself with all its children", "[node][describe]") {
