@@ -11,6 +11,10 @@ constexpr nanos redial_delay = 1s;
 constexpr nanos longest_redial_delay = 30s;
 constexpr nanos learned_for = 1h;
 constexpr size_t max_learned = 1024;
+constexpr nanos search_delay = 50ms;
+/// A balancer with two servers gives the same one so often in a row once in 256 times.
+constexpr int64_t most_answers_from_self = 8;
+constexpr int64_t most_fruitless = 16;
 
 } // namespace
 
@@ -105,6 +109,39 @@ nanos dial_plan::deadline() const {
   return first;
 }
 
+void dial_plan::note_answer(dial_target& target, std::string_view server_id,
+                            bool predecessor_runs) {
+  if (target.server_id == server_id) {
+    if (++target.repeats > most_fruitless) target.shared = false;
+    return;
+  }
+  target.shared = target.shared || predecessor_runs;
+  target.server_id = server_id;
+  target.repeats = 1;
+}
+
+void dial_plan::suspect(std::string_view address,
+                        const std::function<bool(const dial_target&)>& is_taken, nanos now) {
+  for (dial_target& target : targets_) {
+    if (target.to.address != address || !(target.shared || is_taken(target))) continue;
+    target.shared = true;
+    target.repeats = target.fruitless = 0;
+    if (!target.link) target.next = std::min(target.next, now);
+  }
+}
+
+void dial_plan::reached_self(dial_target& target, bool may_be_shared, nanos jitter, nanos now) {
+  if (!may_be_shared || target.repeats >= most_answers_from_self) return drop(target);
+  settle(target, false, now);
+  target.next = now + search_delay + jitter;
+}
+
+void dial_plan::search_on(dial_target& target, bool incomplete, nanos jitter, nanos now) {
+  settle(target, false, now);
+  if (++target.fruitless <= most_fruitless) target.next = now + search_delay + jitter;
+  else if (incomplete) target.next = now + redial_delay + jitter;
+}
+
 void dial_plan::settle(dial_target& target, bool again, nanos now) {
   target.link.reset();
   target.failures = 0;
@@ -126,7 +163,9 @@ void dial_plan::fail(dial_target& target, nanos jitter, nanos now) {
 
 void dial_plan::lost(std::string_view server_id, nanos jitter, nanos now) {
   for (dial_target& target : targets_) {
-    if (target.link || target.server_id != server_id || target.next != nanos::max()) continue;
+    if (!target.shared && target.server_id != server_id) continue;
+    target.fruitless = 0;
+    if (target.link || target.next != nanos::max()) continue;
     target.next = now + redial_delay + jitter;
     target.given_up = patience(target, now);
   }

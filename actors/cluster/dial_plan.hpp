@@ -1,10 +1,14 @@
 // When each address of a cluster is dialed: configured ones for ever, those that a peer told of for
 // an hour.
 //
+// An address may be a load balancer, where each dial can reach another server, this one included.
+// Such a `shared` address is dialed until many dials in a row have brought no new route.
+//
 // Pure: the time and random numbers come in as values.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +30,9 @@ struct dial_target {
   nanos delay{};                 // after the next failure
   int64_t failures = 0;          // in a row
   nanos given_up = nanos::max(); // when, if it does not answer until then
+  bool shared = false;           // two running servers have answered there
+  int64_t repeats = 0;           // answers in a row from `server_id`
+  int64_t fruitless = 0;         // dials in a row that found no vacant place
 };
 
 class dial_plan {
@@ -35,7 +42,7 @@ public:
   void begin(nanos now);
   /// The settings name other routes now: dials the new ones and returns those that are gone.
   std::vector<dial_target> configure(nanos now);
-  /// A peer told of a server. Does nothing if its address is known or too many are.
+  /// A peer told of a server. Does nothing if its address is configured or too many are known.
   void learn(std::string_view address, const peer_info& info, nanos now);
 
   /// The next one whose time has come, nullptr: none.
@@ -46,6 +53,15 @@ public:
   bool is_configured(std::string_view server_id) const;
   nanos deadline() const;
 
+  /// `server_id` has answered. `predecessor_runs`: the server that answered before is still there.
+  void note_answer(dial_target& target, std::string_view server_id, bool predecessor_runs);
+  /// A server that has no route yet is said to be at this address.
+  void suspect(std::string_view address, const std::function<bool(const dial_target&)>& is_taken,
+               nanos now);
+  /// This server has answered itself. `may_be_shared`: other servers may answer there too.
+  void reached_self(dial_target& target, bool may_be_shared, nanos jitter, nanos now);
+  /// As `settle`, for a shared address. `incomplete`: a known server still lacks a route.
+  void search_on(dial_target& target, bool incomplete, nanos jitter, nanos now);
   /// The connection is a route, or needless: dials again only if `again`.
   void settle(dial_target& target, bool again, nanos now);
   /// The connection failed before that. `jitter` is added to the wait, as in `lost`.

@@ -42,6 +42,11 @@ std::optional<route_slot> peer_table::vacant(const remote_server& remote) const 
   return std::nullopt;
 }
 
+bool peer_table::has_vacancy() const {
+  return std::ranges::any_of(remotes_,
+                             [&](const auto& entry) { return vacant(entry.second).has_value(); });
+}
+
 std::string peer_table::refusal(const route_slot& slot, const peer_info& other) const {
   if (!slot.account.empty()) {
     if (!has_pool(other)) {

@@ -40,6 +40,8 @@ public:
   int32_t pool_size(const peer_info& other) const;
   /// A place to this server that has no route yet.
   std::optional<route_slot> vacant(const remote_server& remote) const;
+  /// Whether any server has such a place.
+  bool has_vacancy() const;
   /// Why an accepted connection may not have this place, in nats-server's words; empty: it may.
   std::string refusal(const route_slot& slot, const peer_info& other) const;
 

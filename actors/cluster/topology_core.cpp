@@ -1,6 +1,7 @@
 #include "actors/cluster/topology_core.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -25,8 +26,11 @@ topology_core::topology_core(topology_port& port, topology_settings settings)
     : port_(port), settings_(std::move(settings)), peers_(settings_), dials_(settings_) {}
 
 void topology_core::configure(topology_settings next, nanos now) {
-  next.self.cluster = settings_.self.cluster;
-  next.self.cluster_dynamic = settings_.self.cluster_dynamic;
+  if (next.self.cluster_dynamic) {
+    next.self.cluster = settings_.self.cluster;
+    next.self.cluster_dynamic = settings_.self.cluster_dynamic;
+  }
+  if (next.self.cluster != settings_.self.cluster) port_.rename_cluster(next.self.cluster);
   const bool other_pool = next.self.route_pool_size != settings_.self.route_pool_size
                           || next.accounts != settings_.accounts;
   const bool other_login = next.user != settings_.user || next.pass != settings_.pass;
@@ -93,10 +97,7 @@ void topology_core::on_introduction(link_id id, const peer_info& info, std::stri
   const auto it = links_.find(id);
   if (it == links_.end()) return;
   link_state& link = it->second;
-  if (info.server_id == settings_.self.server_id) {
-    if (dial_target* const target = dials_.dialed_by(id)) dials_.drop(*target);
-    return end(id, closed_reason::duplicate_route, {}, now);
-  }
+  if (info.server_id == settings_.self.server_id) return on_own_introduction(id, now);
   if (info.server_id.empty() || info.cluster == no_leaf_origin) {
     return end(id, closed_reason::protocol_violation, {}, now);
   }
@@ -119,9 +120,40 @@ void topology_core::on_introduction(link_id id, const peer_info& info, std::stri
   }
 }
 
+/// A list of routes usually names this server too. Only a lone address that is not plainly its own
+/// is worth more tries.
+void topology_core::on_own_introduction(link_id id, nanos now) {
+  const peer_info& self = settings_.self;
+  if (dial_target* const target = dials_.dialed_by(id)) {
+    dials_.note_answer(*target, self.server_id, is_answered_by_another(*target, self));
+    const std::array<std::string_view, 4> own_hosts{self.host, "127.0.0.1", "::1", "localhost"};
+    const bool is_own = std::ranges::any_of(own_hosts, [&](std::string_view host) {
+      return target->to.address == join_host_port(host, self.port);
+    });
+    const bool is_lone = target->configured && settings_.routes.size() == 1;
+    if (target->shared) settle(*target, false, now);
+    else dials_.reached_self(*target, is_lone && !is_own, jitter(), now);
+  }
+  end(id, closed_reason::duplicate_route, {}, now);
+}
+
+/// Routes to a server that has restarted may linger, so an equal name does not count.
+bool topology_core::is_answered_by_another(const dial_target& target,
+                                           const peer_info& newcomer) const {
+  if (target.server_id == settings_.self.server_id) return true;
+  const auto known = peers_.all().find(target.server_id);
+  return known != peers_.all().end() && known->second.info.server_name != newcomer.server_name;
+}
+
+void topology_core::settle(dial_target& target, bool again, nanos now) {
+  if (target.shared && !again) dials_.search_on(target, peers_.has_vacancy(), jitter(), now);
+  else dials_.settle(target, again, now);
+}
+
 void topology_core::admit_dialed(link_id id, link_state& link, nanos now) {
   dial_target* const target = dials_.dialed_by(id);
-  if (target != nullptr) target->server_id = link.info.server_id;
+  if (target != nullptr)
+    dials_.note_answer(*target, link.info.server_id, is_answered_by_another(*target, link.info));
   if (const int32_t index = link.info.route_pool_index; index != 0) {
     return end(id, closed_reason::protocol_violation,
                "Route pool index should not be set but is set to " + std::to_string(index), now);
@@ -129,7 +161,7 @@ void topology_core::admit_dialed(link_id id, link_state& link, nanos now) {
   remote_server& remote = peers_.add(link.info);
   const std::optional<route_slot> slot = peers_.vacant(remote);
   if (!slot) {
-    if (target != nullptr) dials_.settle(*target, false, now);
+    if (target != nullptr) settle(*target, false, now);
     return end(id, closed_reason::duplicate_route, {}, now);
   }
   link.slot = *slot;
@@ -153,7 +185,7 @@ void topology_core::admit_accepted(link_id id, link_state& link, nanos now) {
   spread_word(link); // the older one may be there only because a peer told of this server
   const link_id older = holder.route;
   if (!holder.confirmed && settings_.self.server_id > link.info.server_id) {
-    if (dial_target* const target = dials_.dialed_by(older)) dials_.settle(*target, false, now);
+    if (dial_target* const target = dials_.dialed_by(older)) settle(*target, false, now);
     return end(older, closed_reason::duplicate_route, {}, now);
   }
   nanos& due = links_.at(older).answer_due;
@@ -202,7 +234,9 @@ std::vector<std::string> topology_core::missing_routes() const {
   std::vector<std::string> out;
   for (const dial_target& target : dials_.targets()) {
     const auto remote = peers_.all().find(target.server_id);
-    const bool there = remote != peers_.all().end() && !remote->second.slots.empty();
+    const bool there = (remote != peers_.all().end() && !remote->second.slots.empty())
+                       || (target.server_id == settings_.self.server_id && target.failures == 0)
+                       || (target.shared && !peers_.all().empty());
     if (target.configured && !there) out.push_back(target.to.address);
   }
   return out;
@@ -247,7 +281,11 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   }
   if (info.server_id != it->second.info.server_id) {
     const std::optional<route_url> where = read_route_url(info.ip);
-    if (where && peers_.find(info.server_id) == nullptr) dials_.learn(where->address, info, now);
+    if (!where || peers_.find(info.server_id) != nullptr) return false;
+    dials_.suspect(
+        where->address,
+        [&](const dial_target& target) { return is_answered_by_another(target, info); }, now);
+    dials_.learn(where->address, info, now);
     return false;
   }
   remote_server* const remote = peers_.find(info.server_id);
@@ -289,7 +327,8 @@ void topology_core::on_pong(link_id id, nanos now) {
   if (std::exchange(holder.confirmed, true)) return;
   if (dial_target* const target = dials_.dialed_by(id)) {
     target->reached = true;
-    dials_.settle(*target, peers_.vacant(remote).has_value(), now);
+    target->fruitless = 0;
+    settle(*target, peers_.vacant(remote).has_value(), now);
   }
 }
 
@@ -342,7 +381,7 @@ nanos topology_core::deadline() const {
 void topology_core::on_deadline(nanos now) {
   while (dial_target* const target = dials_.due(now)) {
     const remote_server* const remote = peers_.find(target->server_id);
-    if (remote != nullptr && !peers_.vacant(*remote)) {
+    if (!target->shared && remote != nullptr && !peers_.vacant(*remote)) {
       dials_.settle(*target, false, now);
       continue;
     }

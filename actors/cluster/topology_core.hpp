@@ -30,7 +30,8 @@ public:
 
   /// This server can be reached: dials the configured routes.
   void start(nanos now) { dials_.begin(now); }
-  /// A reload: these settings from now on. The cluster's name and this server's id stay.
+  /// A reload: these settings from now on. A made-up cluster name does not replace the present one.
+  /// Routes outlast a new name, so that a cluster can be renamed server by server.
   void configure(topology_settings next, nanos now);
   /// Another server has connected.
   link_id accept();
@@ -85,6 +86,9 @@ private:
     nanos answer_due = nanos::max();
   };
 
+  void on_own_introduction(link_id id, nanos now);
+  bool is_answered_by_another(const dial_target& target, const peer_info& newcomer) const;
+  void settle(dial_target& target, bool again, nanos now);
   void admit_dialed(link_id id, link_state& link, nanos now);
   void admit_accepted(link_id id, link_state& link, nanos now);
   void occupy(link_id id, link_state& link, remote_server& remote, bool confirmed, nanos now);

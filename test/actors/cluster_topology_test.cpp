@@ -91,12 +91,60 @@ peer_info with_pool(peer_info info, int32_t size, int32_t index = 0) {
 } // namespace
 
 TEST_CASE("topology: a route to oneself is closed and never dialed again", "[cluster]") {
-  recorded_topology m(server_m_dialing("self:6222"));
+  recorded_topology m(server_m_dialing("localhost:6222"));
   m.core.start(m.now);
-  CHECK(m.at(0s) == lines{"dial self:6222 #1"});
+  CHECK(m.at(0s) == lines{"dial localhost:6222 #1"});
   m.core.on_introduction(link_id{1}, peer_named("M"), "10.0.0.1", m.now);
   CHECK(m.events() == lines{"close Duplicate Route #1"});
   CHECK(m.core.deadline() == nanos::max());
+}
+
+TEST_CASE("topology: a balancer is dialed until all servers behind it have their routes",
+          "[cluster]") {
+  recorded_topology m(server_m_dialing("balancer:6222", 3));
+  m.core.start(m.now);
+  uint64_t dials = 0;
+  const auto answer_in_turn = [&](const lines& servers) {
+    for (const uint64_t most = dials + 100; m.core.deadline() != nanos::max();) {
+      REQUIRE(dials < most);
+      m.at(m.core.deadline());
+      const peer_info who = with_pool(peer_named(servers[dials % servers.size()]), 3);
+      m.core.on_introduction(link_id{++dials}, who, "balancer", m.now);
+      m.core.on_pong(link_id{dials}, m.now);
+    }
+  };
+  const auto routes_to = [&](const char* id) { return m.core.peers().all().at(id).slots.size(); };
+  SECTION("unless this server alone answers there") {
+    answer_in_turn({"M"});
+    CHECK(dials == 8);
+  }
+  SECTION("and again when a peer tells of a newcomer there, or a route is lost") {
+    answer_in_turn({"M", "A", "B"});
+    CHECK(routes_to("A") + routes_to("B") == 6);
+    peer_info word = peer_named("C");
+    word.ip = "nats-route://balancer:6222/";
+    m.core.on_news(link_id{2}, word, m.now);
+    answer_in_turn({"M", "A", "B", "C"});
+    CHECK(routes_to("C") == 3);
+    m.core.on_closed(link_id{2}, m.now);
+    answer_in_turn({"M", "A", "B", "C"});
+    CHECK(routes_to("A") == 3);
+  }
+  CHECK(m.core.missing_routes().empty());
+}
+
+TEST_CASE("topology: a reload renames the cluster and keeps its routes", "[cluster]") {
+  recorded_topology m(server_m());
+  m.arrive(peer_named("A"));
+  m.events();
+  topology_settings next = server_m();
+  next.self.cluster = "east";
+  m.core.configure(next, m.now);
+  CHECK(m.events() == lines{"cluster is east"});
+  next.self.cluster = "made up";
+  next.self.cluster_dynamic = true;
+  m.core.configure(next, m.now);
+  CHECK(m.core.self().cluster == "east");
 }
 
 TEST_CASE("topology: a server of the same name may not come in", "[cluster]") {
