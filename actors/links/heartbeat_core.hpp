@@ -1,12 +1,13 @@
-// PINGs of a link: when to send one, and when the other end has not answered too many.
+// PINGs of a link: when to send one, and when the other end has been silent for too many.
 //
-// Pure. A link that hears something all the time is not asked, but once at its start: how long an
-// answer takes is shown to operators.
+// Pure. On a slow line a PING or its PONG waits behind messages, so any input counts as an answer.
+// The receiving end sends PINGs however busy it is: they are the only input of the sending end.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 namespace troupe::links {
 
@@ -22,9 +23,10 @@ public:
   void begin(nanos jitter, nanos now) {
     next_ = now + std::min<nanos>(interval_, std::chrono::seconds(1)) + jitter;
   }
-  void on_input(nanos now) { last_in_ = now; }
+  /// Bytes have arrived, or the other end has taken some of a backlog.
+  void on_input(nanos /*now*/) { heard_ = true; }
   void on_pong(nanos now) {
-    unanswered_ = 0;
+    heard_ = true;
     round_trip_ = std::max(now - sent_, nanos(1));
   }
   /// One was sent for another reason.
@@ -34,7 +36,7 @@ public:
   step on_deadline(nanos now) {
     if (now < next_) return step::wait;
     next_ = now + interval_;
-    if (now - last_in_ < interval_ && round_trip_ != nanos::zero()) return step::wait;
+    if (std::exchange(heard_, false)) unanswered_ = 0;
     if (unanswered_ == max_unanswered_) return step::stale;
     ++unanswered_;
     sent_ = now;
@@ -47,7 +49,8 @@ private:
   nanos interval_;
   int64_t max_unanswered_;
   int64_t unanswered_ = 0;
-  nanos next_ = nanos::max(), last_in_{}, sent_{}, round_trip_{};
+  bool heard_ = false; // since the last deadline
+  nanos next_ = nanos::max(), sent_{}, round_trip_{};
 };
 
 } // namespace troupe::links

@@ -231,6 +231,21 @@ TEST_CASE("route core: a silent peer is asked twice and then called stale", "[cl
   CHECK(a.closed == closed_reason::stale_connection);
 }
 
+TEST_CASE("route core: a peer that keeps sending gets PINGs and is never stale", "[cluster]") {
+  recorded_route a;
+  a.core.greet(server_named("A"), a.now);
+  a.hear(std::string(connect_b) + std::string(info_b));
+  a.core.admit({}, {});
+  a.hear("PONG\r\n");
+  a.written();
+  for (int i = 0; i < 10; ++i) {
+    a.now = a.core.deadline();
+    a.hear("+OK\r\n");
+    a.core.on_deadline(a.now);
+    CHECK(a.written() == "PING\r\n");
+  }
+}
+
 TEST_CASE("route core: two servers change to S2 at the same byte, whatever they are set to",
           "[cluster][compress]") {
   using enum compression_mode;
