@@ -39,7 +39,8 @@ constexpr std::array leaf_info_fields{
     json_member_if<&leaf_info::import_subjects>("import"),
     json_member_if<&leaf_info::export_subjects>("export"),
     json_member_if<&leaf_info::info_on_connect>("info_on_connect"),
-    json_member_if<&leaf_info::leafnode_urls>("leafnode_urls"),
+    // Leaf nodes before 2.15 take an INFO without it for that of a client port.
+    json_member<&leaf_info::leafnode_urls>("leafnode_urls"),
 };
 
 constexpr std::array leaf_connect_fields{

@@ -69,7 +69,10 @@ class Dialing(LeafCase):
 
     def test_advertise(self) -> None:
         self.assertEqual(self.leaf_peer(self.hub('advertise: "localhost:1234"')).read_info()["leafnode_urls"], ["localhost:1234"])
-        self.assertNotIn("leafnode_urls", self.leaf_peer(self.hub("no_advertise: true")).read_info())
+
+    @troupe_only
+    def test_no_advertise_leaves_an_empty_list(self) -> None:
+        self.assertEqual(self.leaf_peer(self.hub("no_advertise: true")).read_info()["leafnode_urls"], [])
 
     def test_wrong_ports(self) -> None:
         hub = self.hub()
