@@ -34,6 +34,12 @@ class Pulls(ConsumerCase):
                 self.assertEqual(self.consumer(f"C{n}", **config)["num_pending"], len(expected))
                 self.assertEqual(seqs(self.reader().drain(f"S.C{n}")), expected)
 
+    def test_a_start_by_time_is_right_before_the_first_match(self) -> None:
+        self.stream("abcbc")
+        start = {"deliver_policy": "by_start_time", "opt_start_time": "2001-01-01T00:00:00Z"}
+        self.assertEqual(self.consumer(filter_subjects=["s.b", "s.c"], **start)["delivered"]["stream_seq"], 1)
+        self.assertEqual(seqs(self.reader().drain()), [2, 3, 4, 5])
+
     def test_how_a_request_ends(self) -> None:
         self.stream()
         self.consumer(max_batch=10, max_waiting=1)

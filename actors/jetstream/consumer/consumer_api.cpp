@@ -26,6 +26,19 @@ api_error absence_of(std::string_view name, const consumer_set& consumers) {
   return make_api_error(api_errc::consumer_offline_reason, offline->second.reason);
 }
 
+/// As nats-server, a start by time skips to the first message that a filter matches, if that is
+/// neither behind `from` nor the last of the stream.
+stream_seq first_match(const consumer_config& config, const storage::stream_store& store,
+                       stream_seq from) {
+  const stream_seq last = store.totals().last;
+  stream_seq first = last;
+  for (const std::string& filter : config.filters())
+    for_each_subject(store, filter, [&](std::string_view, const storage::subject_state& one) {
+      first = std::min(first, one.first);
+    });
+  return first > from && first < last ? first : from;
+}
+
 /// Found, or needs a read.
 storage::search_result start_of(const consumer_config& config, const stream_core& stream) {
   using outcome = storage::search_result::outcome;
@@ -57,7 +70,8 @@ storage::search_result start_of(const consumer_config& config, const stream_core
   case deliver_policy::by_start_time:
     const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
     if (first.what == outcome::needs_read) return first;
-    start = first.what == outcome::found ? first.sequence : state.last + 1;
+    start =
+        first.what == outcome::found ? first_match(config, store, first.sequence) : state.last + 1;
     break;
   }
   return {outcome::found, std::max(start, state.first)};
