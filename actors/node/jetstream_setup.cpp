@@ -137,6 +137,7 @@ result<void> check_system_account(const config::server_options& options) {
 struct jetstream_service::engine {
   jetstream::manager_parts parts;
   jetstream::manager_handle manager;
+  std::string directory; // of the files, one level below store_dir
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   std::atomic<bool> finishing{false};
   std::shared_ptr<std::atomic<bool>> finished = std::make_shared<std::atomic<bool>>(false);
@@ -173,12 +174,13 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   for (const std::string& account : owners)
     if (!operators->may_wait()) static_cast<void>(operators->fetch(account));
   auto made = std::make_shared<engine>();
+  made->directory = storage->directory->path();
   made->parts = make_manager_parts(env_, std::move(storage));
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
   log::info("  Max Memory:      {}", made->parts.catalog->usage->memory.limit.load());
   log::info("  Max Storage:     {}", made->parts.catalog->usage->disk.limit.load());
-  log::info("  Store Directory: \"{}\"", made->parts.storage->path);
+  log::info("  Store Directory: \"{}\"", made->directory);
   {
     const std::lock_guard lock(mutex_);
     engine_ = std::move(made);
@@ -253,7 +255,7 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   if (!all) return all.error();
   jetstream::api_front& front = *now->parts.front;
   all->uptime = std::chrono::steady_clock::now() - now->started;
-  all->directory = now->parts.storage->path;
+  all->directory = now->directory;
   all->api = {config::jetstream_api_level, front.counters().total, front.counters().errors,
               front.queue().waiting()};
   return std::make_shared<const observe::jetstream_snapshot>(std::move(*all));

@@ -1,9 +1,17 @@
 #include "http/endpoints/routez.hpp"
 
 #include "http/render.hpp"
+#include "protocol/client/permission_json.hpp"
 
 namespace troupe::http {
 namespace {
+
+template <class Lists>
+void write_subjects(json_writer& w, std::string_view key, const std::optional<Lists>& lists) {
+  if (!lists) return;
+  w.key(key);
+  write_json(w, subject_permission{lists->allow, lists->deny});
+}
 
 void write_route(json_writer& w, const observe::route_snapshot& route,
                  const routez_options& options, wall_time now) {
@@ -50,6 +58,10 @@ std::string render_routez(const routez_options& options, const observe::node_sna
     w.member("server_id", node.server_id);
     w.member("server_name", node.server_name);
     w.member("now", format_time(now));
+    if (const auto& permissions = node.options->cluster.perms) {
+      write_subjects(w, "import", permissions->publish);
+      write_subjects(w, "export", permissions->subscribe);
+    }
     w.member("num_routes", cluster.routes.size());
     w.key("routes");
     w.begin_array();

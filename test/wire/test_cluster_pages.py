@@ -56,6 +56,11 @@ class Pages:
         self.assertEqual((accepted["did_solicit"], accepted["is_configured"]), (False, False))
         self.assertTrue(cluster_url(seed).endswith(f":{dialed['port']}"))
 
+    def test_permissions(self) -> None:
+        seed = self.one(cluster='permissions { import: foo, export: { allow: "*", deny: bar } }')
+        page = seed.json("/routez")
+        self.assertEqual((page["import"], page["export"]), ({"allow": ["foo"]}, {"allow": ["*"], "deny": ["bar"]}))
+
     def test_traffic_is_counted_in_both_directions(self) -> None:
         server = self.one()
         peer = self.route_by_hand(server)

@@ -53,6 +53,13 @@ class Pages(AccountCase):
         for query, status in [("A&stream=S&consumer=c", 200), ("A&stream=S&consumer=x", 404), ("B&stream=S", 404), ("X", 404)]:
             self.assertEqual(server.http("/healthz?account=" + query)[0], status, query)
 
+    def test_store_dir_is_the_folder_below_the_configured_one(self) -> None:
+        store = self.folder()
+        server = self.server_with(CONFIG, store)
+        shown = server.json("/jsz")["config"]["store_dir"]
+        self.assertRegex(shown, f"^{store}/(troupe|jetstream)$")
+        server.wait_log(f'Store Directory: "{shown}"')
+
     def test_system_account(self) -> None:
         system = self.user(self.filled(), "SYS")
         stats = system.publish("$SYS.REQ.SERVER.PING", {"domain": "hub"})
