@@ -195,7 +195,7 @@ constexpr option_row blocks[] = {
     {"resolver", "ttl", text, "", live, built, "Life of an entry."},
     {"resolver", "interval", text, "1m", live, built, "Time between synchronisations."},
     {"resolver", "timeout", text, "1.9s", live, built, "Time a look-up may take."},
-    {"cluster", "name", text, "", restart, built, "Name of the cluster."},
+    {"cluster", "name", text, "", live, built, "Name of the cluster."},
     {"cluster", "listen", address, "", restart, built, "Address, host:port or port."},
     {"cluster", "host net", text, "0.0.0.0", restart, built, "Listen host."},
     {"cluster", "port", integer, "", restart, built, "Listen port."},

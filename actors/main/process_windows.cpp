@@ -133,6 +133,8 @@ result<std::function<void()>> process_windows::prepare(const reload_plan& plan) 
   std::lock_guard lock(mutex_);
   if (auto ok = check_monitor(plan.options); !ok) return ok.error();
   const http::monitor_config config = monitor_config_of(plan.options);
+  // The file may name the port that the system chose.
+  if (monitor_ && config.port == monitor_->port()) config_.port = config.port;
   const bool moved = !listen_alike(config, config_);
   const bool replace = moved || config.base_path != config_.base_path;
   auto fresh = std::make_shared<monitor_ptr>();

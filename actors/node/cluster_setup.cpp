@@ -92,10 +92,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   if (!others.leaf.empty()) self.leafnode_urls = {others.leaf};
   self.auth_required = !own.user.empty();
   if (own.tls) {
-    // The files are read again at each reload: new routes show new certificates.
-    auto tls = make_tls_context(*own.tls, tls_purpose::servers);
-    if (!tls) return tls.error();
-    rules.tls = std::move(*tls);
+    rules.tls = policy.route_tls;
     rules.route.tls_timeout = own.tls->timeout;
     self.tls_required = self.tls_verify = true;
   }

@@ -41,24 +41,6 @@ result<peer_info> gateway_info(const node_policy& policy, const config::gateway_
   return self;
 }
 
-/// Reads the files again at each reload, so that new connections use new certificates.
-result<void> add_gateway_tls(gateway::gateway_rules& rules, const config::gateway_options& own) {
-  if (own.tls) {
-    auto context = make_tls_context(*own.tls, tls_purpose::servers);
-    if (!context) return context.error();
-    rules.tls = std::move(*context);
-  }
-  for (const config::remote_gateway_options& remote : own.gateways) {
-    if (!remote.tls) continue;
-    config::tls_options tls = *remote.tls;
-    if (own.tls && !own.tls->pinned_certs.empty()) tls.pinned_certs = own.tls->pinned_certs;
-    auto context = make_tls_context(tls, tls_purpose::servers);
-    if (!context) return context.error();
-    rules.remote_tls[remote.name] = std::move(*context);
-  }
-  return {};
-}
-
 result<gateway::gateway_rules_ptr> gateway_rules_of(const node_policy& policy, uint16_t port) {
   const config::server_options& options = *policy.options;
   const config::gateway_options own = config::gateway_with_defaults(options);
@@ -78,7 +60,8 @@ result<gateway::gateway_rules_ptr> gateway_rules_of(const node_policy& policy, u
   set_link_limits(rules.link, own, options);
   rules.dial_reports = options.connect_error_reports;
   rules.redial_reports = options.reconnect_error_reports;
-  if (auto good = add_gateway_tls(rules, own); !good) return good.error();
+  rules.tls = policy.gateway_tls;
+  rules.remote_tls.insert(policy.remote_gateway_tls.begin(), policy.remote_gateway_tls.end());
   return std::make_shared<const gateway::gateway_rules>(std::move(rules));
 }
 

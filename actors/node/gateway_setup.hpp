@@ -31,6 +31,7 @@ public:
                                            observe::routed_interest what) const;
 
   const gateway::gateway_handle& handle() const { return actor_; }
+  uint16_t port() const { return port_; }
   /// host:port, as other clusters are told.
   const std::string& url() const { return first_rules_->mesh.self.gateway_url; }
 

@@ -21,6 +21,7 @@
 #include "actors/auth/zone_files.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/node/early_stop.hpp"
+#include "actors/node/link_certificates.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/node/signal_source.hpp"
 #include "actors/node/websocket_setup.hpp"
@@ -148,9 +149,8 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
     if (!tls) return tls.error();
     policy->leaf_tls = std::move(*tls);
   }
-  auto staples = staple_watch::prepare(
-    options, {policy->tls, policy->websocket ? policy->websocket->tls : nullptr, policy->monitor_tls, policy->leaf_tls},
-    stops.get_token());
+  if (auto ok = add_link_certificates(*policy); !ok) return ok.error();
+  auto staples = staple_watch::prepare(options, stapled_contexts(*policy), stops.get_token());
   if (stops.stop_requested()) return error{errc::unavailable, "the server is stopping"};
   if (!staples) return staples.error();
   policy->staples = std::move(*staples);
@@ -251,6 +251,8 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
   };
   out->published = [this](const node_policy& policy) {
     watch_certificates(policy);
+    if (has_links(*policy.options)) join_other_servers(policy);
+    if (!links.routes) rename_lone_cluster(policy.options->cluster.name);
     links.reload(policy);
   };
   out->prepare_jetstream = [this](const config::server_options& o) { return jetstream->prepare(o); };
@@ -260,7 +262,10 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
                                    {.accounts = operators, .activations = nullptr, .claims = claims});
   };
   out->give_up = [this] { stops.request_stop(); };
-  out->ports = [this] { return client_ports{port, websocket_port}; };
+  out->ports = [this] {
+    return bound_ports{port, websocket_port, links.routes ? links.routes->port() : uint16_t{},
+                       links.gateways ? links.gateways->port() : uint16_t{}, links.leafs->port()};
+  };
   out->move_listener = [this](bound_socket socket) {
     (socket.kind == listener_kind::websocket ? websocket_port : port) = socket.port;
     caf::scoped_actor self{*system};
@@ -277,6 +282,29 @@ void node::parts::watch_certificates(const node_policy& policy) {
   if (staples) staples->stop();
   staples = policy.staples;
   if (staples) staples->start([root = root] { caf::anon_send(root, signal_event{SIGINT}); });
+}
+
+/// A node that started alone shares latencies and connection counts from its first link on.
+void node::parts::join_other_servers(const node_policy& policy) {
+  if (!system_account || !system_account->join_cluster()) return;
+  const routing::account_ptr account = context->accounts->find(policy.system_account);
+  for (unsigned i = 0; i < reactor_count; ++i) {
+    const auto r = static_cast<reactor_index>(i);
+    const auto errand = routing::spawn_internal_client(drivers->at(r), "latency", client_id{}).handle;
+    routing::run_on(errand, [accounts = context->accounts, account, r](routing::internal_client& self) {
+      accounts->exchange_of(r)->join_cluster(account);
+      caf::anon_send_exit(&self, caf::exit_reason::user_shutdown);
+    });
+  }
+}
+
+/// A leaf node may name a cluster without having routes. With routes their actor publishes the name.
+void node::parts::rename_lone_cluster(const std::string& name) {
+  if (name.empty() || name == context->cluster()->name) return;
+  const cluster_view_ptr view = std::make_shared<const cluster_view>(cluster_view{name, {}, {}});
+  context->publish(view);
+  for (const hub_handle& hub : hubs) caf::anon_send(hub, view);
+  links.leafs->cluster_changed(name, {});
 }
 
 /// Without its system account a node of operator mode could not be told of other accounts.
@@ -311,10 +339,9 @@ void node::parts::make_system_account(node& owner) {
   p.reactors = reactor_count;
   p.hooks = std::move(system_account_hooks);
   p.reload = [&owner] { return owner.reload(); };
-  if (has_links(options)) {
-    p.routes = [&owner] { return owner.cluster(observe::routed_interest::nothing); };
-    p.gateways = [&owner] { return owner.gateways(observe::routed_interest::nothing); };
-  }
+  p.has_links = has_links(options);
+  p.routes = [&owner] { return owner.cluster(observe::routed_interest::nothing); };
+  p.gateways = [&owner] { return owner.gateways(observe::routed_interest::nothing); };
   p.kick_leaf = [this](uint64_t cid) { return links.leafs->kick(*system, cid); };
   // Its shards are there before anybody stops the node: later ones would not be among those it ends.
   const routing::account_ptr account = context->accounts->get(name, true);

@@ -75,6 +75,8 @@ struct node::parts {
   std::shared_ptr<peer_check> peers = std::make_shared<peer_check>();
 
   void watch_certificates(const node_policy& policy);
+  void join_other_servers(const node_policy& policy);
+  void rename_lone_cluster(const std::string& name);
   result<node_policy_ptr> make_policy(const config::server_options& options,
                                       client_ports ports) const;
   std::shared_ptr<const authenticator> make_authenticator(const config::server_options& options,

@@ -46,7 +46,7 @@ public:
       if (auto stays = check_resolver_stays(*before->options, loaded.options); !stays) return stays.error().context;
     if (auto valid = config::validate(loaded.options, before->options.get()); !valid)
       return valid.error().context;
-    auto plan = plan_reload(*before->options, std::move(loaded.options));
+    auto plan = plan_reload(*before->options, std::move(loaded.options), parts_.ports());
     if (!plan) return plan.error().context;
     for (auto list : {&loaded.warnings, &loaded.notices})
       for (const config::diagnostic& d : *list) log::warn("{}", d.to_string());
@@ -72,7 +72,8 @@ public:
 private:
   /// Everything that may fail, the log last, since it changes with it.
   result<void> prepare(const reload_plan& plan) {
-    client_ports ports = parts_.ports();
+    const bound_ports now = parts_.ports();
+    client_ports ports{now.client, now.websocket};
     if (plan.client_listener) {
       auto bound = listen_on(plan.options.host, plan.options.port);
       if (!bound) return bound.error();

@@ -70,8 +70,8 @@ struct reload_parts {
   std::function<result<std::function<void()>>(const config::server_options&)> prepare_jetstream;
   /// The node stops: a reload that waits for others fails at once. Any thread.
   std::function<void()> give_up;
-  /// The ports that clients connect to now.
-  std::function<client_ports()> ports;
+  /// The ports that clients and other servers connect to now.
+  std::function<bound_ports()> ports;
   /// Clients of its kind come through this socket from now on, and no more through the old one,
   /// which is closed when it returns. Blocks the reload's thread.
   std::function<void(bound_socket)> move_listener;

@@ -230,13 +230,26 @@ void keep_random_ports(const server_options& current, server_options& next) {
   keep(current.leafnodes.port, next.leafnodes.port);
 }
 
-/// The port for other servers and the cluster's name stay; the rest of such a block is live.
+/// The file may name the port that the system chose: that is no change.
+void name_bound_ports(server_options& current, const server_options& next, const bound_ports& bound) {
+  auto name = [](int& now, int then, int in_effect) {
+    if (now == config::random_port && in_effect != 0 && then == in_effect) now = then;
+  };
+  name(current.port, next.port, bound.client);
+  name(current.websocket.port, next.websocket.port, bound.websocket);
+  name(current.cluster.port, next.cluster.port, bound.cluster);
+  name(current.gateway.port, next.gateway.port, bound.gateway);
+  name(current.leafnodes.port, next.leafnodes.port, bound.leaf);
+}
+
+/// The address for other servers and a gateway's name stay; the rest of such a block is live.
 template <class Block>
 result<void> check_link_port(const std::string& kind, const Block& before, const Block& after) {
-  if (before.host != after.host) return refuse_change(kind + " host", before.host, after.host);
+  const auto host_of = [](const Block& b) { return b.host.empty() ? std::string(config::default_host) : b.host; };
+  if (host_of(before) != host_of(after)) return refuse_change(kind + " host", host_of(before), host_of(after));
   if (before.port != after.port)
     return refuse_change(kind + " port", std::to_string(before.port), std::to_string(after.port));
-  if constexpr (requires { before.name; })
+  if constexpr (std::is_same_v<Block, config::gateway_options>)
     if (before.name != after.name) return refuse_change(kind + " name", before.name, after.name);
   // The other servers of the cluster hear this address only when a route is made.
   if (kind == "gateway" && before.advertise != after.advertise)
@@ -343,7 +356,8 @@ result<void> check_resolver_stays(const server_options& before, const server_opt
   return error{errc::malformed, "config reload not supported for moving to or from an account resolver"};
 }
 
-result<reload_plan> plan_reload(const server_options& current, server_options next) {
+result<reload_plan> plan_reload(server_options current, server_options next, const bound_ports& bound) {
+  name_bound_ports(current, next, bound);
   keep_random_ports(current, next);
   reload_plan plan;
   for (const config::option_change& change : config::diff(current, next)) {

@@ -4,6 +4,7 @@
 // All or nothing: a refusal leaves the node as it was. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -26,10 +27,15 @@ struct reload_plan {
   bool changes_anything() const { return !lines.empty(); }
 };
 
+/// Where listeners are bound; 0: there is none.
+struct bound_ports {
+  uint16_t client = 0, websocket = 0, cluster = 0, gateway = 0, leaf = 0;
+};
+
 /// `next` comes from the file with the flags over it, and is valid. Errors: `refused` with the
 /// server's message, "config reload not supported for Port: old=1, new=2".
-result<reload_plan> plan_reload(const config::server_options& current,
-                                config::server_options next);
+result<reload_plan> plan_reload(config::server_options current, config::server_options next,
+                                const bound_ports& bound = {});
 
 /// Refuses a reload that adds or removes the account resolver. Part of `plan_reload`.
 result<void> check_resolver_stays(const config::server_options& before, const config::server_options& after);

@@ -86,6 +86,7 @@ result<std::string> read_small_file(const std::string& path, size_t most) {
 
 struct staple_watch::watched {
   std::string cert_file;
+  std::string_view kind;  // of the first context that shows it
   x509_ptr cert, issuer;
   std::vector<std::shared_ptr<staple_slot>> slots;  // of each context that shows it
   std::string key;  // its name in the store
@@ -119,25 +120,26 @@ staple_watch::staple_watch(const config::server_options& options, const std::sto
 staple_watch::~staple_watch() { stop(); }
 
 result<std::shared_ptr<staple_watch>> staple_watch::prepare(
-  const config::server_options& options, const std::vector<tls_context_ptr>& contexts,
+  const config::server_options& options, const std::vector<stapled_context>& contexts,
   const std::stop_token& node_stops) {
   std::shared_ptr<staple_watch> out(new staple_watch(options, node_stops));
-  for (const tls_context_ptr& context : contexts) {
-    if (!context) continue;
-    for (const own_certificate& own : context->certificates()) {
+  for (const stapled_context& user : contexts) {
+    if (!user.context) continue;
+    for (const own_certificate& own : user.context->certificates()) {
       const staple_plan plan =
         plan_staple(options.ocsp.mode, must_staple(own.chain.certs[0].get()));
       if (plan.need == staple_need::none_though_asked)
         log::warn("Certificate at '{}' has MustStaple but OCSP is disabled", own.cert_file);
       if (plan.need != staple_need::wanted) continue;
-      if (auto ok = out->take_up(*context, own, plan.ends_node); !ok) return ok.error();
+      if (auto ok = out->take_up(user, own, plan.ends_node); !ok) return ok.error();
+      if (std::ranges::count(out->kinds_, user.kind) == 0) out->kinds_.emplace_back(user.kind);
     }
   }
   if (out->watched_.empty()) return std::shared_ptr<staple_watch>();
   return out;
 }
 
-result<void> staple_watch::take_up(const tls_context& context, const own_certificate& own,
+result<void> staple_watch::take_up(const stapled_context& user, const own_certificate& own,
                                    bool ends_node) {
   std::error_code ec;
   if (!folder_.empty()) {
@@ -154,10 +156,11 @@ result<void> staple_watch::take_up(const tls_context& context, const own_certifi
   }
   auto w = std::make_unique<watched>();
   w->cert_file = own.cert_file;
+  w->kind = user.kind;
   w->key = key;
   X509_up_ref(cert);
   w->cert.reset(cert);
-  auto issuer = issuer_of(own.chain, context.options().ca_file);
+  auto issuer = issuer_of(own.chain, user.context->options().ca_file);
   if (!issuer) return issuer.error();
   w->issuer = std::move(*issuer);
   w->ends_node = ends_node;
@@ -172,9 +175,9 @@ result<void> staple_watch::take_up(const tls_context& context, const own_certifi
   w->show_in(own.staple);
   const auto pause = w->schedule.answered(*answer, moment_of_now());
   if (answer->status == ocsp_status::good)
-    log::info("Found OCSP status for Client certificate at '{}': good, next update {}, checking "
+    log::info("Found OCSP status for {} certificate at '{}': good, next update {}, checking "
               "again in {}",
-              w->cert_file, describe_next_update(*answer),
+              w->kind, w->cert_file, describe_next_update(*answer),
               go_duration_text(pause.count()));
   watched_.push_back(std::move(w));
   return {};
@@ -277,7 +280,7 @@ result<void> staple_watch::store(const watched& w, const std::string& der) {
 
 void staple_watch::start(std::function<void()> end_node) {
   end_node_ = std::move(end_node);
-  log::info("OCSP Stapling enabled for Client connections");
+  for (const std::string_view kind : kinds_) log::info("OCSP Stapling enabled for {} connections", kind);
   thread_ = std::thread([this] { run(); });
 }
 
@@ -311,12 +314,12 @@ bool staple_watch::look_again(watched& w) {
     return true;
   }
   if (answer->status == ocsp_status::good) {
-    log::info("Received OCSP status for Client certificate '{}': good, next update {}, checking "
+    log::info("Received OCSP status for {} certificate '{}': good, next update {}, checking "
               "again in {}",
-              w.cert_file, describe_next_update(*answer), go_duration_text(pause.count()));
+              w.kind, w.cert_file, describe_next_update(*answer), go_duration_text(pause.count()));
     return true;
   }
-  log::error("Received OCSP status for Client certificate '{}': {}", w.cert_file,
+  log::error("Received OCSP status for {} certificate '{}': {}", w.kind, w.cert_file,
              to_text(answer->status));
   return !w.ends_node;
 }

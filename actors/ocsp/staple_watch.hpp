@@ -21,13 +21,18 @@
 
 namespace troupe {
 
+struct stapled_context {
+  const char* kind;         // of its connections, for the log: "Client"
+  tls_context_ptr context;  // nullptr: skipped
+};
+
 class staple_watch {
 public:
   /// Asks about the certificates of `contexts` that are to be stapled. nullptr: none is. The error
   /// says why the node must not begin, or not obey a reload. Blocks for up to a minute per responder,
   /// unless the node stops.
   static result<std::shared_ptr<staple_watch>> prepare(const config::server_options& options,
-                                                       const std::vector<tls_context_ptr>& contexts,
+                                                       const std::vector<stapled_context>& contexts,
                                                        const std::stop_token& node_stops = {});
   ~staple_watch();
   staple_watch(const staple_watch&) = delete;
@@ -41,7 +46,7 @@ public:
 private:
   struct watched;
   staple_watch(const config::server_options& options, const std::stop_token& node_stops);
-  result<void> take_up(const tls_context& context, const own_certificate& own, bool ends_node);
+  result<void> take_up(const stapled_context& user, const own_certificate& own, bool ends_node);
   result<ocsp_answer> stored(watched& w);
   result<ocsp_answer> ask(watched& w);
   result<ocsp_answer> accept(watched& w, std::string der);
@@ -55,6 +60,7 @@ private:
   std::vector<std::string> urls_;
   std::chrono::nanoseconds skew_;
   std::vector<std::unique_ptr<watched>> watched_;
+  std::vector<std::string_view> kinds_;  // of the connections that have staples
   std::function<void()> end_node_;
   std::stop_source stop_;
   std::stop_callback<std::function<void()>> with_node_;

@@ -68,8 +68,9 @@ exchange::exchange(reactor& home)
 exchange::~exchange() = default;
 
 void exchange::join_cluster(const account_ptr& system) {
-  home_.enter();
-  const rollback leave([] { reactor::leave(); });
+  const bool is_driven = reactor::current() == &home_;
+  if (!is_driven) home_.enter();
+  const rollback leave([is_driven] { is_driven ? void() : reactor::leave(); });
   remote_ = std::make_unique<remote_latency>(home_, system, token_text(random_token()), complete_);
 }
 

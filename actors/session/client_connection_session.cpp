@@ -331,7 +331,8 @@ bool client_connection::announce_lame_duck() {
 }
 
 void client_connection::announce_cluster() {
-  if (state_ == state::open && core_.takes_async_info()) client_connection::send(encode_info(info()));
+  if (state_ == state::open && core_.takes_async_info() && hub_.has_news_for(kind_))
+    client_connection::send(encode_info(info()));
 }
 
 // -- routing ---------------------------------------------------------------------------------------

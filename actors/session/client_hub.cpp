@@ -312,7 +312,12 @@ void client_hub::obey_timer_fired(void* self, nanos) { static_cast<client_hub*>(
 
 /// New sessions hear of it in their INFO, others in their turn.
 void client_hub::announce_cluster(const cluster_view_ptr& view) {
-  cluster_ = view;
+  const cluster_view_ptr before = std::exchange(cluster_, view);
+  if (!telling_.under_way()) news_for_.clear();
+  for (const listener_kind kind : {listener_kind::client, listener_kind::websocket})
+    if (view->name != before->name || urls_of(*view, kind).all() != urls_of(*before, kind).all())
+      news_for_.insert(kind);
+  if (news_for_.empty()) return;
   telling_.want();
   if (!news_timer_.armed()) tell_some();
 }

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <system_error>
+#include <set>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -52,6 +53,8 @@ public:
   /// The rules in force on this reactor.
   const node_policy& policy() const { return *policy_; }
   const cluster_view& cluster() const { return *cluster_; }
+  /// Whether the latest change of the cluster shows in the INFO of such clients.
+  bool has_news_for(listener_kind kind) const { return news_for_.contains(kind); }
   /// Which rules these are: another number whenever sessions have to look at theirs again.
   uint32_t policy_number() const { return policy_number_; }
   observe::reactor_counters& counters() { return *counters_; }
@@ -166,6 +169,7 @@ private:
   timer obey_timer_;
   cluster_view_ptr cluster_;
   round_core telling_;  // all sessions of the servers that came or went
+  std::set<listener_kind> news_for_;
   timer news_timer_;
   std::shared_ptr<observe::reactor_counters> counters_;
   routing::account_ptr global_;

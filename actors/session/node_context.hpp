@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -39,6 +40,8 @@ struct node_policy {
   std::shared_ptr<const websocket_policy> websocket;  // nullptr: no such listener
   tls_context_ptr monitor_tls;  // of HTTPS for the monitoring pages; nullptr: they have none
   tls_context_ptr leaf_tls;     // of the listener for leaf nodes; nullptr: it has none
+  tls_context_ptr route_tls, gateway_tls;  // likewise
+  std::map<std::string, tls_context_ptr> remote_gateway_tls;  // of entries with a tls block, by name
   std::shared_ptr<staple_watch> staples;  // of the certificates above; nullptr: none is stapled
   std::shared_ptr<peer_verifier> peers;   // whom tls blocks with ocsp_peer ask about clients
   std::string system_account;  // empty: there is none

@@ -254,6 +254,15 @@ std::string connect_json(const server_card& server, const message_mark& mark, co
   });
 }
 
+std::string leaf_connect_json(const server_card& server, const message_mark& mark,
+                              const std::string& account) {
+  return object([&](json_writer& w) {
+    w.key("server");
+    write_server(w, server, mark);
+    w.member("acc", account);
+  });
+}
+
 std::string disconnect_json(const server_card& server, const message_mark& mark,
                             const event_mark& event, const observe::connection_snapshot& client,
                             std::string_view reason) {

@@ -71,6 +71,8 @@ std::string claims_list_json(const server_card& server, const message_mark& mark
 /// Connect and disconnect events. A refused login is a disconnect with another subject.
 std::string connect_json(const server_card& server, const message_mark& mark, const event_mark& event,
                          const observe::connection_snapshot& client);
+std::string leaf_connect_json(const server_card& server, const message_mark& mark,
+                              const std::string& account);
 std::string disconnect_json(const server_card& server, const message_mark& mark,
                             const event_mark& event, const observe::connection_snapshot& client,
                             std::string_view reason);

@@ -89,6 +89,17 @@ void system_service::subscribe(routing::internal_client& c) {
   resolver_->open();
 }
 
+/// Statistics come as often as after a start, since other servers learn of this one by them.
+bool system_service::join_cluster() {
+  if (clustered_.exchange(true)) return false;
+  routing::run_on(client_.handle, [self = shared_from_this()](routing::internal_client& c) {
+    self->peers_.open(c, self->account_, self->hubs_);
+    self->statsz_every_ = first_statsz;
+    c.place().timers().arm(self->statsz_timer_, c.place().now() + first_statsz);
+  });
+  return true;
+}
+
 /// Only a full resolver listens for lookups and packs, since askers count on each listener's
 /// answer. A reload can make a cache a full resolver.
 void system_service::subscribe_claims(routing::internal_client& c, bool of_full_resolver) {
@@ -209,6 +220,10 @@ void system_service::publish_here(routing::account& to, std::string_view subject
 }
 
 void system_service::connected(const observe::connection_snapshot& client) {
+  // nats-server in other clusters switches the account to interest-only mode on this event.
+  if (client.kind == "Leafnode" && !silent_ && parts_.context->policy()->options->gateway.port != 0)
+    if (const std::string subject = account_subject(client.account, "LEAFNODE.CONNECT"); wanted(subject))
+      publish_here(*account_, subject, leaf_connect_json(card(), mark(), client.account));
   const std::string subject = account_subject(client.account, "CONNECT");
   if (silent_ || !wanted(subject)) return;
   publish_here(*account_, subject, connect_json(card(), mark(), new_event(), with_tag(client)));

@@ -71,9 +71,8 @@ struct system_parts {
   system_hooks hooks;
   /// Reads the configuration again and waits for the outcome.
   std::function<result<void>()> reload;
-  /// The routes to other servers; nullptr: the server has no links of any kind.
+  bool has_links = false;  // of any kind, at the start
   std::function<result<observe::cluster_snapshot>()> routes;
-  /// Set together with `routes`.
   std::function<result<observe::gateway_snapshot>()> gateways;
   /// Closes the leaf connection with this id; false: there is none.
   std::function<bool(uint64_t)> kick_leaf;
@@ -97,6 +96,8 @@ public:
 
   /// Subscribes to the requests. Once the hubs are known, before reactors are driven.
   void open(std::vector<hub_handle> hubs);
+  /// Any thread: the server has links from now on. False: it had some before.
+  bool join_cluster();
   /// For whoever supervises it. After `open`.
   const routing::internal_handle& client() const { return client_.handle; }
   const peer_watch& peers() const { return peers_; }
@@ -146,7 +147,7 @@ private:
   /// For what other servers check the numbers of: written when it is published, on reactor 0.
   void publish_in_order(const std::string& to,
                         std::function<std::string(const message_mark&)> write);
-  bool is_clustered() const { return parts_.routes != nullptr; }
+  bool is_clustered() const { return clustered_; }
 
   // On a session's reactor.
   bool wanted(std::string_view subject) const;
@@ -197,6 +198,7 @@ private:
   wall_time started_;
   std::atomic<uint64_t> seq_{0};
   std::atomic<bool> silent_{false};
+  std::atomic<bool> clustered_{parts_.has_links};
   peer_watch peers_;
   std::shared_ptr<resolver_sync> resolver_;  // with a resolver of type full or cache
   bool serves_lookups_ = false;

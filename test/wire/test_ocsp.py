@@ -4,7 +4,7 @@ import os
 import signal
 
 from harness import Server, not_yet, run_binary, server_binary, wait_until
-from harness.certificates import Authority, client_context
+from harness.certificates import Authority, Certificate, client_context
 from harness.ocsp import GOOD, REVOKED, UNKNOWN, OpensslResponder, Responder, serial_of, stapled
 from harness.tls_case import TlsCase, tls
 
@@ -274,3 +274,32 @@ class Reload(StapleCase):
         os.kill(server.pid, signal.SIGHUP)
         self.logged(server, "Failed to reload server configuration: bad OCSP status update")
         self.connects(server)
+
+
+class Links(StapleCase):
+    """The ports for other servers."""
+
+    def block(self, certificate: Certificate) -> str:
+        return f'tls {{ ca_file: "{CA.file}", {certificate.config} }}'
+
+    def test_routes_and_gateways_are_stapled(self) -> None:
+        responder = self.responder()
+        own = CA.issue("own", extensions=responder.extension + "\n" + MUST)
+        config = (f'cluster {{ name: c, listen: "127.0.0.1:-1", {self.block(own)} }}\n'
+                  f'gateway {{ name: c, listen: "127.0.0.1:-1", {self.block(own)} }}\n')
+        server = self.start(config=config, monitor=True)
+        self.logged(server, "OCSP Stapling enabled for Gateway connections")
+        self.logged(server, "Found OCSP status for Router certificate")
+        varz = server.json("/varz")
+        for _ in range(2):
+            for port in (varz["cluster"]["cluster_port"], varz["gateway"]["port"]):
+                self.assertIn("Cert Status: good", stapled(port, CA, "-cert", own.cert, "-key", own.key))
+            server.reload(config)
+
+    def test_a_revoked_certificate_for_a_remote_gateway_refuses_the_start(self) -> None:
+        responder = self.responder()
+        revoked = CA.issue("revoked", extensions=responder.extension)
+        responder.status[serial_of(revoked)] = REVOKED
+        entry = f'{{ name: far, url: "nats://127.0.0.1:{responder.port}", {self.block(revoked)} }}'
+        config = f'ocsp {{ mode: always }}\ngateway {{ name: c, listen: "127.0.0.1:-1", gateways: [{entry}] }}'
+        self.assertIn(f"certificate at '{revoked.cert}': revoked", self.refused_start(config))

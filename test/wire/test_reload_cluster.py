@@ -34,7 +34,14 @@ class Cluster(ReloadOptionCase, ClusterCase):
             t.refused(after, f"config reload not supported for cluster {what}: old=")
 
     def test_name(self) -> None:
-        self.stays(block(name="east"), "name")
+        with self.running(block()) as t:
+            here, there = self.joined(t.server, self.node([t.server]))
+            t.reload(block(name="east"))
+            wait_until(lambda: t.info()["cluster"] == "east", "the new name")
+            self.assertEqual(t.varz()["cluster"]["name"], "east")
+            self.reaches(here, there, "old.routes.stay")
+            self.peer(t.server, cluster="east").join()
+            self.assertIn(b"does not match", self.peer(t.server).hello().wire.wait_closed())
 
     def test_host(self) -> None:
         self.stays(block(listen="127.0.0.2:-1"), "host")

@@ -212,7 +212,7 @@ class RemoteGateway(GatewayCase):
 class Top(Case):
     def test_gateway(self) -> None:
         with self.running("") as t:
-            t.refused(gateway_block("west", -1), "config reload not supported for (cluster name|gateway)")
+            t.refused(gateway_block("west", -1), "config reload not supported for gateway")
 
     def test_leafnodes(self) -> None:
         hub = self.hub()

@@ -1,0 +1,52 @@
+#include "actors/node/link_certificates.hpp"
+
+#include <optional>
+#include <utility>
+
+#include "config/load.hpp"
+
+namespace troupe {
+namespace {
+
+result<void> read_server_context(const std::optional<config::tls_options>& block,
+                                 tls_context_ptr& into) {
+  if (!block) return {};
+  auto context = make_tls_context(*block, tls_purpose::servers);
+  if (!context) return context.error();
+  into = std::move(*context);
+  return {};
+}
+
+} // namespace
+
+result<void> add_link_certificates(node_policy& policy) {
+  const config::server_options& options = *policy.options;
+  if (options.cluster.port != 0)
+    if (auto ok = read_server_context(config::cluster_with_defaults(options).tls, policy.route_tls);
+        !ok)
+      return ok;
+  const config::gateway_options own = config::gateway_with_defaults(options);
+  if (own.port == 0) return {};
+  if (auto ok = read_server_context(own.tls, policy.gateway_tls); !ok) return ok;
+  for (const config::remote_gateway_options& remote : own.gateways) {
+    std::optional<config::tls_options> tls = remote.tls;
+    if (!tls) continue;
+    if (own.tls && !own.tls->pinned_certs.empty()) tls->pinned_certs = own.tls->pinned_certs;
+    if (auto ok = read_server_context(tls, policy.remote_gateway_tls[remote.name]); !ok) return ok;
+  }
+  return {};
+}
+
+std::vector<stapled_context> stapled_contexts(const node_policy& policy) {
+  std::vector<stapled_context> all{{"Client", policy.tls},
+                                   {"Client", policy.websocket ? policy.websocket->tls : nullptr},
+                                   {"Client", policy.monitor_tls},
+                                   {"Router", policy.route_tls},
+                                   {"Leafnode", policy.leaf_tls},
+                                   {"Gateway", policy.gateway_tls}};
+  for (const auto& [name, context] : policy.remote_gateway_tls)
+    all.push_back({"Gateway", context});
+  return all;
+}
+
+} // namespace troupe

@@ -1,0 +1,104 @@
+"""How links come about and stay: balancers, reloads that bring or rename them, and the INFO that clients get of them."""
+
+import json
+
+from harness import Server, wait_until
+from harness.balancer import Balancer
+from harness.cluster_case import cluster_url
+from harness.jetstream import Asker
+from harness.leaf_case import LeafCase, change, remote, troupe_only
+from harness.leaf_scenarios import answer_once
+
+ACCOUNTS = """accounts {
+  A { users: [{user: a, password: pw}], exports: [{service: help, latency: {sampling: 100, subject: took}}] }
+  B { users: [{user: b, password: pw}], imports: [{service: {account: A, subject: help}}] }
+  FEW { users: [{user: few, password: pw}], limits { max_connections: 1 } }
+  SYS { users: [{user: sys, password: pw}] }
+}
+system_account: SYS
+"""
+
+
+def route_port(server: Server) -> int:
+    return int(cluster_url(server).rsplit(":", 1)[1])
+
+
+class Routes(LeafCase):
+    @troupe_only
+    def test_servers_behind_one_address_get_all_their_routes(self) -> None:
+        balancer = self.enterContext(Balancer())
+        servers = [self.node([f"nats://127.0.0.1:{balancer.port}"], monitor=True) for _ in range(3)]
+        balancer.serve(*map(route_port, servers))
+        wait_until(lambda: [server.json("/routez")["num_routes"] for server in servers] == [8, 8, 8], "four routes for each pair")
+        self.joined(*servers)
+
+    def test_clients_get_no_info_that_says_nothing_new(self) -> None:
+        seed = self.node(cluster="no_advertise: true", monitor=True)
+        watcher = self.client(seed, protocol=1)
+        other = self.node([seed], cluster="no_advertise: true")
+        self.joined(seed, other)
+        other.stop()
+        wait_until(lambda: seed.json("/routez")["num_routes"] == 0, "the server to leave")
+        watcher.fence()
+
+
+@troupe_only
+class Reloads(LeafCase):
+    def test_the_file_may_name_the_ports_that_the_system_chose(self) -> None:
+        text = """listen: "127.0.0.1:%d", http: "127.0.0.1:%d"
+            cluster { name: c, listen: "127.0.0.1:%d" }, gateway { name: c, listen: "127.0.0.1:%d" }
+            leafnodes { listen: "127.0.0.1:%d" }, websocket { listen: "127.0.0.1:%d", no_tls: true }
+            accounts { SYS {} }, system_account: SYS
+            """
+
+        def ports() -> tuple[int, ...]:
+            v = server.json("/varz")
+            return v["port"], v["http_port"], v["cluster"]["cluster_port"], v["gateway"]["port"], v["leaf"]["port"], v["websocket"]["port"]
+
+        server = self.start(config=text % ((-1,) * 6), host=None, port=None)
+        chosen = ports()
+        server.reload(text % chosen + "max_payload: 2048")
+        self.assertEqual((ports(), server.json("/varz")["max_payload"]), (chosen, 2048))
+
+    def test_a_leaf_node_without_routes_takes_a_new_cluster_name(self) -> None:
+        hub = self.listener()
+        spoke = self.spoke(remote(hub.getsockname()[1]), more="cluster { name: before }")
+        self.assertIn(b'"cluster":"before"', self.accept(hub).greet().line_with("CONNECT"))
+        change(spoke, "name: before", "name: after")
+        self.assertIn(b'"cluster":"after"', self.accept(hub).greet().line_with("CONNECT"))
+        self.assertEqual(self.client(spoke).info["cluster"], "after")
+
+    def first_link(self) -> tuple[Server, Server]:
+        hub, spoke = self.hub(more=ACCOUNTS), self.spoke(more=ACCOUNTS)
+        change(spoke, "remotes: []", f"remotes: [{remote(hub, 'account: SYS', 'sys:pw')}, {remote(hub, 'account: A', 'a:pw')}]")
+        self.linked(spoke, 2)
+        return hub, spoke
+
+    def test_connections_elsewhere_count_after_the_first_link(self) -> None:
+        hub, spoke = self.first_link()
+        self.user(hub, "few")
+
+        def is_full() -> bool:
+            with self.raw(spoke) as c:
+                c.read_info()
+                return b"maximum account active" in c.send('CONNECT {"user":"few","pass":"pw","verbose":false}\r\nPING\r\n').read_op()
+
+        wait_until(is_full, "the limit of both servers together")
+
+    def test_latency_names_a_responder_elsewhere_after_the_first_link(self) -> None:
+        hub, spoke = self.first_link()
+        service, watcher = self.user(hub, "a"), self.user(spoke, "a").send("SUB took 1\r\n").fence()
+        self.reaches(self.user(hub, "sys"), self.user(spoke, "sys"), "x")
+        self.listen(self.user(spoke, "a"), service, "help")
+        answer_once(service, self.user(spoke, "b"), "help")
+        event = json.loads(Asker.parts(watcher.read_op())[1])
+        self.assertEqual(event["responder"]["server"], hub.json("/varz")["server_name"])
+
+
+class Events(LeafCase):
+    def test_a_server_with_gateways_announces_leaf_nodes(self) -> None:
+        hub = self.hub(more=ACCOUNTS + 'gateway { name: east, listen: "127.0.0.1:-1" }')
+        admin = self.user(hub, "sys").send("SUB $SYS.ACCOUNT.A.LEAFNODE.CONNECT 1\r\n").fence()
+        self.spoke(remote(hub, login="a:pw"))
+        event = json.loads(Asker.parts(admin.read_op())[1])
+        self.assertEqual((list(event), event["acc"], event["server"]["cluster"]), (["server", "acc"], "A", "east"))
