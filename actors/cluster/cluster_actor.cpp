@@ -1,68 +1,50 @@
 #include "actors/cluster/cluster_actor.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <random>
 #include <utility>
 
-#include "actors/auth/certificate_map.hpp"
 #include "actors/cluster/route_role.hpp"
-#include "actors/links/route_identity.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
-#include "actors/reactor/tls_transport.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr nanos sweep_interval = 100ms;
-constexpr nanos accounts_interval = 1s;
 constexpr size_t most_routes = 1024;
-constexpr size_t most_unread_when_repeating = size_t{8} * 1024 * 1024;
+constexpr int64_t most_unread_when_repeating = int64_t{8} * 1024 * 1024;
 
 } // namespace
 
 cluster_actor::cluster_actor(caf::actor_config& cfg, cluster_parts parts)
-    : pinned(cfg), parts_(std::move(parts)), listener_(parts_.listener, "Route",
-                                                       [this](int fd, const std::string& ip) {
-                                                         if (links_.size() < most_routes)
-                                                           add_link(topology_.accept(), fd, ip);
-                                                         else ::close(fd);
-                                                       }),
-      topology_(*this, parts_.rules.topology), timer_(timer_fired, this), started_(steady_now()) {}
+    : pinned(cfg), parts_(std::move(parts)),
+      listener_(parts_.listener, "Route", std::bind_front(&cluster_actor::on_accepted, this)),
+      topology_(*this, parts_.rules->topology), timer_(timer_fired, this) {
+  set_down_handler([this](caf::down_msg& down) { on_down(down); });
+}
 
 cluster_actor::behavior_type cluster_actor::make_behavior() {
+  started_ = home().now();
   listener_.open(home(), this);
   topology_.start(home().now());
   arm();
   return {
-      [this](const links::dialed_route_ptr& route) { on_dialed(*route); },
-      [this](const links::handshake_stepped& done) {
-        if (route_link* const link = link_of(done.link)) link->step_done();
-      },
-      [this](const links::login_checked& done) {
-        if (route_link* const link = link_of(done.link)) link->authorized(done.accepted);
-      },
-      [this](const cluster_rules_ptr& rules) { apply(*rules); },
-      [this](const links::accounts_changed&) {
-        refresh_at_ = home().now(); // by the timer: once for all that come in one turn
+      [this](const links::link_ended& ended) { links_.on_ended(ended); },
+      [this](const route_login& login) { on_login(login); },
+      [this](const route_introduced& route) { on_introduced(route); },
+      [this](const route_info& route) { on_info(route); },
+      [this](const route_pong& route) {
+        if (links_.find(route.link) != nullptr) topology_.on_pong(route.link, home().now());
         arm();
       },
+      [this](const links::open_socket_ptr& socket) { on_accepted(std::move(*socket)); },
+      [this](const links::dialed_route_ptr& route) { on_dialed(*route); },
+      [this](const cluster_rules_ptr& rules) { apply(rules); },
       [this](const links::lame_duck_begins&) { topology_.leave(); },
       [this](const connected_gateways& now) { topology_.set_gateways(now.clusters); },
-      [this](const stop_cluster&) { stop(); },
-      [this](const cluster_query&) {
-        return std::make_shared<observe::cluster_snapshot>(
-            report_cluster(topology_, history_, links_, home().now()));
-      },
-      [this](const interest_slice& q) {
-        return std::make_shared<interest_report>(report_interest(q, *parts_.directory, links_));
-      },
+      [this](const links::stop_links&) { stop(); },
+      [this](const cluster_query&) { return report(); },
       [this](const describe_query&) { return describe(); },
   };
 }
@@ -70,133 +52,91 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
 void cluster_actor::on_exit() {
   timer_.cancel();
   listener_.close();
-  links_.clear();
-  over_.clear();
-  parts_.directory = nullptr;
+  links_.abandon();
+  parts_.links = nullptr;
 }
 
-/// Routes keep the certificates that they began with, unless those are no longer welcome.
-void cluster_actor::apply(const cluster_rules& rules) {
-  const bool same_compression = parts_.rules.route.compression == rules.route.compression;
+/// The routes first: their INFO about new permissions follows the change of their interest.
+void cluster_actor::apply(const cluster_rules_ptr& rules) {
   parts_.rules = rules;
-  if (!same_compression) renew_compression();
-  for (const auto& [id, link] : links_) {
-    const tls_session* const session = link->tls();
-    if (session != nullptr && rules.tls && !session->peers.empty()
-        && !rules.tls->accepts_key(session->peers[0].spki_sha256))
-      link->end(closed_reason::tls_handshake_failure, {});
-  }
-  topology_.configure(rules.topology, home().now());
-  for (const auto& [id, link] : links_)
-    link->apply(rules.permissions);
+  for (const auto& [id, link] : links_.all())
+    links_.tell(link, rules);
+  topology_.configure(rules->topology, home().now());
   arm();
 }
 
 // -- connections ----------------------------------------------------------------------------------
 
-route_link* cluster_actor::link_of(link_id id) {
-  const auto it = links_.find(id);
-  return it == links_.end() ? nullptr : it->second.get();
+void cluster_actor::on_accepted(links::open_socket socket) {
+  if (!stopping_ && links_.all().size() < most_routes)
+    add_link(topology_.accept(), std::move(socket), std::nullopt);
 }
 
-void cluster_actor::add_link(link_id id, int fd, const std::string& host,
-                             std::vector<std::string> names) {
-  auto socket = links::make_link_transport(fd, parts_.rules.tls, std::move(names));
-  auto& link = links_[id];
-  link = std::make_unique<route_link>(*this, *parts_.directory, id, std::move(socket), host,
-                                      parts_.rules.route);
-  link->apply(parts_.rules.permissions);
-  link->open(this);
+void cluster_actor::add_link(link_id id, links::open_socket socket,
+                             std::optional<route_address> dialed) {
+  std::vector<std::string> names;
+  if (dialed) names = links::names_of_server(parts_.rules->topology.routes, dialed->address);
+  links::add_link_tls(socket, parts_.rules->tls, std::move(names));
+  std::string host = dialed ? host_of(dialed->address) : socket.address.ip;
+  links_
+      .spawn(*this, parts_.links, id, std::move(socket),
+             {caf::actor_cast<route_events>(this), parts_.rules,
+              std::make_shared<const peer_info>(topology_.self()), std::move(dialed)},
+             routing::global_account)
+      .host = std::move(host);
 }
 
 void cluster_actor::dial(link_id link, const route_address& to) {
   dialing_[link] = to;
   history_.dialed(link, to.address);
-  parts_.workers->dial(ctrl(), link, to.address);
-}
-
-peer_connect cluster_actor::login(const route_address& to) const {
-  const peer_info& self = topology_.self();
-  peer_connect who;
-  who.user = to.user;
-  who.pass = to.pass;
-  who.tls_required = self.tls_required;
-  who.headers = self.headers;
-  who.name = self.server_id;
-  who.cluster = self.cluster;
-  who.cluster_dynamic = self.cluster_dynamic;
-  who.lnoc = self.lnoc;
-  who.lnocu = self.lnocu;
-  who.ln = self.ln;
-  return who;
+  parts_.links->workers().dial(caf::actor_cast<caf::actor>(this), link, to.address);
 }
 
 void cluster_actor::report_failure(const links::dialed_route& route) {
   const auto [attempt, reached] = topology_.dials().attempt_of(route.link);
-  const int64_t every = reached ? parts_.rules.redial_reports : parts_.rules.dial_reports;
+  const int64_t every = reached ? parts_.rules->redial_reports : parts_.rules->dial_reports;
   const bool is_due = attempt == 1 || attempt % std::max<int64_t>(every, 1) == 0;
   if (is_due)
     log::error("Error trying to connect to route (attempt {}): {}", attempt, route.failure);
   else log::debug("Error trying to connect to route (attempt {}): {}", attempt, route.failure);
 }
 
-void cluster_actor::on_dialed(const links::dialed_route& route) {
-  if (stopping_ || !dialing_.contains(route.link)) {
-    if (route.fd >= 0) ::close(route.fd);
-    return;
-  }
-  if (route.fd < 0) {
+void cluster_actor::on_dialed(links::dialed_route& route) {
+  auto wanted = dialing_.extract(route.link);
+  if (stopping_ || !wanted) return;
+  if (!route.opened.socket) {
     report_failure(route);
     history_.complained(route.link, route.failure);
     history_.ended(route.link, closed_reason::client_closed);
-    dialing_.erase(route.link);
     topology_.on_closed(route.link, home().now());
     return arm();
   }
   log::info("Route connection created ({})", route.address);
-  add_link(route.link, route.fd, host_of(route.address),
-           links::names_of_server(parts_.rules.topology.routes, route.address));
-}
-
-void cluster_actor::run_elsewhere(route_link& link, std::function<void()> step) {
-  parts_.workers->run_step(ctrl(), link.id(), std::move(step));
-}
-
-void cluster_actor::on_open(route_link& link) {
-  const auto to = dialing_.extract(link.id());
-  if (to.empty()) link.core().greet(topology_.self(), home().now());
-  else link.core().greet(login(to.mapped()), topology_.self(), home().now());
+  add_link(route.link, std::move(route.opened), std::move(wanted.mapped()));
 }
 
 // -- what the topology wants ----------------------------------------------------------------------
 
 void cluster_actor::admit(link_id id, const route_slot& slot) {
-  route_link* const link = link_of(id);
-  if (link == nullptr) return;
+  if (links_.find(id) == nullptr) return;
   history_.admitted(id, topology_.name_of(id));
-  link->admit(slot, topology_.introduction(id, slot),
-              role_of(id, slot, link->core(), topology_, parts_.rules.topology.accounts));
+  links_.tell(id, std::make_shared<const route_admission>(route_admission{
+                      slot, topology_.introduction(id, slot),
+                      role_of(id, slot, topology_, parts_.rules->topology.accounts)}));
 }
 
 void cluster_actor::close(link_id id, closed_reason why, std::string_view err) {
   if (dialing_.erase(id) != 0) history_.ended(id, why);
-  if (route_link* const link = link_of(id)) {
-    if (!err.empty()) link->log_error(err);
-    link->end(why, err);
-  }
+  route_entry* const link = links_.find(id);
+  if (link == nullptr) return;
+  if (!err.empty()) link->complain(std::string(err));
+  link->close(*parts_.links, why, err);
 }
 
-void cluster_actor::renew_compression() {
-  for (const auto& [id, link] : links_)
-    link->core().renew_compression();
-}
-
-void cluster_actor::probe(link_id id) {
-  if (route_link* const link = link_of(id)) link->core().probe(home().now());
-}
+void cluster_actor::probe(link_id id) { links_.tell(id, probe_route{}); }
 
 void cluster_actor::tell(link_id id, const peer_info& other) {
-  if (route_link* const link = link_of(id)) link->core().tell(other);
+  links_.tell(id, send_route_info{std::make_shared<const peer_info>(other)});
 }
 
 void cluster_actor::rename_cluster(std::string_view name) {
@@ -244,87 +184,84 @@ void cluster_actor::on_gateway_gossip(const peer_info& about) {
 void cluster_actor::log_error(std::string_view text) { log::error("{}", text); }
 
 uint64_t cluster_actor::random(uint64_t bound) {
-  return bound == 0 ? 0 : std::random_device{}() % bound;
+  return parts_.links->workers().random_below(bound);
 }
 
-// -- what connections tell ------------------------------------------------------------------------
+// -- what routes tell -----------------------------------------------------------------------------
 
-login_verdict cluster_actor::authorize(route_link& link, const peer_connect& who) {
-  const tls_context_ptr& context = parts_.rules.tls;
-  const config::tls_options* const tls = context ? &context->options() : nullptr;
-  const topology_settings& cluster = parts_.rules.topology;
-  const links::login_rules rules{cluster.user, cluster.pass, cluster.routes};
-  if (checks_hash(rules, tls)) return parts_.workers->check_hash(ctrl(), link.id(), rules, who);
-  const certificate_identity* const shown = link.tls() ? link.tls()->identity.get() : nullptr;
-  if (may_be_route(rules, tls, who, shown)) return login_verdict::accepted;
-  if (tls != nullptr && tls->verify_and_map && shown != nullptr)
-    link.log_error("The certificate is of " + certificate_map::names_in(*shown)
-                   + ", and none of them is the user of cluster { authorization }");
-  return login_verdict::refused;
-}
-
-void cluster_actor::on_connect(route_link& link, const peer_connect& who) {
-  topology_.settle_cluster(link.id(), who.cluster, who.cluster_dynamic, who.name, true,
+void cluster_actor::on_login(const route_login& login) {
+  if (links_.find(login.link) == nullptr) return;
+  const peer_connect& who = *login.who;
+  topology_.settle_cluster(login.link, who.cluster, who.cluster_dynamic, who.name, true,
                            home().now());
   arm();
 }
 
-void cluster_actor::on_introduction(route_link& link, const peer_info& who) {
-  topology_.on_introduction(link.id(), who, link.host(), home().now());
+void cluster_actor::on_introduced(const route_introduced& route) {
+  if (const route_entry* const link = links_.find(route.link))
+    topology_.on_introduction(route.link, *route.who, link->host, home().now());
   arm();
 }
 
-void cluster_actor::on_news(route_link& link, const peer_info& info) {
-  if (topology_.on_news(link.id(), info, home().now())) {
-    // Each time costs this server all that it has to say: only a peer that reads it may ask again.
-    if (link.pending() <= most_unread_when_repeating) parts_.directory->repeat(link);
-    else link.end(closed_reason::slow_consumer_pending_bytes, {});
+void cluster_actor::on_info(const route_info& route) {
+  const route_entry* const link = links_.find(route.link);
+  if (link != nullptr && topology_.on_news(route.link, *route.info, home().now())) {
+    // Resending all interest is costly: close a peer that asks for it with 8 MiB unread.
+    if (link->gauges->backlog <= most_unread_when_repeating)
+      links_.tell(route.link, repeat_interest{});
+    else close(route.link, closed_reason::slow_consumer_pending_bytes, {});
   }
   arm();
 }
 
-void cluster_actor::on_pong(route_link& link) {
-  topology_.on_pong(link.id(), home().now());
+void cluster_actor::on_down(const caf::down_msg& down) {
+  const std::optional<route_entry> gone = links_.on_down(down);
+  if (!gone) return;
+  history_.complained(gone->id, gone->last->last_error);
+  history_.ended(gone->id, links::closed_reason_of(down.reason));
+  topology_.on_closed(gone->id, home().now());
   arm();
 }
 
-void cluster_actor::on_error(route_link& link, std::string_view text) {
-  history_.complained(link.id(), text);
+// -- reports, time and end ------------------------------------------------------------------------
+
+caf::result<cluster_report_ptr> cluster_actor::report() {
+  auto answer = make_response_promise<cluster_report_ptr>();
+  links_.gather(*this, [this, answer](const links::open_links& open) mutable {
+    answer.deliver(std::make_shared<cluster_report>(report_cluster(topology_, history_, open)));
+    arm();
+  });
+  return answer;
 }
 
-void cluster_actor::on_end(route_link& link, closed_reason why) {
-  log::info("{} - rid:{} - Router connection closed: {}", link.host(),
-            static_cast<uint64_t>(link.id()), to_text(why));
-  if (why == closed_reason::stale_connection)
-    parts_.directory->context().counters->stale_connections.routes.add(1);
-  const link_id id = link.id();
-  history_.ended(id, why);
-  dialing_.erase(id);
-  auto node = links_.extract(id);
-  if (!node.empty()) over_.push_back(std::move(node.mapped()));
-  topology_.on_closed(id, home().now());
-  arm();
+caf::result<actor_report_ptr> cluster_actor::describe() {
+  auto answer = make_response_promise<actor_report_ptr>();
+  links_.gather(*this, [this, answer](const links::open_links& open) mutable {
+    const auto tree = std::make_shared<observe::actor_snapshot>(
+        as_actors(report_cluster(topology_, history_, open).cluster, observe::wall_now()));
+    tree->state = stopping_ ? "stopping" : "running";
+    tree->reactor = home().index();
+    tree->mailbox_depth = mailbox_depth(*this);
+    tree->uptime = home().now() - started_;
+    answer.deliver(tree);
+    arm();
+  });
+  return answer;
 }
-
-// -- time and end ---------------------------------------------------------------------------------
 
 void cluster_actor::arm() {
-  if (changed_ && !stopping_) tell_change();
-  nanos next = stopping_ ? nanos::max() : std::min(topology_.deadline(), refresh_at_);
-  if (!over_.empty() || stopping_) next = std::min(next, home().now() + sweep_interval);
-  home().timers().arm(timer_, std::max(next, home().now()));
+  if (stopping_) {
+    if (links_.is_idle()) end_with(caf::exit_reason::user_shutdown);
+    return timer_.cancel();
+  }
+  if (changed_) tell_change();
+  home().timers().arm(timer_,
+                      std::max(std::min(topology_.deadline(), retry_listener_at_), home().now()));
 }
 
 void cluster_actor::on_timer(nanos now) {
-  // A reactor may still have a closed one in its lists for the end of a turn.
-  std::erase_if(over_, [](const auto& link) { return !link->queued && !link->queued_early; });
-  if (stopping_) {
-    if (links_.empty() && over_.empty()) return end_with(caf::exit_reason::user_shutdown);
-    return arm();
-  }
-  if (now >= refresh_at_) {
-    refresh_at_ = now + accounts_interval;
-    parts_.directory->refresh();
+  if (now >= retry_listener_at_) {
+    retry_listener_at_ = now + links::link_listener::retry_interval;
     listener_.retry();
   }
   topology_.on_deadline(now);
@@ -335,20 +272,11 @@ void cluster_actor::timer_fired(void* self, nanos now) {
   static_cast<cluster_actor*>(self)->on_timer(now);
 }
 
-actor_report_ptr cluster_actor::describe() {
-  auto answer = std::make_shared<observe::actor_snapshot>(
-      as_actors(report_cluster(topology_, history_, links_, home().now()), observe::wall_now()));
-  answer->state = stopping_ ? "stopping" : "running";
-  answer->mailbox_depth = mailbox_depth(*this);
-  answer->uptime = steady_now() - started_;
-  return answer;
-}
-
 void cluster_actor::stop() {
-  if (std::exchange(stopping_, true)) return;
+  stopping_ = true;
   listener_.close();
-  for (const auto& [id, link] : links_)
-    link->end(closed_reason::server_shutdown, {});
+  for (auto& [id, link] : links_.all())
+    link.close(*parts_.links, closed_reason::server_shutdown, {});
   arm();
 }
 

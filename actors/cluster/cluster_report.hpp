@@ -1,51 +1,30 @@
-// What a server tells operators of its cluster.
-//
-// On the reactor of the routes. All routes fit into one answer, for there are at most as many as
-// places among the shards; what the other servers want does not, and is told in slices.
+// The routes as the monitoring pages show them. Pure.
 #pragma once
 
 #include <caf/allowed_unsafe_message_type.hpp>
 
-#include <cstdint>
-#include <map>
 #include <memory>
-#include <optional>
 #include <vector>
 
-#include "actors/cluster/route_link.hpp"
 #include "actors/cluster/topology_core.hpp"
 #include "actors/links/link_history.hpp"
+#include "actors/links/link_set.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
-#include "actors/session/session_messages.hpp"
 
 namespace troupe::cluster {
 
 struct cluster_query {};
-using cluster_report_ptr = std::shared_ptr<observe::cluster_snapshot>;
-
-/// Asks which subscriptions the other servers have told of, or how many.
-struct interest_slice {
-  std::shared_ptr<const std::vector<routing::account_ptr>> accounts;
-  bool list = false;
-  report_place from{}; // an index into `accounts`; a place in what is wanted there
+/// Without the subscriptions of the other servers: the directories have those.
+struct cluster_report {
+  observe::cluster_snapshot cluster;
+  std::vector<links::link_number> numbers; // of its routes
 };
-struct interest_report {
-  struct of_route {
-    uint64_t count = 0;
-    std::vector<observe::sub_snapshot> subs;
-  };
-  std::map<uint64_t, of_route> routes; // by their numbers
-  std::optional<report_place> next;
-};
-using interest_report_ptr = std::shared_ptr<interest_report>;
+using cluster_report_ptr = std::shared_ptr<cluster_report>;
 
-using link_map = std::map<link_id, std::unique_ptr<route_link>>;
-
-observe::cluster_snapshot report_cluster(const topology_core& topology,
-                                         const links::link_history& history, const link_map& links,
-                                         nanos now);
-interest_report report_interest(const interest_slice& wanted,
-                                const links::link_directory& directory, const link_map& routes);
+cluster_report report_cluster(const topology_core& topology, const links::link_history& history,
+                              const links::open_links& links);
+/// `rows` are those of `cluster_report::numbers`.
+void add_interest(observe::cluster_snapshot& to, std::vector<links::interest_row> rows);
 /// The same as a part of the tree of actors: the routes, and where one is missing.
 observe::actor_snapshot as_actors(const observe::cluster_snapshot& cluster, observe::wall_time now);
 
@@ -53,5 +32,3 @@ observe::actor_snapshot as_actors(const observe::cluster_snapshot& cluster, obse
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::cluster_query)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::cluster_report_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::interest_slice)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::interest_report_ptr)

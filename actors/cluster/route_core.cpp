@@ -103,7 +103,7 @@ void route_core::handle(const peer_op& op, nanos now) {
   }
   switch (op.kind) {
   case peer_op_kind::ping:
-    return port_.send(pong_line);
+    return port_.answer_ping();
   case peer_op_kind::pong:
     heartbeat_.on_pong(now);
     adapt_compression();

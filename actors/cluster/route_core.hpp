@@ -36,6 +36,8 @@ struct route_settings : links::link_settings {
 class route_port {
 public:
   virtual void send(std::string_view bytes) = 0;
+  /// The PONG may wait until the operations before the PING have taken effect.
+  virtual void answer_ping() { send(pong_line); }
   /// Ends the connection once what is queued has been flushed.
   virtual void close(closed_reason reason) = 0;
   /// What is sent from now on is compressed so. The first time, what is read after the bytes that

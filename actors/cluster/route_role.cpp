@@ -6,16 +6,12 @@
 
 namespace troupe::cluster {
 
-links::link_role role_of(link_id id, const route_slot& slot, const route_core& route,
-                         const topology_core& topology, std::vector<std::string> dedicated) {
+links::link_role role_of(link_id id, const route_slot& slot, const topology_core& topology,
+                         std::vector<std::string> dedicated) {
   links::link_role role;
   role.id = static_cast<uint64_t>(id);
   role.server_id = topology.server_at(id);
-  role.name = route.peer_name();
   role.account = slot.account;
-  role.understands = route.understands();
-  role.is_troupe = route.is_troupe();
-  role.traces = route.traces();
   if (!topology.has_pool(id)) dedicated.clear();
   // As the Go server spreads accounts over a pool.
   role.carries = [slot, dedicated = std::move(dedicated),

@@ -37,14 +37,13 @@ void gateway_core::start(const peer_info& self, nanos now) {
 }
 
 void gateway_core::admit(const peer_info& self) {
-  if (state_ != state::expects_info) return;
+  if (state_ != state::introduced) return;
   state_ = state::open;
   limits_.max_payload = settings_.max_payload;
   if (!target_) {
     if (self.gateway_urls != greeted_urls_) send_info(self);
     return;
   }
-  if (!remote_.gateway_interest_only) optimistic_.emplace();
   peer_connect login;
   login.user = target_->to.user;
   login.pass = target_->to.pass;
@@ -103,7 +102,7 @@ void gateway_core::dispatch(const peer_op& op, nanos now) {
   case account_unsubscribe:
     return on_interest(op);
   case ping:
-    return port_.write(pong_line);
+    return port_.answer_ping();
   case pong:
     heartbeat_.on_pong(now);
     return port_.on_pong();
@@ -124,7 +123,7 @@ void gateway_core::on_connect(std::string_view json) {
 }
 
 void gateway_core::authorized(bool accepted) {
-  if (!is_waiting()) return;
+  if (state_ != state::authorizing) return;
   state_ = state::expects_info;
   if (!accepted) {
     port_.log_error("authentication error - Gateway " + quoted_part(claimed_cluster_));
@@ -164,6 +163,7 @@ void gateway_core::on_info(std::string_view json, nanos now) {
   if (!names_expected_cluster(*info)) return;
   if (is_open()) return info->gateway_command == 0 ? port_.on_news(*info) : on_mode_switch(*info);
   remote_ = *info;
+  state_ = state::introduced;
   heartbeat_.begin({}, now);
   heartbeat_.on_ping_sent(now);
   port_.on_introduction(remote_);
@@ -177,23 +177,18 @@ void gateway_core::on_mode_switch(const peer_info& info) {
     return refuse(closed_reason::protocol_violation,
                   std::string("Account absent from receive-all-subscriptions-")
                       + (begins ? "start" : "complete") + " command");
-  if (!optimistic_) return;
-  if (begins) return optimistic_->begin_switch(account);
-  if (!optimistic_->complete_switch(account)) return;
-  peer_op all;
-  all.kind = peer_op_kind::unsubscribe;
-  all.account = account;
-  all.subject = ">";
-  port_.on_interest(all);
+  peer_op step;
+  step.kind = peer_op_kind::info;
+  step.account = account;
+  step.weight = info.gateway_command;
+  port_.on_interest(step);
 }
 
 void gateway_core::on_interest(const peer_op& change) {
   if (!target_)
     return refuse(closed_reason::protocol_violation,
                   "Received interest from gateway on inbound connection");
-  const bool of_subject =
-      change.kind == peer_op_kind::subscribe || change.kind == peer_op_kind::unsubscribe;
-  if (optimistic_ ? optimistic_->apply(change) : of_subject) port_.on_interest(change);
+  port_.on_interest(change);
 }
 
 void gateway_core::on_message(const peer_op& message) {
@@ -206,26 +201,6 @@ void gateway_core::on_message(const peer_op& message) {
 }
 
 // -- output ---------------------------------------------------------------------------------------
-
-void gateway_core::send_line(std::string_view line) {
-  if (!is_open()) return;
-  if (constexpr std::string_view verb = "RS+ "; line.starts_with(verb)) {
-    const std::string_view account =
-        line.substr(verb.size(), line.find(' ', verb.size()) - verb.size());
-    if (!announced_.contains(account)) {
-      announced_.emplace(account);
-      // nats-server ignores RS+ before these commands, whatever `gateway_iom` said.
-      peer_info command;
-      command.gateway = own_cluster_;
-      command.gateway_payload = base64_encode(account);
-      for (const uint8_t step : {gateway_interest_begins, gateway_interest_complete}) {
-        command.gateway_command = step;
-        send_info(command);
-      }
-    }
-  }
-  port_.write(line);
-}
 
 void gateway_core::send_info(const peer_info& info) {
   if (state_ != state::closed) port_.write("INFO " + encode_peer_info(info) + "\r\n");

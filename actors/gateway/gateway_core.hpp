@@ -1,4 +1,4 @@
-// One gateway connection: handshake, interest modes and PINGs.
+// One gateway connection: handshake, interest and PINGs.
 //
 // Pure: bytes and time come in, calls on `gateway_port` go out. After `close` on the port the core
 // does nothing more.
@@ -10,11 +10,9 @@
 
 #include <chrono>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
-#include "actors/gateway/optimistic_interest.hpp"
 #include "actors/links/heartbeat_core.hpp"
 #include "actors/links/link_settings.hpp"
 #include "actors/links/link_values.hpp"
@@ -38,16 +36,20 @@ struct dial_target {
 class gateway_port {
 public:
   virtual void write(std::string_view bytes) = 0;
+  /// The PONG may wait until the operations before the PING have taken effect.
+  virtual void answer_ping() { write(pong_line); }
   /// Ends the connection after a last write.
   virtual void close(closed_reason reason) = 0;
   /// After `pending`, `gateway_core::authorized` has to follow.
   virtual login_verdict authorize(const peer_connect& who) = 0;
   virtual bool accepts_cluster(const std::string& name) = 0;
-  /// The first INFO. Calls `admit` or `end` before it returns.
+  /// The first INFO. `admit` or `end` has to follow; nothing is read until then.
   virtual void on_introduction(const peer_info& who) = 0;
   /// Addresses and gossip; only on an outbound connection.
   virtual void on_news(const peer_info& info) = 0;
   virtual void on_pong() = 0;
+  /// RS+, RS-, A+ or A-, for an `outbound_filter`. A step of the switch to interest-only mode has
+  /// the kind `info`, and its command in `weight`.
   virtual void on_interest(const peer_op& change) = 0;
   virtual void on_message(const peer_op& message) = 0;
   virtual void log_error(std::string_view text) = 0;
@@ -73,11 +75,9 @@ public:
   size_t on_bytes(std::string_view in, nanos now);
   /// The length of the first unused operation, if it is known.
   size_t needed() const { return needed_; }
-  bool is_waiting() const { return state_ == state::authorizing; }
+  bool is_waiting() const { return state_ == state::authorizing || state_ == state::introduced; }
   bool is_open() const { return state_ == state::open; }
 
-  /// Sends one line of routing's. The first RS+ of an account switches it to interest-only mode.
-  void send_line(std::string_view line);
   void send_info(const peer_info& info);
 
   nanos deadline() const { return is_open() ? heartbeat_.deadline() : handshake_ends_; }
@@ -88,13 +88,16 @@ public:
   const peer_info& remote() const { return remote_; }
   /// Zero: not measured yet.
   nanos round_trip() const { return heartbeat_.round_trip(); }
-  /// Nothing, unless the connection is outbound and the other end is in optimistic mode.
-  const std::optional<optimistic_interest>& optimistic() const { return optimistic_; }
-  /// The accounts whose interest an inbound connection has sent.
-  const std::set<std::string, std::less<>>& announced() const { return announced_; }
 
 private:
-  enum class state : uint8_t { expects_connect, authorizing, expects_info, open, closed };
+  enum class state : uint8_t {
+    expects_connect,
+    authorizing,
+    expects_info,
+    introduced,
+    open,
+    closed
+  };
 
   void dispatch(const peer_op& op, nanos now);
   void on_connect(std::string_view json);
@@ -114,8 +117,6 @@ private:
   std::string own_cluster_, claimed_cluster_;
   std::vector<std::string> greeted_urls_;
   peer_info remote_;
-  std::optional<optimistic_interest> optimistic_;
-  std::set<std::string, std::less<>> announced_;
   size_t needed_ = 0;
   nanos handshake_ends_ = nanos::max();
 };

@@ -1,64 +1,43 @@
 #include "actors/gateway/gateway_report.hpp"
 
-#include <sys/socket.h>
-
 #include <algorithm>
-
-#include "actors/reactor/listening_socket.hpp"
-#include "actors/reactor/tls_transport.hpp"
+#include <utility>
 
 namespace troupe::gateway {
 namespace {
 
-constexpr size_t filters_per_slice = 1024;
-
-observe::connection_snapshot connection_of(const gateway_link& link, nanos now) {
-  observe::connection_snapshot out;
-  out.cid = static_cast<uint64_t>(link.id());
-  out.kind = "Gateway";
-  out.type.clear();
-  out.name = link.core().remote().server_id;
-  out.rtt = link.core().round_trip();
-  out.start = observe::wall_now() - (now - link.opened());
-  out.last_activity = out.start + (link.last_activity() - link.opened());
-  out.pending_bytes = static_cast<int64_t>(link.pending());
-  out.in_msgs = static_cast<int64_t>(link.traffic().in_msgs);
-  out.in_bytes = static_cast<int64_t>(link.traffic().in_bytes);
-  out.out_msgs = static_cast<int64_t>(link.traffic().out_msgs);
-  out.out_bytes = static_cast<int64_t>(link.traffic().out_bytes);
-  if (const tls_session* const tls = link.tls()) {
-    out.tls_version = tls->version;
-    out.tls_cipher_suite = tls->cipher_suite;
-  }
-  sockaddr_storage far{};
-  if (socklen_t size = sizeof far;
-      ::getpeername(link.fd(), reinterpret_cast<sockaddr*>(&far), &size) == 0) {
-    const peer_address address = address_of(far);
-    out.ip = address.ip;
-    out.port = address.port;
-  }
+observe::gateway_link_snapshot snapshot_of(const gateway_entry& link,
+                                           const links::link_status& status) {
+  const peer_info& remote = *link.remote;
+  observe::gateway_link_snapshot out;
+  out.cluster = remote.gateway;
+  out.remote_name = remote.server_name.empty() ? remote.server_id : remote.server_name;
+  out.reactor = status.reactor;
+  out.mailbox_depth = status.mailbox_depth;
+  out.dropped_msgs = status.dropped_msgs;
+  out.connection = status.as_connection();
+  out.connection.cid = static_cast<uint64_t>(link.id);
+  out.connection.kind = "Gateway";
+  out.connection.name = remote.server_id;
+  out.connection.tls_version = status.tls_version;
+  out.connection.tls_cipher_suite = status.tls_cipher_suite;
   return out;
 }
 
-bool is_optimistic_in(const gateway_link& link, std::string_view account) {
-  const std::optional<optimistic_interest>& interest = link.core().optimistic();
-  return interest && interest->is_optimistic(account);
-}
-
-void add_accounts(observe::gateway_link_snapshot& to, const gateway_link& link,
-                  const links::link_directory& directory) {
-  for (const std::string& name : link.core().announced())
-    to.accounts.emplace_back().name = name;
-  if (!link.core().is_outbound()) return;
-  for (const routing::account_ptr& account : directory.context().accounts->all()) {
-    observe::gateway_account_snapshot& one = to.accounts.emplace_back();
-    one.name = account->name();
-    one.interest_only = !is_optimistic_in(link, one.name);
-    one.subscriptions = directory.count_interest(link, one.name);
-    if (!one.interest_only && one.subscriptions > 0) --one.subscriptions; // the implied ">"
-    if (const auto& interest = link.core().optimistic())
-      one.no_interest = interest->refused_subjects(one.name);
-    to.connection.subscriptions += static_cast<uint32_t>(one.subscriptions);
+void add_outbound_account(observe::gateway_link_snapshot& link, links::interest_row& row) {
+  const auto to = std::ranges::lower_bound(link.accounts, row.account, {},
+                                           &observe::gateway_account_snapshot::name);
+  if (to == link.accounts.end() || to->name != row.account) return;
+  const bool has_implied_filter = row.mode.is_optimistic; // ">"
+  to->interest_only = !row.mode.is_optimistic;
+  to->subscriptions = row.count - (has_implied_filter && row.count > 0 ? 1 : 0);
+  to->no_interest = row.mode.refused_subjects;
+  link.connection.subscriptions += static_cast<uint32_t>(to->subscriptions);
+  for (observe::sub_snapshot& sub : row.filters) {
+    if (has_implied_filter && sub.subject == ">" && sub.queue.empty()) continue;
+    if (!sub.queue.empty()) ++to->queue_subscriptions;
+    sub.cid = link.connection.cid;
+    to->subs.push_back(std::move(sub));
   }
 }
 
@@ -71,6 +50,8 @@ observe::actor_snapshot row_of(const char* kind, std::string name,
   row.link.emplace();
   if (link == nullptr) return row;
   const observe::connection_snapshot& c = link->connection;
+  row.reactor = link->reactor;
+  row.mailbox_depth = link->mailbox_depth;
   row.uptime = observe::wall_now() - c.start;
   row.link = {.rid = c.cid, .rtt = c.rtt, .pending_bytes = c.pending_bytes};
   return row;
@@ -78,58 +59,47 @@ observe::actor_snapshot row_of(const char* kind, std::string name,
 
 } // namespace
 
-observe::gateway_snapshot report_gateways(const mesh_core& mesh, const gateway_links& links,
-                                          const links::link_directory& directory,
-                                          gateway_query query) {
-  const auto snapshot_of = [&](const gateway_link& link) {
-    observe::gateway_link_snapshot one;
-    one.cluster = link.role().cluster;
-    one.remote_name = link.role().name;
-    one.connection = connection_of(link, directory.context().home->now());
-    one.dropped_msgs = link.dropped();
-    if (query.with_accounts) add_accounts(one, link, directory);
-    return one;
+gateway_report report_gateways(const mesh_core& mesh,
+                               const std::map<link_id, gateway_entry>& entries,
+                               const links::open_links& open) {
+  gateway_report report;
+  observe::gateway_snapshot& out = report.gateways;
+  const auto add = [&](link_id id) {
+    const links::open_link& link = open.at(id);
+    report.numbers.push_back(link.number);
+    return snapshot_of(entries.at(id), *link.status);
   };
-  observe::gateway_snapshot out;
   out.name = mesh.self().gateway;
   out.host = mesh.self().host;
   out.port = mesh.self().port;
   for (const auto& [name, remote] : mesh.remotes()) {
     out.remotes.push_back(
         {name, remote.configured, remote.urls(), std::nullopt, remote.losses, remote.last_error});
-    if (const auto it = links.find(remote.link); it != links.end() && it->second->core().is_open())
-      out.remotes.back().outbound = snapshot_of(*it->second);
+    if (open.contains(remote.link)) out.remotes.back().outbound = add(remote.link);
   }
-  for (const auto& [id, link] : links)
-    if (link->core().is_open() && !link->core().is_outbound())
-      out.inbound.push_back(snapshot_of(*link));
-  std::ranges::stable_sort(out.inbound, {}, &observe::gateway_link_snapshot::cluster);
-  return out;
+  std::vector<std::pair<std::string, link_id>> inbound;
+  for (const auto& [id, link] : open)
+    if (const gateway_entry& entry = entries.at(id); !entry.is_outbound)
+      inbound.emplace_back(entry.remote->gateway, id);
+  std::ranges::sort(inbound);
+  for (const auto& [cluster, id] : inbound)
+    out.inbound.push_back(add(id));
+  return report;
 }
 
-filter_report report_filters(const gateway_link& link, const links::link_directory& directory,
-                             const filter_slice& wanted) {
-  filter_report out;
-  size_t room = filters_per_slice;
-  for (report_place at = wanted.from; at.number < wanted.accounts->size();
-       at = {at.number + 1, 0}) {
-    const std::string& account = (*wanted.accounts)[at.number];
-    directory.list_interest(link, account, at.within, room, [&](const links::listed_interest& one) {
-      ++at.within;
-      --room;
-      if (one.subject == ">" && one.queue.empty() && is_optimistic_in(link, account)) return;
-      observe::sub_snapshot sub;
-      sub.subject = one.subject;
-      sub.queue = one.queue;
-      sub.cid = static_cast<uint64_t>(link.id());
-      out.filters.emplace_back(at.number, std::move(sub));
-    });
-    if (room-- <= 1) {
-      out.next = at;
-      break;
-    }
+void add_interest(observe::gateway_snapshot& to, std::vector<links::interest_row> rows,
+                  const std::vector<std::string>& accounts) {
+  std::vector<observe::gateway_link_snapshot*> outbound;
+  for (observe::remote_gateway_snapshot& remote : to.remotes)
+    if (remote.outbound) outbound.push_back(&*remote.outbound);
+  for (observe::gateway_link_snapshot* const link : outbound)
+    for (const std::string& name : accounts)
+      link->accounts.emplace_back().name = name;
+  for (links::interest_row& row : rows) {
+    if (row.link < outbound.size()) add_outbound_account(*outbound[row.link], row);
+    else if (row.mode.is_announced)
+      to.inbound[row.link - outbound.size()].accounts.emplace_back().name = row.account;
   }
-  return out;
 }
 
 std::vector<observe::actor_snapshot> as_actors(const observe::gateway_snapshot& gateways) {

@@ -1,41 +1,44 @@
-// The gateways' snapshots for the monitoring pages. Called on the links' reactor.
+// The gateways as the monitoring pages show them. Pure.
 #pragma once
 
+#include <caf/allowed_unsafe_message_type.hpp>
+
+#include <map>
 #include <memory>
-#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "actors/gateway/gateway_link.hpp"
+#include "actors/gateway/gateway_protocol.hpp"
+#include "actors/links/link_set.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
-#include "actors/session/session_messages.hpp"
 
 namespace troupe::gateway {
 
-struct gateway_query {
-  bool with_accounts = false;
+/// A connection as its supervisor knows it.
+struct gateway_entry : links::supervised_link {
+  bool is_outbound = false;
+  peer_info_ptr remote; // from its introduction on
 };
-using gateway_report_ptr = std::shared_ptr<observe::gateway_snapshot>;
 
-/// Asks for a part of the filters that an outbound connection has brought.
-struct filter_slice {
-  link_id link{};
-  std::shared_ptr<const std::vector<std::string>> accounts;
-  report_place from{};
+struct gateway_query {};
+/// Without the interest in each account: the directories have that.
+struct gateway_report {
+  observe::gateway_snapshot gateways;
+  /// Of the outbound connections, then of the inbound ones, each in their order.
+  std::vector<links::link_number> numbers;
 };
-struct filter_report {
-  std::vector<std::pair<size_t, observe::sub_snapshot>> filters; // with the account's position
-  std::optional<report_place> next;
-};
-using filter_report_ptr = std::shared_ptr<filter_report>;
+using gateway_report_ptr = std::shared_ptr<gateway_report>;
 
-observe::gateway_snapshot report_gateways(const mesh_core& mesh, const gateway_links& links,
-                                          const links::link_directory& directory,
-                                          gateway_query query);
-filter_report report_filters(const gateway_link& link, const links::link_directory& directory,
-                             const filter_slice& wanted);
+gateway_report report_gateways(const mesh_core& mesh,
+                               const std::map<link_id, gateway_entry>& entries,
+                               const links::open_links& open);
+/// `rows` are those of `gateway_report::numbers`. `accounts`: the names of all, in their order.
+void add_interest(observe::gateway_snapshot& to, std::vector<links::interest_row> rows,
+                  const std::vector<std::string>& accounts);
 /// The rows of /actorz.
 std::vector<observe::actor_snapshot> as_actors(const observe::gateway_snapshot& gateways);
 
 } // namespace troupe::gateway
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::gateway_query)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::gateway_report_ptr)

@@ -119,9 +119,13 @@ bool mesh_core::has_inbound(const std::string& cluster) const {
 }
 
 bool mesh_core::accepts(const std::string& cluster) const {
-  return remotes_.contains(cluster)
-         || (!settings_.reject_unknown && cluster != settings_.self.gateway
-             && is_gossip_word(cluster));
+  return remotes_.contains(cluster) || may_join(settings_, cluster);
+}
+
+bool may_join(const mesh_settings& settings, const std::string& cluster) {
+  return cluster != settings.self.gateway
+         && (settings.clusters.contains(cluster)
+             || (!settings.reject_unknown && is_gossip_word(cluster)));
 }
 
 bool mesh_core::is_name_taken(const std::string& server_name) const {

@@ -64,6 +64,9 @@ struct remote_cluster {
 };
 
 /// Carries out the decisions of `mesh_core`. No call may come back into the core.
+/// Whether these settings let a server of that cluster connect.
+bool may_join(const mesh_settings& settings, const std::string& cluster);
+
 class mesh_port {
 public:
   /// Opens a connection; `on_closed` follows if that fails.

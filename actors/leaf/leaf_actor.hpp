@@ -1,12 +1,12 @@
-// A server's leaf connections: listens for them, owns them, and carries logins and reloads to
-// `leaf_registry` and `leaf_remotes`.
+// A server's leaf connections: listens for them, and carries logins and reloads to `leaf_registry`
+// and `leaf_remotes`.
 //
-// Pinned to the links' reactor. Ends after `stop`, once its connections are closed.
+// Pinned to reactor 0. Supervises the connections, each an actor of its own: the `down_msg` of one
+// drives the redial. Ends by `stop_links`, after the last of them.
 #pragma once
 
 #include <caf/typed_actor.hpp>
 
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,92 +19,102 @@
 
 namespace troupe::leaf {
 
-/// For what would hold up the reactor. Threads are made when they are needed.
-struct leaf_threads {
-  wait_pool dials{16, 65536}, handshakes{2, 16384}, logins{2, 4096};
-};
-
 struct leaf_parts {
   leaf_rules_ptr rules;
   int listener = -1; // a listening socket, taken over
   std::shared_ptr<node_context> node;
-  links::link_directory_ptr directory;
-  hub_handle hub;                  // of the same reactor
-  leaf_threads* threads = nullptr; // outlives the actor
+  links::link_environment_ptr links;
+  hub_handle hub; // of the same reactor
 };
 
-using leaf_handle = caf::typed_actor<
-    // Runs a function on the actor's reactor: other threads reach its methods only so.
-    caf::reacts_to<work_ptr>,
-    // For /actorz.
+/// A login has come a step further on another thread, or at a service.
+struct leaf_verdict {
+  link_id link{};
+  nanos until{};
+  std::shared_ptr<const auth_decision> decision;
+};
+/// Users or accounts may have changed.
+struct renew_leafs {};
+struct leaf_cluster {
+  std::string name;
+  std::vector<std::string> peer_urls; // where the other servers take leaf nodes
+};
+/// Answered with false if no connection has this id.
+struct kick_leaf {
+  link_id link{};
+};
+struct leaf_query {};
+/// Without the lists of subscriptions: the directories have those.
+struct leaf_report {
+  observe::leaf_snapshot leafs;
+  std::vector<links::link_number> numbers; // of its links
+};
+using leaf_report_ptr = std::shared_ptr<leaf_report>;
+
+using leaf_handle = leaf_events::extend<
+    // From the WebSocket port after its upgrade, and from other threads.
+    caf::reacts_to<links::open_socket_ptr>, caf::reacts_to<remote_dial_ptr>,
+    caf::reacts_to<leaf_verdict>,
+    // From the node and the cluster actor.
+    caf::reacts_to<leaf_rules_ptr>, caf::reacts_to<renew_leafs>, caf::reacts_to<leaf_cluster>,
+    caf::reacts_to<links::lame_duck_begins>, caf::reacts_to<links::stop_links>,
+    caf::replies_to<kick_leaf>::with<bool>,
+    // For the monitoring pages.
+    caf::replies_to<leaf_query>::with<leaf_report_ptr>,
     caf::replies_to<describe_query>::with<actor_report_ptr>>;
 
-job_poster poster_for(leaf_handle actor);
-
-class leaf_actor final : public pinned<leaf_handle::base>, private leaf_owner {
+class leaf_actor final : public pinned<leaf_handle::base> {
 public:
   leaf_actor(caf::actor_config& cfg, leaf_parts parts);
   const char* name() const override { return "leafnodes"; }
-
-  /// A connection from the listener, or from the WebSocket port after its upgrade.
-  void adopt(std::unique_ptr<transport> socket, peer_address from);
-  void apply(leaf_rules_ptr rules);
-  /// Users or accounts may have changed: looks at each connection, a few in a turn.
-  void renew_members() { renew_below_ = UINT64_MAX; }
-  void on_cluster_change(const std::string& cluster, std::vector<std::string> peer_urls);
-  /// No connection is accepted or dialed any more; those that are open stay.
-  void stop_connecting();
-  void stop();
-  /// False: no connection has this id.
-  bool kick(uint64_t id);
-
-  observe::leaf_snapshot report() const;
-  /// Adds the next slice of the link's subscriptions. False: there are no more.
-  bool list_subscriptions(observe::leaf_link_snapshot& row);
 
 protected:
   behavior_type make_behavior() override;
   void on_exit() override;
 
 private:
-  // leaf_owner
-  const leaf_info& self_info() const override { return info_; }
-  void run_step(leaf_link& link, handshake_step step) override;
-  void on_peer_judged(const peer_verdict& verdict) override;
-  void on_login(leaf_link& link, const leaf_connect& who) override;
-  void on_welcome(leaf_link& link) override;
-  void on_news(leaf_link& link, const leaf_info& info) override { remotes_.on_news(link, info); }
-  void on_end(leaf_link& link, closed_reason why) override;
-
-  job_poster poster();
-  leaf_link* link_of(uint64_t id);
-  leaf_link& add_link(std::unique_ptr<transport> socket, leaf_origin origin,
-                      const leaf_settings& settings);
-  void start_dialed(leaf_remotes::remote& to, std::unique_ptr<transport> socket,
-                    leaf_origin origin);
-  void pursue_login(leaf_link& link, const auth_decision& decision);
-  void on_verdict(uint64_t id, const auth_decision& decision);
+  void apply(leaf_rules_ptr rules);
   void update_info();
   void renew_some();
-  actor_report_ptr describe();
+  leaf_member& add_link(links::open_socket socket, std::unique_ptr<leaf_dial> dial,
+                        const std::string& account);
+  void on_accepted(links::open_socket socket);
+  void on_dialed(remote_dial& dial);
+  void on_welcomed(const leaf_welcomed& welcome);
+  void on_login(const leaf_login& login);
+  void pursue_login(leaf_member& link, const auth_decision& decision, nanos until);
+  void on_verdict(const leaf_verdict& verdict);
+  bool kick(link_id id);
+  void on_down(const caf::down_msg& down);
+  leaf_report report_of(const links::open_links& open) const;
+  caf::result<leaf_report_ptr> report();
+  caf::result<actor_report_ptr> describe();
+  /// No connection is accepted or dialed any more; those that are open stay.
+  void stop_connecting();
+  void stop();
   void arm();
   void on_timer(nanos now);
 
   leaf_parts parts_;
   links::link_listener listener_;
+  leaf_info_ptr info_ = std::make_shared<leaf_info>();
+  leaf_links links_;
   leaf_registry registry_;
   leaf_remotes remotes_;
-  std::map<uint64_t, std::unique_ptr<leaf_link>> links_;
-  std::vector<std::unique_ptr<leaf_link>> over_; // until nobody can call them any more
-  leaf_info info_;
-  std::string cluster_;
-  std::vector<std::string> peer_urls_;
+  leaf_cluster cluster_;
   timer timer_;
-  uint64_t renew_below_ = 0;               // connections with lower ids are yet to be renewed
-  nanos retry_listener_at_ = nanos::max(); // never: nothing is accepted
-  nanos sweep_at_ = nanos::max();
-  bool stopping_ = false;
-  nanos started_;
+  link_id renew_below_{};                  // connections with lower ids are yet to be renewed
+  nanos retry_listener_at_ = nanos::max(); // never: there is no listener
+  bool accepts_ = false, stopping_ = false;
+  nanos started_{};
 };
 
 } // namespace troupe::leaf
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_verdict)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_rules_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::renew_leafs)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_cluster)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::kick_leaf)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_query)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_report_ptr)

@@ -27,7 +27,26 @@ std::optional<subject_permission> for_info(const std::optional<config::subject_p
   return lists ? std::optional(subject_permission{lists->allow, lists->deny}) : std::nullopt;
 }
 
+/// nullptr: none.
+const char* flaw_of_cluster(const std::string& name) {
+  if (std::ranges::any_of(name, [](unsigned char c) { return c <= ' '; }))
+    return "cluster name cannot contain spaces";
+  if (name == no_leaf_origin) return "cluster name is reserved";
+  return name.size() > longest_cluster_name ? "cluster name is too long" : nullptr;
+}
+
 } // namespace
+
+std::optional<leaf_refusal> fault_of(const leaf_peer& peer, std::string_view own_cluster,
+                                     const std::string& min_version) {
+  if (const char* const flaw = flaw_of_cluster(peer.cluster))
+    return leaf_refusal{closed_reason::protocol_violation, flaw};
+  if (!peer.cluster.empty() && peer.cluster == own_cluster)
+    return leaf_refusal{closed_reason::cluster_names_identical, std::string(same_cluster_text)};
+  if (version_at_least(peer.version, min_version)) return std::nullopt;
+  return leaf_refusal{closed_reason::minimum_version_required,
+                      std::string(min_version_text) + ' ' + go_quote(min_version)};
+}
 
 leaf_core::leaf_core(leaf_port& port, leaf_settings settings, bool dialed)
     : port_(port), settings_(std::move(settings)),
@@ -90,7 +109,7 @@ void leaf_core::handle(const peer_op& op, nanos now) {
     if (op.kind == peer_op_kind::connect) return on_connect(op.argument);
     return end(closed_reason::authentication_failure, err_text::authorization_violation);
   }
-  if (op.kind == peer_op_kind::ping) return port_.send(pong_line);
+  if (op.kind == peer_op_kind::ping) return port_.answer_ping();
   if (op.kind == peer_op_kind::err) return on_error(op.argument);
   if (op.kind == peer_op_kind::ok) return;
   if (op.kind == peer_op_kind::pong && is_open()) {
@@ -142,24 +161,9 @@ void leaf_core::on_connect(std::string_view json) {
   port_.authorize(*who);
 }
 
-bool leaf_core::check_cluster_name() {
-  const std::string& name = peer_.cluster;
-  if (std::ranges::any_of(name, [](unsigned char c) { return c <= ' '; }))
-    refuse(closed_reason::protocol_violation, "cluster name cannot contain spaces");
-  else if (name == no_leaf_origin)
-    refuse(closed_reason::protocol_violation, "cluster name is reserved");
-  else if (name.size() > longest_cluster_name)
-    refuse(closed_reason::protocol_violation, "cluster name is too long");
-  return state_ != state::closed;
-}
-
 bool leaf_core::check_peer() {
-  if (!check_cluster_name()) return false;
-  if (!peer_.cluster.empty() && peer_.cluster == port_.own_info().cluster)
-    refuse(closed_reason::cluster_names_identical, same_cluster_text);
-  else if (!version_at_least(peer_.version, settings_.min_version))
-    refuse(closed_reason::minimum_version_required,
-           std::string(min_version_text) + ' ' + go_quote(settings_.min_version));
+  if (const auto fault = fault_of(peer_, port_.own_info().cluster, settings_.min_version))
+    refuse(fault->reason, fault->text);
   return state_ != state::closed;
 }
 
@@ -197,7 +201,8 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
            .is_troupe = info.go.starts_with(troupe_runtime),
            .is_hub = !settings_.hub,
            .isolated = settings_.isolate};
-  if (!check_cluster_name()) return;
+  if (const char* const flaw = flaw_of_cluster(peer_.cluster))
+    return refuse(closed_reason::protocol_violation, flaw);
   leaf_connect login;
   login.version = self.version;
   login.server_id = self.server_id;
@@ -223,7 +228,7 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
 
 void leaf_core::on_welcome(const leaf_info& info) {
   peer_.account = info.remote_account;
-  permissions_.restrict_self(info.import_subjects, info.export_subjects);
+  permissions_->restrict_self(info.import_subjects, info.export_subjects);
   state_ = state::waiting;
   port_.welcomed();
 }
@@ -233,21 +238,21 @@ void leaf_core::admit(const leaf_admission& terms, nanos jitter, nanos now) {
   state_ = state::open;
   account_ = terms.account;
   heartbeat_.begin(jitter, now);
-  permissions_.set_border(terms.border);
+  permissions_->set_border(terms.border);
   if (dialed_) {
     const account_names names{.account = account_, .remote = peer_.account};
-    permissions_.deny_inbound(settings_.deny_imports, names);
-    return permissions_.deny_outbound(settings_.deny_exports, names);
+    permissions_->deny_inbound(settings_.deny_imports, names);
+    return permissions_->deny_outbound(settings_.deny_exports, names);
   }
-  permissions_.deny_outbound(std::exchange(denied_by_peer_, {}),
-                             {.account = peer_.account, .remote = account_});
+  permissions_->deny_outbound(std::exchange(denied_by_peer_, {}),
+                              {.account = peer_.account, .remote = account_});
   leaf_info welcome = port_.own_info();
   welcome.nonce.clear();
   welcome.connect_info = true;
   welcome.remote_account = account_;
   welcome.account_is_system = terms.is_system;
   if (terms.user) {
-    permissions_.restrict_peer(*terms.user);
+    permissions_->restrict_peer(*terms.user);
     welcome.import_subjects = for_info(terms.user->subscribe);
     welcome.export_subjects = for_info(terms.user->publish);
   }
@@ -304,13 +309,13 @@ void leaf_core::on_interest(const peer_op& change) {
   if (!is_valid_subject(change.subject)) return port_.send(err_line("Invalid Subscription"));
   const passage verdict = change.kind == peer_op_kind::unsubscribe
                               ? passage::allowed
-                              : permissions_.judge_interest(change.subject);
+                              : permissions_->judge_interest(change.subject);
   if (verdict == passage::allowed && !port_.change_interest(change)) end_loop(account_);
   else if (verdict == passage::violation) violated("Subscription", change.subject);
 }
 
 void leaf_core::on_message(const peer_op& message, nanos now) {
-  const passage verdict = permissions_.judge_message(message.subject, now);
+  const passage verdict = permissions_->judge_message(message.subject, now);
   if (verdict == passage::allowed || (peer_.is_troupe && message.subject == pace_subject))
     port_.deliver(message);
   else if (verdict == passage::violation) violated("Publish", message.subject);

@@ -20,6 +20,7 @@
 
 #include "actors/leaf/leaf_permissions.hpp"
 #include "actors/links/heartbeat_core.hpp"
+#include "protocol/client/encoder.hpp"
 #include "protocol/client/error_text.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/peer/compression.hpp"
@@ -53,6 +54,15 @@ struct leaf_peer {
   bool isolated = false; // it hears nothing of other leaf nodes
 };
 
+struct leaf_refusal {
+  closed_reason reason;
+  std::string text;
+};
+/// Whether a peer's CONNECT fits this server. Asked once the login is right, so that strangers
+/// learn nothing.
+std::optional<leaf_refusal> fault_of(const leaf_peer& peer, std::string_view own_cluster,
+                                     const std::string& min_version);
+
 /// The terms on which a connection joins an account.
 struct leaf_admission {
   std::string account;
@@ -70,6 +80,8 @@ struct leaf_bounds {
 class leaf_port {
 public:
   virtual void send(std::string_view bytes) = 0;
+  /// The PONG may wait until the operations before the PING have taken effect.
+  virtual void answer_ping() { send(pong_line); }
   /// Ends the connection once what is queued has been flushed.
   virtual void close(closed_reason reason) = 0;
   /// As `route_port::compress`.
@@ -102,8 +114,7 @@ public:
   void forgo_compression();
   /// The two sides can speak. `round_trip`: a first estimate.
   void begin(nanos round_trip, nanos now);
-  /// Whether the peer's CONNECT fits this server; ends the connection if not. Called once the login
-  /// is right, so that strangers learn nothing.
+  /// Ends the connection if the peer has a `fault_of`.
   bool check_peer();
   /// `jitter` delays the first PING.
   void admit(const leaf_admission& terms, nanos jitter, nanos now);
@@ -127,8 +138,12 @@ public:
   void on_deadline(nanos now);
 
   const leaf_peer& peer() const { return peer_; }
-  leaf_permissions& permissions() { return permissions_; }
-  const leaf_permissions& permissions() const { return permissions_; }
+  /// Empty before the admission.
+  const std::string& account() const { return account_; }
+  leaf_permissions& permissions() { return *permissions_; }
+  const leaf_permissions& permissions() const { return *permissions_; }
+  /// For another thread, after the admission.
+  std::shared_ptr<const leaf_permissions> shared_permissions() const { return permissions_; }
   nanos round_trip() const { return heartbeat_.round_trip(); }
   compression_mode compression() const { return compression_; }
   /// After the end: how much longer than usual the next dial has to wait.
@@ -154,14 +169,13 @@ private:
   void on_interest(const peer_op& change);
   void on_message(const peer_op& message, nanos now);
   void violated(std::string_view action, std::string_view subject);
-  bool check_cluster_name();
   bool negotiate(std::string_view theirs);
   void adapt_compression();
 
   leaf_port& port_;
   leaf_settings settings_;
   links::heartbeat_core heartbeat_;
-  leaf_permissions permissions_;
+  std::shared_ptr<leaf_permissions> permissions_ = std::make_shared<leaf_permissions>();
   leaf_peer peer_;
   leaf_bounds bounds_;
   std::string account_;

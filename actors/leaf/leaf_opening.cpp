@@ -31,12 +31,6 @@ io_result leaf_opening::handshake() {
   return {};
 }
 
-handshake_step leaf_opening::take_step() {
-  handshake_step step = top_->take_step();
-  verifier_ = step.waits_for;
-  return step;
-}
-
 uint32_t leaf_opening::wants() const {
   return top_->wants() | (writing_ ? uint32_t{EPOLLOUT} : 0U);
 }

@@ -31,11 +31,9 @@ public:
   bool stop_waiting_for_tls() { return std::exchange(waits_for_tls_, false); }
   /// The step under way, for the log.
   const char* doing() const { return doing_; }
-  /// `handshake_step::waits_for` of the step that was taken last.
-  const std::shared_ptr<peer_verifier>& step_waits_for() const { return verifier_; }
 
   io_result handshake() override;
-  handshake_step take_step() override;
+  handshake_step take_step() override { return top_->take_step(); }
   peer_verdict_ptr take_peer_verdict() override { return std::exchange(verdict_, nullptr); }
   std::string failure() const override { return failure_.empty() ? top_->failure() : failure_; }
   uint32_t wants() const override;
@@ -64,7 +62,6 @@ private:
   std::list<std::function<io_result()>> steps_; // the last one may add more
   std::string failure_;
   peer_verdict_ptr verdict_;
-  std::shared_ptr<peer_verifier> verifier_;
   const char* doing_ = "Error sending INFO";
   bool waits_for_tls_ = false, writing_ = false;
 };

@@ -79,6 +79,8 @@ public:
     if (responses_ && !reply.empty()) responses_->on_delivered(reply, now);
   }
 
+  bool allows_responses() const { return responses_ != nullptr; }
+
   passage judge_interest(std::string_view filter) const;
   /// Uses up a response if the message is allowed as one.
   passage judge_message(std::string_view subject, nanos now);

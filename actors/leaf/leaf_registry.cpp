@@ -17,39 +17,40 @@ bool exceeds_limit(const routing::account& account, int64_t more) {
   return most >= 0 && account.leafs() + account.leafs_elsewhere() + more > most;
 }
 
-void refuse_as_surplus(leaf_link& link) {
-  link.core().refuse(closed_reason::max_account_connections_exceeded,
-                     err_text::max_account_connections);
-}
-
 /// Seconds of the wall clock as a time of the reactor; never for 0.
 nanos steady_time_of(int64_t wall_s) {
   constexpr int64_t century_s = int64_t{100} * 365 * 24 * 3600;
   if (wall_s == 0) return nanos::max();
-  return steady_now()
+  return reactor::current()->now()
          + std::chrono::seconds(
              std::clamp<int64_t>(wall_s - observe::wall_seconds(), 0, century_s));
 }
 
 } // namespace
 
-void leaf_registry::conclude_login(leaf_link& link, const auth_decision& verdict) {
+void leaf_registry::refuse(leaf_member& link, closed_reason why, std::string_view text) {
+  if (!link.is_closing) link.complain(std::string(text));
+  end(link, why, text);
+}
+
+void leaf_registry::conclude_login(leaf_member& link, const auth_decision& verdict) {
   if (verdict.what == auth_decision::outcome::accepted) {
-    link.membership.user = verdict.user;
-    if (link.core().check_peer()) join(link, account_of(*rules_, *verdict.user));
-    return;
+    link.user = verdict.user;
+    if (const auto fault = fault_of(*link.peer, self_->cluster, rules_->settings.min_version))
+      return refuse(link, fault->reason, fault->text);
+    return join(link, account_of(*rules_, *verdict.user));
   }
   node_.counters[reactor::current()->index()]->auth_errors.add(1);
-  const std::string& user = link.membership.shown_user;
-  link.log_error("authentication error" + (user.empty() ? "" : " - User " + go_quote(user)));
-  if (names_post_quantum_refusal(verdict.why)) link.log_error("Login refused: " + verdict.why);
+  const std::string& user = link.shown_user;
+  link.complain("authentication error" + (user.empty() ? "" : " - User " + go_quote(user)));
+  if (names_post_quantum_refusal(verdict.why)) link.complain("Login refused: " + verdict.why);
   else log::debug("{} - Login refused: {}", link.label(), verdict.why);
   observe::incident event;
   event.category = to_text(verdict.reason);
   event.reason = verdict.why;
   event.user = user;
-  event.client_name = link.core().peer().name;
-  event.ip = link.host();
+  event.client_name = link.peer->name;
+  event.ip = link.address.ip;
   observe::record_incident(std::move(event));
   const bool has_hearer = !verdict.heard_by.empty();
   const routing::account_ptr hearer =
@@ -57,47 +58,53 @@ void leaf_registry::conclude_login(leaf_link& link, const auth_decision& verdict
   if (node_.events && hearer)
     node_.events->refused(as_connection(link), verdict.reason, *hearer,
                           has_hearer ? verdict.why : to_text(verdict.reason));
-  link.core().end(verdict.reason, err_text::authorization_violation);
+  end(link, verdict.reason, err_text::authorization_violation);
 }
 
-void leaf_registry::settle_conflicts(leaf_link& link, const std::string& account_name) {
+void leaf_registry::settle_conflicts(leaf_member& link, const std::string& account_name) {
   const auto account = members_.find(account_name);
   if (account == members_.end()) return;
-  const leaf_peer& peer = link.core().peer();
+  const leaf_peer& peer = *link.peer;
   for (const auto& [id, other] : account->second) {
-    const leaf_peer& known = other->core().peer();
+    const leaf_peer& known = *other->peer;
     if (other->is_dialed() || known.cluster != peer.cluster) continue;
     if (link.is_dialed()) {
-      if (!peer.cluster.empty() && !known.is_hub) return link.core().end_loop(account_name);
+      if (peer.cluster.empty() || known.is_hub) continue;
+      link.is_closing = true;
+      return leaf_links::tell(link, leaf_loop_found{account_name});
     } else if (!peer.name.empty() && !peer.account.empty() && known.name == peer.name
                && known.account == peer.account) {
       constexpr closed_reason why = closed_reason::duplicate_remote_leafnode;
-      other->core().refuse(why, to_text(why));
+      refuse(*other, why, to_text(why));
       log::warn("{} - Replacing connection from same server", link.label());
       return leave(*other);
     }
   }
 }
 
-void leaf_registry::join(leaf_link& link, const std::string& account_name) {
+void leaf_registry::join(leaf_member& link, const std::string& account_name) {
   const routing::account_ptr account = node_.accounts->find(account_name);
   if (!account) {
-    link.log_error("Unable to lookup account " + account_name);
-    return link.core().end(closed_reason::missing_account, err_text::account_registration);
+    link.complain("Unable to lookup account " + account_name);
+    return end(link, closed_reason::missing_account, err_text::account_registration);
   }
-  if (node_.lame_duck) return link.core().end(closed_reason::server_shutdown, {});
+  if (node_.lame_duck) return end(link, closed_reason::server_shutdown, {});
   settle_conflicts(link, account_name);
-  if (exceeds_limit(*account, 1)) refuse_as_surplus(link);
-  if (!link.core().is_waiting()) return;
-  link.membership.account = account;
-  members_[account_name][link.id()] = &link;
+  if (exceeds_limit(*account, 1))
+    refuse(link, closed_reason::max_account_connections_exceeded,
+           err_text::max_account_connections);
+  if (link.is_closing) return;
+  link.account = account;
+  members_[account_name][link.id] = &link;
   ++size_;
   account->add_leafs(1);
   apply_bounds(link);
-  const std::string& domain = link.core().peer().domain;
-  const user_rules_ptr& user = link.membership.user;
-  link.admit({account_name, account->is_system(), user ? listed_permissions(*user) : std::nullopt,
-              border_of(*rules_, account_name, domain)});
+  const std::string& domain = link.peer->domain;
+  const user_rules_ptr& user = link.user;
+  link.border = border_of(*rules_, account_name, domain);
+  leaf_links::tell(link, std::make_shared<const leaf_admission>(leaf_admission{
+                             account_name, account->is_system(),
+                             user ? listed_permissions(*user) : std::nullopt, link.border}));
   if (domain != rules_->self.domain)
     log::info("{} - JetStream using domains: local {}, remote {}", link.label(),
               go_quote(rules_->self.domain), go_quote(domain));
@@ -108,67 +115,69 @@ void leaf_registry::join(leaf_link& link, const std::string& account_name) {
   node_.events->account_changed(*account);
 }
 
-void leaf_registry::apply_bounds(leaf_link& link) {
+void leaf_registry::apply_bounds(leaf_member& link) {
   const config::server_options& server = *rules_->server;
-  const config::account_limits account = link.membership.account->rules()->limits;
+  const config::account_limits account = link.account->rules()->limits;
   const user_rules nobody;
-  const user_rules& user = link.membership.user ? *link.membership.user : nobody;
-  link.membership.max_subscriptions =
+  const user_rules& user = link.user ? *link.user : nobody;
+  leaf_limits limits;
+  limits.max_subscriptions =
       narrower_limit(server.max_subscriptions > 0 ? server.max_subscriptions : no_limit,
                      narrower_limit(account.max_subscriptions, user.max_subscriptions));
-  link.bound(
-      {narrower_limit(server.max_payload, narrower_limit(account.max_payload, user.max_payload)),
-       steady_time_of(user.expires_at_s), steady_time_of(user.account_expires_at_s)});
+  limits.bounds = {
+      narrower_limit(server.max_payload, narrower_limit(account.max_payload, user.max_payload)),
+      steady_time_of(user.expires_at_s), steady_time_of(user.account_expires_at_s)};
+  leaf_links::tell(link, limits);
 }
 
-void leaf_registry::renew_user(leaf_link& link) {
-  leaf_membership& member = link.membership;
-  const authenticator& auth = authenticator_of(*rules_, link.is_websocket());
-  user_rules_ptr now = auth.renewed(*member.user);
+void leaf_registry::renew_user(leaf_member& link) {
+  const authenticator& auth = authenticator_of(*rules_, link.is_websocket);
+  user_rules_ptr now = auth.renewed(*link.user);
   if (!now) {
-    const session_ending how = auth.ending_of(*member.user);
-    return link.core().end(how.reason, how.err);
+    const session_ending how = auth.ending_of(*link.user);
+    return end(link, how.reason, how.err);
   }
-  if (const auto fault = proxy_fault(*rules_, member.proxy_key, now->proxy_required))
-    return link.core().end(*fault, err_text::authorization_violation);
-  if (account_of(*rules_, *now) != member.account->name()
-      || listed_permissions(*now) != listed_permissions(*member.user))
-    return link.core().end(closed_reason::client_closed, {});
-  member.user = std::move(now);
+  if (const auto fault = proxy_fault(*rules_, link.proxy_key, now->proxy_required))
+    return end(link, *fault, err_text::authorization_violation);
+  if (account_of(*rules_, *now) != link.account->name()
+      || listed_permissions(*now) != listed_permissions(*link.user))
+    return end(link, closed_reason::client_closed, {});
+  link.user = std::move(now);
 }
 
-void leaf_registry::renew(leaf_link& link) {
-  leaf_core& core = link.core();
-  if (!core.is_open()) return;
-  const routing::account_ptr& account = link.membership.account;
-  if (link.membership.user) renew_user(link);
+void leaf_registry::renew(leaf_member& link) {
+  if (!link.is_open()) return;
+  const routing::account_ptr& account = link.account;
+  if (link.user) renew_user(link);
   if (node_.accounts->find(account->name()) != account
       || !rules_->client_auth->has_account(account->name()))
-    core.end(closed_reason::missing_account, {});
-  if (border_of(*rules_, account->name(), core.peer().domain) != core.permissions().border())
-    core.end(closed_reason::client_closed, {});
-  if (exceeds_limit(*account, 0)) refuse_as_surplus(link);
-  if (core.is_open()) apply_bounds(link);
+    end(link, closed_reason::missing_account, {});
+  if (border_of(*rules_, account->name(), link.peer->domain) != link.border)
+    end(link, closed_reason::client_closed, {});
+  if (exceeds_limit(*account, 0))
+    refuse(link, closed_reason::max_account_connections_exceeded,
+           err_text::max_account_connections);
+  if (link.is_open()) apply_bounds(link);
   else leave(link);
 }
 
-void leaf_registry::leave(leaf_link& link) {
-  const auto account = members_.find(link.membership.account->name());
-  if (account == members_.end() || account->second.erase(link.id()) == 0) return;
+void leaf_registry::leave(leaf_member& link) {
+  const auto account = members_.find(link.account->name());
+  if (account == members_.end() || account->second.erase(link.id) == 0) return;
   if (account->second.empty()) members_.erase(account);
   --size_;
-  link.membership.account->add_leafs(-1);
+  link.account->add_leafs(-1);
 }
 
-void leaf_registry::on_end(leaf_link& link, closed_reason why) {
-  if (!link.membership.account) return;
+void leaf_registry::on_end(leaf_member& link, closed_reason why) {
+  if (!link.account) return;
   leave(link);
   if (!node_.events || why == closed_reason::server_shutdown) return;
   observe::connection_snapshot last = as_connection(link);
   last.stop = observe::wall_now();
   last.reason = to_text(why);
   node_.events->disconnected(last);
-  node_.events->account_changed(*link.membership.account);
+  node_.events->account_changed(*link.account);
 }
 
 } // namespace troupe::leaf

@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "actors/links/route_dialer.hpp"
 #include "actors/observe/logger.hpp"
 
 namespace troupe::leaf {
@@ -17,32 +16,22 @@ auto transport_terms(const remote_rules& remote) {
                   o.ignore_discovered_servers);
 }
 
+/// Reads the credentials, and waits for the connection.
+result<void> connect_remote(links::link_workers& workers, const remote_rules& rules,
+                            remote_dial& dial) {
+  auto login = read_remote_login(rules.options, dial.url);
+  if (!login) return login.error();
+  dial.login = std::move(*login);
+  auto opened = rules.proxy ? workers.connect(rules.proxy->address, rules.options.proxy.timeout)
+                            : workers.connect(dial.url.address, rules.options.dial_timeout);
+  if (!opened)
+    return error{opened.error().code,
+                 (rules.proxy ? "failed to connect to proxy: " : "") + opened.error().context};
+  dial.opened = std::move(*opened);
+  return {};
+}
+
 } // namespace
-
-/// Passes from thread to thread; one has it at a time.
-struct leaf_remotes::dial_job {
-  uint64_t ticket = 0;
-  remote_rules rules;
-  leaf_url url;
-  leaf_origin origin;
-  std::unique_ptr<transport> socket;
-  std::string failure;
-
-  result<void> connect() {
-    auto login = read_remote_login(rules.options, url);
-    if (!login) return login.error();
-    origin.login = std::move(*login);
-    const result<int> fd =
-        rules.proxy ? links::connect_route(rules.proxy->address, rules.options.proxy.timeout)
-                    : links::connect_route(url.address, rules.options.dial_timeout);
-    if (!fd)
-      return error{fd.error().code,
-                   (rules.proxy ? "failed to connect to proxy: " : "") + fd.error().context};
-    socket = make_tcp_transport(*fd);
-    origin.address = peer_address_of(*fd);
-    return {};
-  }
-};
 
 void leaf_remotes::configure(leaf_rules_ptr rules) {
   const leaf_rules_ptr rules_before = std::exchange(rules_, std::move(rules));
@@ -51,61 +40,62 @@ void leaf_remotes::configure(leaf_rules_ptr rules) {
     const std::string identity = config::identity_of(wanted.options);
     const auto known = gone.find(identity);
     if (known == gone.end() || transport_terms(*known->second.rules) != transport_terms(wanted)) {
-      remotes_.emplace(
-          identity,
-          remote{&wanted, {wanted.urls, !wanted.options.no_randomize, std::random_device{}()}});
+      remotes_.emplace(identity,
+                       remote{&wanted,
+                              {wanted.urls, !wanted.options.no_randomize,
+                               static_cast<uint32_t>(env_->workers().random_below(UINT32_MAX))}});
       continue;
     }
     remote& kept = remotes_.insert(gone.extract(known)).position->second;
     kept.rules = &wanted;
-    if (kept.link != nullptr) kept.link->renew(*rules_, wanted.settings, wanted.tls);
+    links_.tell(kept.link, leaf_renewal{rules_, &wanted});
   }
   for (const auto& [identity, old] : gone)
-    if (old.link != nullptr) old.link->core().end(closed_reason::client_closed, {});
+    if (leaf_member* const link = links_.find(old.link))
+      link->close(*env_, closed_reason::client_closed, {});
 }
 
 nanos leaf_remotes::deadline() const {
   nanos next = nanos::max();
   for (const auto& [identity, one] : remotes_)
     next = std::min(next, one.dials.deadline());
-  return post_ ? next : nanos::max();
+  return is_stopped_ ? nanos::max() : next;
 }
 
-void leaf_remotes::on_deadline(nanos now) {
+void leaf_remotes::on_deadline(const caf::actor& supervisor, nanos now) {
   for (auto& [identity, one] : remotes_)
-    if (post_ && one.dials.deadline() <= now) dial(identity, one);
+    if (!is_stopped_ && one.dials.deadline() <= now) dial(supervisor, identity, one);
 }
 
-void leaf_remotes::dial(const std::string& identity, remote& to) {
-  const auto job = std::make_shared<dial_job>();
+void leaf_remotes::dial(const caf::actor& supervisor, const std::string& identity, remote& to) {
+  const auto job = std::make_shared<remote_dial>();
+  job->remote = identity;
   job->ticket = to.ticket = ++tickets_;
-  job->rules = *to.rules;
   job->url = to.dials.begin_dial();
-  job->origin.remote = identity;
-  job->origin.local_account = to.rules->options.account;
   log::debug("Trying to connect as leafnode to remote server on {}", go_quote(job->url.address));
-  const auto finish = [this, job, post = post_](std::string failure) {
+  const auto finish = [job, supervisor](std::string failure) {
     job->failure = std::move(failure);
-    post([this, job] { on_dialed(*job); });
+    caf::anon_send(supervisor, job);
   };
-  const auto connect = [job, finish] {
-    const result<void> done = job->connect();
+  links::link_workers* const workers = &env_->workers();
+  const auto connect = [job, finish, workers, rules = *to.rules] {
+    const result<void> done = connect_remote(*workers, rules, *job);
     finish(done ? "" : done.error().context);
   };
+  const std::string& account = to.rules->options.account;
   rules_->client_auth->load_account(
-      to.rules->options.account,
-      [job, finish, connect, threads = &threads_](const std::string& why) {
-        if (!why.empty())
-          finish("Unable to lookup account " + job->origin.local_account + ": " + why);
-        else if (!threads->run(connect)) finish("no thread is free for it");
+      account, [finish, connect, workers, account](const std::string& why) {
+        if (!why.empty()) finish("Unable to lookup account " + account + ": " + why);
+        else if (!workers->run(links::link_workers::work::dial, connect))
+          finish("no thread is free for it");
       });
 }
 
-void leaf_remotes::on_dialed(dial_job& job) {
-  const auto it = remotes_.find(job.origin.remote);
-  if (!post_ || it == remotes_.end() || it->second.ticket != job.ticket) return;
+leaf_remotes::remote* leaf_remotes::on_dialed(const remote_dial& job, nanos now) {
+  const auto it = remotes_.find(job.remote);
+  if (is_stopped_ || it == remotes_.end() || it->second.ticket != job.ticket) return nullptr;
   remote& to = it->second;
-  if (job.socket) return start_(to, std::move(job.socket), std::move(job.origin));
+  if (job.opened.socket) return &to;
   const int64_t attempt = to.dials.attempts();
   const int64_t every = to.dials.losses() > 0 ? rules_->server->reconnect_error_reports
                                               : rules_->server->connect_error_reports;
@@ -115,42 +105,43 @@ void leaf_remotes::on_dialed(dial_job& job) {
   if (attempt == 1 || attempt % std::max<int64_t>(every, 1) == 0) log::error("{}", text);
   else log::debug("{}", text);
   to.last_error = job.failure;
-  to.dials.on_ended(rules_->options.reconnect, {}, steady_now());
+  to.dials.on_ended(rules_->options.reconnect, {}, now);
+  return nullptr;
 }
 
-leaf_remotes::remote* leaf_remotes::remote_of(const leaf_link& link) {
-  const auto it = remotes_.find(link.origin().remote);
-  return it != remotes_.end() && it->second.link == &link ? &it->second : nullptr;
+leaf_remotes::remote* leaf_remotes::remote_of(const leaf_member& link) {
+  const auto it = remotes_.find(link.remote);
+  return it != remotes_.end() && it->second.link == link.id ? &it->second : nullptr;
 }
 
-void leaf_remotes::on_news(const leaf_link& link, const leaf_info& info) {
+void leaf_remotes::on_urls(const leaf_member& link, const std::vector<std::string>& urls) {
   if (remote* const to = remote_of(link);
       to != nullptr && !to->rules->options.ignore_discovered_servers)
-    to->dials.discover(link.is_websocket() ? info.ws_connect_urls : info.leafnode_urls);
+    to->dials.discover(urls);
 }
 
-void leaf_remotes::on_admitted(const leaf_link& link) {
+void leaf_remotes::on_admitted(const leaf_member& link) {
   remote* const to = remote_of(link);
   if (to == nullptr) return;
   to->dials.on_admitted();
-  to->server_name = link.core().peer().name;
+  to->server_name = link.peer->name;
 }
 
-void leaf_remotes::on_end(const leaf_link& link, closed_reason why) {
+void leaf_remotes::on_end(const leaf_member& link, closed_reason why, nanos now) {
   remote* const to = remote_of(link);
   if (to == nullptr) return;
-  to->link = nullptr;
-  to->last_error = link.last_error().empty() ? to_text(why) : link.last_error();
-  to->dials.on_ended(rules_->options.reconnect, link.core().penalty(), steady_now());
+  to->link = {};
+  to->last_error = link.last->last_error.empty() ? to_text(why) : link.last->last_error;
+  to->dials.on_ended(rules_->options.reconnect, link.last->penalty, now);
 }
 
 void leaf_remotes::complete(observe::leaf_snapshot& report) const {
   for (const auto& [identity, one] : remotes_) {
-    const bool is_up = one.link != nullptr && one.link->core().is_open();
-    observe::leaf_link_snapshot& row =
-        is_up ? *std::ranges::lower_bound(report.links, one.link->id(), {},
-                                          &observe::route_snapshot::rid)
-              : report.missing.emplace_back();
+    const auto rid = static_cast<uint64_t>(one.link);
+    const auto link =
+        std::ranges::lower_bound(report.links, rid, {}, &observe::route_snapshot::rid);
+    const bool is_up = link != report.links.end() && link->rid == rid;
+    observe::leaf_link_snapshot& row = is_up ? *link : report.missing.emplace_back();
     row.dialed = row.configured = true;
     row.spoke = !one.rules->options.hub;
     row.remote_index = one.rules->index;

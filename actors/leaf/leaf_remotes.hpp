@@ -1,22 +1,30 @@
 // The remotes of a server: dials each one when its `remote_core` says so, and follows reloads.
 //
-// On the links' reactor. Accounts, credentials files, names and connects are waited for elsewhere.
+// On the supervisor's reactor. Accounts, credentials files, names and connects are waited for
+// elsewhere.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
-#include "actors/leaf/leaf_link.hpp"
+#include "actors/leaf/leaf_member.hpp"
 #include "actors/leaf/remote_core.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
 
 namespace troupe::leaf {
 
-/// Has a function called on the links' reactor, unless the leaf actor has ended. Any thread.
-using job_poster = std::function<void(std::function<void()>)>;
+/// One dial of a remote. Passes from thread to thread, and ends as a message to the supervisor.
+struct remote_dial {
+  std::string remote; // its `config::identity_of`
+  uint64_t ticket = 0;
+  leaf_url url;
+  remote_login login;
+  links::open_socket opened; // without a socket after a failure
+  std::string failure;
+};
+using remote_dial_ptr = std::shared_ptr<remote_dial>;
 
 class leaf_remotes {
 public:
@@ -24,41 +32,42 @@ public:
     const remote_rules* rules = nullptr; // within the rules in force
     remote_core dials;
     uint64_t ticket = 0; // of the dial under way
-    leaf_link* link = nullptr;
+    link_id link{};      // 0: none
     std::string last_error = {}, server_name = {};
   };
-  /// Makes a link of the socket, sets `remote::link` and starts it.
-  using link_starter = std::function<void(remote&, std::unique_ptr<transport>, leaf_origin)>;
 
-  /// `threads` outlives the actor.
-  leaf_remotes(wait_pool& threads, job_poster post, link_starter start)
-      : threads_(threads), post_(std::move(post)), start_(std::move(start)) {}
+  /// `links` outlive it.
+  leaf_remotes(const links::link_environment_ptr& env, leaf_links& links)
+      : env_(env), links_(links) {}
 
   /// Adds, updates and removes remotes; the link of a removed one ends.
   void configure(leaf_rules_ptr rules);
   /// No remote is dialed any more.
-  void stop() { post_ = nullptr; }
+  void stop() { is_stopped_ = true; }
   nanos deadline() const;
-  void on_deadline(nanos now);
+  /// `supervisor` gets a `remote_dial_ptr` for each dial.
+  void on_deadline(const caf::actor& supervisor, nanos now);
+  /// The remote whose `link` the caller is to start on the socket; nullptr: none.
+  remote* on_dialed(const remote_dial& dial, nanos now);
 
-  void on_news(const leaf_link& link, const leaf_info& info);
-  void on_admitted(const leaf_link& link);
-  void on_end(const leaf_link& link, closed_reason why);
+  void on_urls(const leaf_member& link, const std::vector<std::string>& urls);
+  void on_admitted(const leaf_member& link);
+  void on_end(const leaf_member& link, closed_reason why, nanos now);
   /// Adds the history of remotes to their links, and lists those without one.
   void complete(observe::leaf_snapshot& report) const;
 
 private:
-  struct dial_job;
-  remote* remote_of(const leaf_link& link);
-  void dial(const std::string& identity, remote& to);
-  void on_dialed(dial_job& job);
+  remote* remote_of(const leaf_member& link);
+  void dial(const caf::actor& supervisor, const std::string& identity, remote& to);
 
-  wait_pool& threads_;
-  job_poster post_;
-  link_starter start_;
+  const links::link_environment_ptr& env_;
+  leaf_links& links_;
   leaf_rules_ptr rules_;
   std::map<std::string, remote> remotes_; // by `config::identity_of`
   uint64_t tickets_ = 0;
+  bool is_stopped_ = false;
 };
 
 } // namespace troupe::leaf
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::remote_dial_ptr)

@@ -2,7 +2,7 @@
 // accounts, as `shadow_subscriptions` does for a session.
 //
 // A link must get one line for a message however many of its filters match, so the deliveries of
-// one match are merged, and sent at the end of the turn. Belongs to the links' reactor.
+// one match are merged, and sent at the end of the turn. Belongs to the account's reactor.
 #pragma once
 
 #include <functional>

@@ -38,7 +38,7 @@ void line_writer::write(const delivery_target& to, const routing::message& m,
   if (role.headers) line.header_bytes = m.headers().size();
   else payload.remove_prefix(m.headers().size());
   line.total_bytes = payload.size();
-  link.send_message(line, payload, m.producer);
+  link.send_message(line, payload, m.owner, m.producer);
 }
 
 } // namespace troupe::links

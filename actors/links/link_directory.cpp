@@ -8,6 +8,7 @@
 
 #include "actors/links/link_shard.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/routing/account_actor.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -51,6 +52,7 @@ constexpr size_t most_announced_accounts = 100'000;
 link_directory::link_directory(link_context context) : context_(std::move(context)) {}
 
 link_directory::~link_directory() {
+  context_.on_settled = nullptr;
   for (auto& [name, entry] : accounts_)
     dismiss(entry);
 }
@@ -74,13 +76,12 @@ void link_directory::add(server_link& link, link_role role) {
   link.entry_->server = server;
   server->links.push_back(&link);
   if (is_leaf_connection(added.kind)) {
-    const auto it = accounts_.find(added.account);
-    if (it != accounts_.end() && it->second.account != context_.accounts->find(added.account))
-      refresh();
+    remove_replaced(added.account);
     find_shard(added.account, false);
-  } else {
-    if (known == spanning_.end()) spanning_.push_back(server);
-    refresh();
+  } else if (known == spanning_.end()) {
+    spanning_.push_back(server);
+    // An optimistic gateway wants an account's first message, without having announced anything.
+    if (spanning_.size() == 1 || added.is_optimistic) add_open_accounts(added.is_optimistic);
   }
   for_each_shard(*server, [&](link_shard& shard) { server->join(shard); });
 }
@@ -107,22 +108,29 @@ void link_directory::for_each_shard(const remote_server& server,
 
 // -- accounts -------------------------------------------------------------------------------------
 
-/// One pass over two lists that are both sorted by name.
-void link_directory::refresh() {
-  auto known = accounts_.begin();
-  const auto drop = [&] {
-    dismiss(known->second);
-    known = accounts_.erase(known);
-  };
-  for (const routing::account_ptr& account : context_.accounts->all()) {
-    while (known != accounts_.end() && known->second.account != account
-           && known->first <= account->name())
-      drop();
-    if (known != accounts_.end() && known->second.account == account) ++known;
-    else if (!spanning_.empty()) add_account(account);
-  }
-  while (known != accounts_.end())
-    drop();
+void link_directory::open(const routing::account_ptr& account) {
+  remove_replaced(account->name());
+  if (!spanning_.empty()) find_shard(account->name(), false);
+}
+
+void link_directory::end(const std::string& name, const std::weak_ptr<routing::account>& account) {
+  const auto it = accounts_.find(name);
+  if (it == accounts_.end() || it->second.account != account.lock()) return;
+  dismiss(it->second);
+  accounts_.erase(it);
+}
+
+/// A reload may have removed an account and added it again; the word of its end is on its way.
+void link_directory::remove_replaced(const std::string& name) {
+  const auto it = accounts_.find(name);
+  if (it != accounts_.end() && it->second.account != context_.accounts->find(name))
+    end(name, it->second.account);
+}
+
+void link_directory::add_open_accounts(bool unused_too) {
+  for (const routing::account_ptr& account : context_.accounts->all())
+    if (account->home() == context_.home->index() && (unused_too || account->shard_if_any(0)))
+      find_shard(account->name(), false);
 }
 
 link_shard& link_directory::add_account(const routing::account_ptr& account) {
@@ -130,7 +138,12 @@ link_shard& link_directory::add_account(const routing::account_ptr& account) {
       spawn_pinned<link_shard, caf::lazy_init>(*context_.home, account, context_);
   auto* const shard = static_cast<link_shard*>(caf::actor_cast<caf::abstract_actor*>(handle));
   accounts_[account->name()] = {account, handle, shard};
-  shard->open();
+  ++unsettled_;
+  shard->open([this] {
+    if (--unsettled_ == 0 && context_.on_settled) context_.on_settled();
+  });
+  caf::anon_send(caf::actor_cast<routing::account_handle>(account->actor()),
+                 routing::link_shard_started{handle});
   for (const auto& server : spanning_)
     server->join(*shard);
   return *shard;
@@ -236,6 +249,13 @@ void link_directory::repeat(const server_link& link) {
 }
 
 // -- monitoring -----------------------------------------------------------------------------------
+
+void link_directory::visit_accounts(const server_link& link, std::string_view first,
+                                    const std::function<bool(const std::string&)>& visit) const {
+  if (!link.role().account.empty()) return void(visit(link.role().account));
+  for (auto it = accounts_.lower_bound(first); it != accounts_.end() && visit(it->first); ++it) {
+  }
+}
 
 size_t link_directory::count_interest(const server_link& link, std::string_view account) const {
   const auto it = accounts_.find(account);

@@ -1,7 +1,6 @@
-// All links of a server that have finished their handshake, and the `link_shard` of each account
-// that they carry. The actors of routes, leaf nodes and gateways route through this class alone.
+// The `link_shard` of each open account on one reactor, and the links that carry those accounts.
 //
-// Belongs to the links' reactor. Those actors share it and let go of it when they exit.
+// A member of that reactor's `directory_actor`.
 #pragma once
 
 #include <functional>
@@ -23,9 +22,10 @@ struct remote_server;
 struct link_context {
   reactor* home = nullptr;
   std::shared_ptr<routing::account_directory> accounts;
-  std::shared_ptr<observe::reactor_counters> counters; // of `home`
   /// Makes a producer on any reactor wait for a link, or go on.
   std::function<void(const routing::producer_ref&, bool waits)> pace;
+  /// Called when `link_directory::is_settled` becomes true. May be empty.
+  std::function<void()> on_settled;
   std::string server_id;
   std::string gateway_name;         // empty: this server has no gateways
   bool accounts_come_later = false; // operator mode
@@ -47,14 +47,15 @@ public:
   ~link_directory();
   const link_context& context() const { return context_; }
 
-  /// The link takes part in routing, and is sent all interest that it is to know. May be called
-  /// while the link reads. `link_socket` removes itself when it ends.
+  /// The link takes part in routing, and is sent all interest that it is to know.
   void add(server_link& link, link_role role);
   /// Nothing happens to a link that is not there.
   void remove(server_link& link);
-  /// Accounts may have come or gone. The links' actors call it when they hear so, and once a
-  /// second.
-  void refresh();
+  /// An account of this reactor has got its shards.
+  void open(const routing::account_ptr& account);
+  void end(const std::string& name, const std::weak_ptr<routing::account>& account);
+  /// Each link shard has heard the interest of all shards, which a new one asks them for.
+  bool is_settled() const { return unsettled_ == 0; }
 
   /// RS+, RS-, LS+ or LS-. False: it is this server's own loop detection subject, from a leaf
   /// connection, which has to be closed.
@@ -70,6 +71,10 @@ public:
   /// Sends all interest again, since the other server now takes more of it.
   void repeat(const server_link& link);
 
+  /// The accounts in which the link may have interest, by name and from `first` on, until `visit`
+  /// returns false.
+  void visit_accounts(const server_link& link, std::string_view first,
+                      const std::function<bool(const std::string&)>& visit) const;
   /// How many filters the link's server has announced in the account; cheap.
   size_t count_interest(const server_link& link, std::string_view account) const;
   /// Visits at most `at_most` of them from the position `from` on.
@@ -86,6 +91,8 @@ private:
   link_shard* find_shard(std::string_view account, bool may_announce_it);
   link_shard& add_account(const routing::account_ptr& account);
   void dismiss(account_entry& entry);
+  void remove_replaced(const std::string& name);
+  void add_open_accounts(bool unused_too);
   bool locate(server_link& link, std::string_view account, bool is_interest);
   void for_each_shard(const remote_server& server, const std::function<void(link_shard&)>& visit);
 
@@ -94,8 +101,8 @@ private:
   std::map<uint32_t, std::unique_ptr<directory_entry>> links_; // by their numbers
   std::vector<std::shared_ptr<remote_server>> spanning_;       // those that carry all accounts
   uint32_t last_number_ = 0;
+  size_t unsettled_ = 0;          // link shards
   size_t announced_accounts_ = 0; // made for other servers, before any of their users was here
 };
-using link_directory_ptr = std::shared_ptr<link_directory>;
 
 } // namespace troupe::links

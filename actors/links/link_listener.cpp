@@ -47,7 +47,7 @@ void link_listener::on_io(uint32_t) {
     }
     const int on = 1;
     ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    on_accepted_(fd, address_of(from).ip);
+    on_accepted_({make_tcp_transport(fd), address_of(from)});
   }
 }
 

@@ -1,4 +1,4 @@
-// The port where other servers connect. A member of an actor on the links' reactor.
+// The port where other servers connect. A member of a supervisor of links.
 #pragma once
 
 #include <cstdint>
@@ -6,14 +6,16 @@
 #include <string>
 #include <utility>
 
+#include "actors/links/link_messages.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe::links {
 
 class link_listener final : private io_handler {
 public:
-  /// Takes over a connected, non-blocking socket.
-  using handler = std::function<void(int fd, const std::string& ip)>;
+  static constexpr nanos retry_interval = std::chrono::seconds(1);
+
+  using handler = std::function<void(open_socket)>;
 
   /// Takes over the listening socket `fd`, if it is one. `kind` is for the log: "Route".
   link_listener(int fd, const char* kind, handler on_accepted)
@@ -24,7 +26,7 @@ public:
 
   /// `keeper` is kept alive until `close`.
   void open(reactor& home, caf::resumable* keeper);
-  /// The listener pauses when the system is out of descriptors. Its owner calls this once a second.
+  /// The listener pauses when the system is out of descriptors. Due at each `retry_interval`.
   void retry();
   void close();
 

@@ -41,12 +41,6 @@ link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
 }
 
 link_shard::behavior_type link_shard::make_behavior() {
-  // Links point into this actor, so it cannot end alone; with interest in doubt, the node does.
-  set_exception_handler([this](std::exception_ptr& failure) {
-    caf::error why = error_of(failure);
-    home().pool().tell_failure(home().index(), "links of an account", system().render(why).c_str());
-    return why;
-  });
   return {
       [](const routing::shard_peers_ptr&) {},
       [](const routing::account_links_ptr&) {}, // it follows the shard on its reactor
@@ -62,7 +56,9 @@ link_shard::behavior_type link_shard::make_behavior() {
   };
 }
 
-void link_shard::open() {
+void link_shard::open(std::function<void()> on_informed) {
+  on_informed_ = std::move(on_informed);
+  awaited_reactors_ = (uint64_t{1} << shards_.size()) - 1;
   local_.count_servers_by([this](std::string_view subject) {
     const size_t peers = delivery_.plan(subject, {.receivers = kinds(source_kind::peer)}).size();
     const reach beyond{.receivers = other_servers & ~kinds(source_kind::peer)};
@@ -79,6 +75,7 @@ void link_shard::open() {
 
 void link_shard::close() {
   if (!account_) return;
+  if (on_informed_) std::exchange(on_informed_, nullptr)();
   timer_.cancel();
   local_.forget_links_watcher(this);
   local_.count_servers_by(nullptr);
@@ -155,6 +152,8 @@ void link_shard::take_interest(const routing::interest_batch& batch) {
   // A whole batch is the first, or repeats the changes before it.
   for (const routing::interest_change& change : batch.changes)
     interest_.set(reactors_[batch.from], change.subject, change.queue, change.weight, home().now());
+  if (batch.whole) awaited_reactors_ &= ~(uint64_t{1} << batch.from);
+  if (awaited_reactors_ == 0 && on_informed_) std::exchange(on_informed_, nullptr)();
 }
 
 bool link_shard::change_interest(member& from, const server_link& by, const peer_op& change) {

@@ -2,7 +2,7 @@
 // reactors.
 //
 // The shards tell it their interest and send it their batches; what links read goes to them in the
-// same forms. Interest leaves before messages, in both directions. Pinned to the links' reactor,
+// same forms. Interest leaves before messages, in both directions. Pinned to the account's reactor,
 // where `link_directory` calls it directly.
 #pragma once
 
@@ -27,8 +27,9 @@ public:
   const char* name() const override { return "links"; }
   const std::string& account_name() const { return account_->name(); }
 
-  /// Takes its place among the shards, and asks what they want.
-  void open();
+  /// Takes its place among the shards, and asks what they want. `on_informed` is called once: when
+  /// all have answered, or in `close`.
+  void open(std::function<void()> on_informed);
   /// The account is gone, or the node stops. No other call may follow.
   void close();
 
@@ -95,6 +96,8 @@ private:
   std::vector<routing::delivery_batch_ptr> outgoing_; // by reactor
   std::vector<server_link*> contributors_;            // which filled them
   std::vector<std::string_view> queues_;              // of the message at hand
+  uint64_t awaited_reactors_ = 0;                     // for their whole interest
+  std::function<void()> on_informed_;
   caf::strong_actor_ptr until_published_;
   timer timer_;
 };

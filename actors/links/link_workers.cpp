@@ -1,45 +1,73 @@
 #include "actors/links/link_workers.hpp"
 
-#include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
+#include <algorithm>
+#include <random>
 #include <utility>
 
+#include "actors/links/route_dialer.hpp"
+#include "actors/reactor/peer_verifier.hpp"
 #include "actors/reactor/tls_transport.hpp"
 
 namespace troupe::links {
 
-void link_workers::dial(const caf::strong_actor_ptr& owner, link_id link,
-                        const std::string& address) {
-  dialer_.dial(address, [link, address, to = caf::actor_cast<caf::actor>(owner)](result<int> got) {
-    dialed_route outcome{link, address, got ? *got : -1, got ? "" : got.error().context};
-    caf::anon_send(to, std::make_shared<const dialed_route>(std::move(outcome)));
-  });
+bool link_workers::run(work kind, std::function<void()> job) {
+  wait_pool& threads = kind == work::dial ? dials_ : kind == work::login ? logins_ : handshakes_;
+  return threads.run(std::move(job));
 }
 
-void link_workers::run_step(const caf::strong_actor_ptr& owner, link_id link,
-                            std::function<void()> step) {
-  const auto job = [step = std::move(step), link, to = caf::actor_cast<caf::actor>(owner)] {
-    step();
-    caf::anon_send(to, handshake_stepped{link});
+result<open_socket> link_workers::connect(const std::string& address,
+                                          std::chrono::nanoseconds patience) {
+  const result<int> fd = connect_route(address, patience);
+  if (!fd) return fd.error();
+  return open_socket{make_tcp_transport(*fd), peer_address_of(*fd)};
+}
+
+uint64_t link_workers::random_below(uint64_t bound) {
+  static thread_local std::mt19937_64 numbers{std::random_device{}()};
+  return std::uniform_int_distribution<uint64_t>(0, std::max<uint64_t>(bound, 1) - 1)(numbers);
+}
+
+void link_workers::dial(const caf::actor& supervisor, link_id link, const std::string& address) {
+  const auto tell = [supervisor, link, address](result<open_socket> got) {
+    const auto outcome = std::make_shared<dialed_route>(dialed_route{link, address, {}, {}});
+    if (got) outcome->opened = std::move(*got);
+    else outcome->failure = got.error().context;
+    caf::anon_send(supervisor, outcome);
   };
-  if (!handshakes_.run(job)) job(); // better late than never
+  if (!run(work::dial, [this, tell, address] { tell(connect(address, std::chrono::seconds(1))); }))
+    tell(error{errc::unavailable, "dial tcp " + address + ": no thread is free for it"});
 }
 
-login_verdict link_workers::check_hash(const caf::strong_actor_ptr& owner, link_id link,
-                                       const login_rules& rules, const peer_connect& who) {
-  const auto job = [rules, who, link, to = caf::actor_cast<caf::actor>(owner)] {
-    caf::anon_send(to, login_checked{link, may_be_route(rules, nullptr, who, nullptr)});
+void link_workers::run_step(const caf::actor& link, handshake_step step) {
+  const auto job = [compute = std::move(step.run), link] {
+    compute();
+    caf::anon_send(link, handshake_stepped{});
   };
-  return logins_.run(job) ? login_verdict::pending : login_verdict::refused;
+  if (step.waits_for) step.waits_for->run(job);
+  else if (!run(work::handshake, job)) job(); // better late than never
 }
 
-std::unique_ptr<transport> make_link_transport(int fd, const tls_context_ptr& tls,
-                                               std::vector<std::string> names) {
-  std::unique_ptr<transport> socket = make_tcp_transport(fd);
-  if (!tls) return socket;
-  if (names.empty()) return make_tls_transport(tls, std::move(socket), tls_steps::elsewhere);
-  return make_tls_client_transport(tls, std::move(names), std::move(socket), tls_steps::elsewhere);
+login_verdict link_workers::check_login(const caf::actor& link, const login_rules& rules,
+                                        const tls_context* tls, const tls_session* session,
+                                        const peer_connect& who) {
+  const config::tls_options* const options = tls != nullptr ? &tls->options() : nullptr;
+  if (!checks_hash(rules, options))
+    return may_be_route(rules, options, who, session != nullptr ? session->identity.get() : nullptr)
+               ? login_verdict::accepted
+               : login_verdict::refused;
+  const auto job = [rules, who, link] {
+    caf::anon_send(link, login_checked{may_be_route(rules, nullptr, who, nullptr)});
+  };
+  return run(work::login, job) ? login_verdict::pending : login_verdict::refused;
+}
+
+void add_link_tls(open_socket& to, const tls_context_ptr& tls, std::vector<std::string> names) {
+  if (!tls) return;
+  to.socket = names.empty() ? make_tls_transport(tls, std::move(to.socket), tls_steps::elsewhere)
+                            : make_tls_client_transport(tls, std::move(names), std::move(to.socket),
+                                                        tls_steps::elsewhere);
 }
 
 } // namespace troupe::links

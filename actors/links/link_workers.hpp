@@ -1,19 +1,24 @@
-// Threads for the steps of opening a route or a gateway that must not run on a reactor: dials, the
-// arithmetic of TLS, and password hashes. Each outcome is a message to the actor `owner`.
+// The steps of opening a link that must not run on a reactor: dials, the arithmetic of TLS, and
+// password hashes. One set of threads, made when they are needed, serves all kinds of links.
+//
+// Any thread. The virtual methods are all that links take from the world beside their sockets and
+// the reactor's clock; the simulation replaces them.
 #pragma once
 
-#include <caf/actor_control_block.hpp>
+#include <caf/actor.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "actors/links/route_dialer.hpp"
+#include "actors/fetch/wait_pool.hpp"
+#include "actors/links/link_messages.hpp"
 #include "actors/links/route_identity.hpp"
 #include "actors/reactor/tls_context.hpp"
-#include "actors/reactor/transport.hpp"
+#include "actors/reactor/tls_session.hpp"
 
 namespace troupe::links {
 
@@ -21,37 +26,47 @@ namespace troupe::links {
 struct dialed_route {
   link_id link{};
   std::string address;
-  int fd = -1;
+  open_socket opened; // without a socket after a failure
   std::string failure;
 };
-using dialed_route_ptr = std::shared_ptr<const dialed_route>;
-/// A step of this connection's handshake was done.
-struct handshake_stepped {
-  link_id link{};
-};
-/// The hashed password of a server that has connected was checked.
+using dialed_route_ptr = std::shared_ptr<dialed_route>;
+/// A step of the link's handshake was done.
+struct handshake_stepped {};
+/// The hashed password of the server that has connected was checked.
 struct login_checked {
-  link_id link{};
   bool accepted = false;
 };
 
 class link_workers {
 public:
-  void dial(const caf::strong_actor_ptr& owner, link_id link, const std::string& address);
-  void run_step(const caf::strong_actor_ptr& owner, link_id link, std::function<void()> step);
-  /// `refused`, and no message, if too many checks are waiting.
-  login_verdict check_hash(const caf::strong_actor_ptr& owner, link_id link,
-                           const login_rules& rules, const peer_connect& who);
+  enum class work : uint8_t { dial, handshake, login };
+
+  virtual ~link_workers() = default;
+  /// False: too many jobs wait, and this one will not run.
+  virtual bool run(work kind, std::function<void()> job);
+  /// Within a job. Blocks until host:port is connected, for `patience` at each of its addresses.
+  virtual result<open_socket> connect(const std::string& address,
+                                      std::chrono::nanoseconds patience);
+  /// For jitter: a number below `bound`, or 0.
+  virtual uint64_t random_below(uint64_t bound);
+
+  /// `supervisor` gets a `dialed_route_ptr`.
+  void dial(const caf::actor& supervisor, link_id link, const std::string& address);
+  /// `link` gets a `handshake_stepped`.
+  void run_step(const caf::actor& link, handshake_step step);
+  /// Whether a server with this login may be a route or a gateway. `tls`, `session`: nullptr in
+  /// clear. After `pending`, `link` gets a `login_checked`.
+  login_verdict check_login(const caf::actor& link, const login_rules& rules,
+                            const tls_context* tls, const tls_session* session,
+                            const peer_connect& who);
 
 private:
-  route_dialer dialer_;
-  wait_pool handshakes_{2, 1024}, logins_{1, 1024};
+  wait_pool dials_{16, 65536}, handshakes_{2, 16384}, logins_{2, 4096};
 };
 
-/// With TLS unless `tls` is nullptr; its steps are for `run_step`. `names`: those that the other
-/// end's certificate may have, empty for an accepted socket.
-std::unique_ptr<transport> make_link_transport(int fd, const tls_context_ptr& tls,
-                                               std::vector<std::string> names);
+/// Puts TLS on top, unless `tls` is nullptr; its steps are for `run_step`. `names`: those that the
+/// other end's certificate may have, empty for an accepted socket.
+void add_link_tls(open_socket& to, const tls_context_ptr& tls, std::vector<std::string> names);
 
 } // namespace troupe::links
 

@@ -60,9 +60,4 @@ result<int> connect_route(const std::string& address, std::chrono::nanoseconds p
   return error{errc::unavailable, "dial tcp " + address + ": " + why_not(errno)};
 }
 
-void route_dialer::dial(const std::string& address, const callback& done) {
-  const bool runs = threads_.run([address, done] { done(connect_route(address)); });
-  if (!runs) done(error{errc::unavailable, "dial tcp " + address + ": no thread is free for it"});
-}
-
 } // namespace troupe::links

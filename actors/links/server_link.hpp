@@ -1,6 +1,6 @@
 // A connection to another server as routing sees it: route, leaf node or gateway.
 //
-// `link_socket` implements it on a socket, the simulation on an event queue.
+// `link_proxy` implements it for the link's actor, which may be on another reactor.
 #pragma once
 
 #include <chrono>
@@ -64,8 +64,8 @@ public:
     send(line);
   }
   /// False: the message is dropped, because its line has a flaw or too much waits for the other
-  /// server. `from` may be paced.
-  virtual bool send_message(const peer_message& line, std::string_view payload,
+  /// server. `owner` holds the payload; nullptr: it has to be copied. `from` may be paced.
+  virtual bool send_message(const peer_message& line, std::string_view payload, buffer* owner,
                             const routing::producer_ref& from) = 0;
   /// A consumer here wants less of a flow that comes by this link, or takes it again.
   virtual void pace(uint32_t flow, bool waits) = 0;

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -178,49 +177,36 @@ cluster_service::~cluster_service() {
   if (listener_ >= 0) ::close(listener_);
 }
 
-void cluster_service::open(const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
-                           links::link_directory_ptr directory,
+void cluster_service::open(reactor& home, const std::shared_ptr<node_context>& node,
+                           std::vector<hub_handle> hubs, links::link_environment_ptr links,
                            cluster::cluster_listeners listeners) {
-  reactor& home = *directory->context().home;
   cluster::cluster_parts parts;
-  parts.rules = std::move(rules_);
+  parts.rules = std::make_shared<const cluster::cluster_rules>(std::move(rules_));
   parts.listener = std::exchange(listener_, -1);
-  parts.directory = std::move(directory);
+  parts.links = std::move(links);
   parts.listeners = std::move(listeners);
   parts.on_change = [node, hubs = std::move(hubs)](const cluster_view_ptr& view) {
     node->publish(view);
     for (const hub_handle& hub : hubs)
       caf::anon_send(hub, view);
   };
-  parts.workers = &workers_;
   actor_ = spawn_pinned<cluster::cluster_actor>(home, std::move(parts));
 }
 
-result<observe::cluster_snapshot>
-cluster_service::report(caf::actor_system& system, const routing::account_directory& accounts,
-                        observe::routed_interest what) const {
+result<observe::cluster_snapshot> cluster_service::report(caf::actor_system& system,
+                                                          const link_directories& directories,
+                                                          observe::routed_interest what) const {
   caf::scoped_actor self{system};
-  observe::cluster_snapshot all;
-  std::optional<error> failure;
-  self->request(actor_, answer_within, cluster::cluster_query{})
-      .receive([&](const cluster::cluster_report_ptr& report) { all = std::move(*report); },
-               [&](const caf::error& e) { failure = no_answer(e, system); });
-  if (!failure && what != observe::routed_interest::nothing) {
-    cluster::interest_slice first;
-    first.accounts = std::make_shared<const std::vector<routing::account_ptr>>(accounts.all());
-    first.list = what == observe::routed_interest::list;
-    failure = ask_all<cluster::interest_report_ptr>(
-        self, actor_, first, [&](const auto&, cluster::interest_report& part) {
-          for (observe::route_snapshot& route : all.routes) {
-            cluster::interest_report::of_route& more = part.routes[route.rid];
-            route.subscriptions += more.count;
-            std::ranges::move(more.subs, std::back_inserter(route.subs));
-          }
-        });
-  }
-  if (failure) return *failure;
+  const auto report = ask_one<cluster::cluster_report_ptr>(self, actor_, cluster::cluster_query{});
+  if (!report) return report.error();
+  observe::cluster_snapshot& all = (*report)->cluster;
   all.port = port_;
-  return all;
+  if (what == observe::routed_interest::nothing) return std::move(all);
+  auto rows =
+      directories.gather_interest(self, (*report)->numbers, what == observe::routed_interest::list);
+  if (!rows) return rows.error();
+  cluster::add_interest(all, std::move(*rows));
+  return std::move(all);
 }
 
 void cluster_service::reload(const node_policy& policy, const other_ports& others) {
@@ -239,6 +225,6 @@ void cluster_service::announce(const config::cluster_options& options) const {
   warn_of_insecure_tls(options);
 }
 
-void cluster_service::close() { caf::anon_send(actor_, cluster::stop_cluster{}); }
+void cluster_service::close() { caf::anon_send(actor_, links::stop_links{}); }
 
 } // namespace troupe

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/cluster/cluster_actor.hpp"
+#include "actors/node/link_directories.hpp"
 #include "actors/session/session_messages.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -52,8 +53,8 @@ public:
   ~cluster_service();
 
   /// Spawns the routes' actor. The hubs hear of servers that come and go.
-  void open(const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
-            links::link_directory_ptr directory, cluster::cluster_listeners listeners);
+  void open(reactor& home, const std::shared_ptr<node_context>& node, std::vector<hub_handle> hubs,
+            links::link_environment_ptr links, cluster::cluster_listeners listeners);
   /// What the cluster block says from now on. Any thread.
   void reload(const node_policy& policy, const other_ports& others);
   /// Tells the log of it.
@@ -64,7 +65,7 @@ public:
   const cluster::cluster_handle& handle() const { return actor_; }
   /// For monitoring. Any thread that may wait, until `close`.
   result<observe::cluster_snapshot> report(caf::actor_system& system,
-                                           const routing::account_directory& accounts,
+                                           const link_directories& directories,
                                            observe::routed_interest what) const;
   /// Where other servers connect.
   uint16_t port() const { return port_; }
@@ -73,7 +74,6 @@ private:
   // Kept until the reactors have stopped: whoever drops the last one ends the actor on its own
   // thread.
   cluster::cluster_handle actor_;
-  links::link_workers workers_; // end first, since their jobs know the actor
   std::string name_, listens_at_;
   uint16_t port_ = 0;
   // Both pass to the actor in `open`.

@@ -72,21 +72,6 @@ void warn_of_insecure_gateways(const config::gateway_options& own) {
               "NOT USE IN PRODUCTION!");
 }
 
-std::optional<error> add_filters(caf::scoped_actor& self, const gateway::gateway_handle& actor,
-                                 observe::gateway_link_snapshot& link) {
-  auto names = std::make_shared<std::vector<std::string>>();
-  for (const observe::gateway_account_snapshot& account : link.accounts)
-    names->push_back(account.name);
-  const gateway::filter_slice first{gateway::link_id{link.connection.cid}, std::move(names)};
-  return ask_all<gateway::filter_report_ptr>(
-      self, actor, first, [&](const auto&, gateway::filter_report& part) {
-        for (auto& [position, sub] : part.filters) {
-          if (!sub.queue.empty()) ++link.accounts[position].queue_subscriptions;
-          link.accounts[position].subs.push_back(std::move(sub));
-        }
-      });
-}
-
 } // namespace
 
 result<std::unique_ptr<gateway_service>> gateway_service::bind(const node_policy& policy) {
@@ -109,15 +94,13 @@ gateway_service::~gateway_service() {
   if (listener_ >= 0) ::close(listener_);
 }
 
-void gateway_service::open(const std::shared_ptr<node_context>& node,
-                           links::link_directory_ptr directory,
+void gateway_service::open(reactor& home, const std::shared_ptr<node_context>& node,
+                           links::link_environment_ptr links,
                            std::function<void(std::vector<peer_info>)> gossip_to_routes) {
-  reactor& home = *directory->context().home;
   gateway::gateway_parts parts;
   parts.rules = first_rules_;
   parts.listener = std::exchange(listener_, -1);
-  parts.directory = std::move(directory);
-  parts.workers = &workers_;
+  parts.links = std::move(links);
   parts.next_id = [node] { return gateway::link_id{node->next_client_id.fetch_add(1)}; };
   parts.gossip_to_routes = std::move(gossip_to_routes);
   actor_ = spawn_pinned<gateway::gateway_actor>(home, std::move(parts));
@@ -138,20 +121,24 @@ void gateway_service::announce(const config::server_options& options) const {
   warn_of_insecure_gateways(own);
 }
 
-result<observe::gateway_snapshot> gateway_service::report(caf::actor_system& system,
-                                                          observe::routed_interest what) const {
+result<observe::gateway_snapshot>
+gateway_service::report(caf::actor_system& system, const link_directories& directories,
+                        const routing::account_directory& accounts,
+                        observe::routed_interest what) const {
   caf::scoped_actor self{system};
-  result<observe::gateway_snapshot> all = observe::gateway_snapshot{};
-  const gateway::gateway_query query{what != observe::routed_interest::nothing};
-  self->request(actor_, answer_within, query)
-      .receive([&](const gateway::gateway_report_ptr& report) { all = std::move(*report); },
-               [&](const caf::error& e) { all = no_answer(e, system); });
-  if (!all) return all;
-  all->listen_port = port_;
-  for (observe::remote_gateway_snapshot& remote : all->remotes)
-    if (what == observe::routed_interest::list && remote.outbound)
-      if (auto failure = add_filters(self, actor_, *remote.outbound)) return *failure;
-  return all;
+  const auto report = ask_one<gateway::gateway_report_ptr>(self, actor_, gateway::gateway_query{});
+  if (!report) return report.error();
+  observe::gateway_snapshot& all = (*report)->gateways;
+  all.listen_port = port_;
+  if (what == observe::routed_interest::nothing) return std::move(all);
+  auto rows =
+      directories.gather_interest(self, (*report)->numbers, what == observe::routed_interest::list);
+  if (!rows) return rows.error();
+  std::vector<std::string> names;
+  for (const routing::account_ptr& account : accounts.all())
+    names.push_back(account->name());
+  gateway::add_interest(all, std::move(*rows), names);
+  return std::move(all);
 }
 
 } // namespace troupe

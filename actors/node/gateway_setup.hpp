@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/gateway/gateway_actor.hpp"
+#include "actors/node/link_directories.hpp"
 #include "actors/session/node_context.hpp"
 #include "protocol/result.hpp"
 
@@ -19,8 +20,9 @@ public:
   static result<std::unique_ptr<gateway_service>> bind(const node_policy& policy);
   ~gateway_service();
 
-  /// Spawns the actor on the reactor of `directory`.
-  void open(const std::shared_ptr<node_context>& node, links::link_directory_ptr directory,
+  /// Spawns the supervisor of the gateways.
+  void open(reactor& home, const std::shared_ptr<node_context>& node,
+            links::link_environment_ptr links,
             std::function<void(std::vector<peer_info>)> gossip_to_routes);
   /// On the thread of the reload.
   void reload(const node_policy& policy);
@@ -28,6 +30,8 @@ public:
   void announce(const config::server_options& options) const;
   /// Any thread that may wait, until the actor stops.
   result<observe::gateway_snapshot> report(caf::actor_system& system,
+                                           const link_directories& directories,
+                                           const routing::account_directory& accounts,
                                            observe::routed_interest what) const;
 
   const gateway::gateway_handle& handle() const { return actor_; }
@@ -37,7 +41,6 @@ public:
 
 private:
   gateway::gateway_handle actor_;
-  links::link_workers workers_; // end first, since their jobs know the actor
   gateway::gateway_rules_ptr first_rules_;
   int listener_ = -1; // until `open`
   uint16_t port_ = 0;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/leaf/leaf_actor.hpp"
+#include "actors/node/link_directories.hpp"
 #include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/session/ask_slices.hpp"
@@ -19,21 +20,10 @@ namespace troupe {
 struct leaf_service::inside {
   // Kept until the reactors have stopped, so that no other thread drops the last reference.
   leaf::leaf_handle handle;
-  leaf::leaf_actor* actor = nullptr; // only within jobs
-  leaf::job_poster post;
-  leaf::leaf_threads threads; // end first, since their jobs know the actor
   uint16_t port = 0;
   int listener = -1; // passes to the actor in `open`
   std::mutex mutex;  // of `rules`
   leaf::leaf_rules_ptr rules;
-
-  /// After an error the job may still run: it has to own what it writes to.
-  result<void> await(caf::scoped_actor& self, std::function<void()> job) const {
-    result<void> outcome;
-    self->request(handle, answer_within, std::make_shared<std::function<void()>>(std::move(job)))
-        .receive([] {}, [&](const caf::error& e) { outcome = no_answer(e, self->home_system()); });
-    return outcome;
-  }
 };
 
 bool has_leafs(const config::server_options& options) {
@@ -74,22 +64,20 @@ result<std::unique_ptr<leaf_service>> leaf_service::bind(const node_policy& poli
 
 void leaf_service::open(reactor& home, const std::shared_ptr<node_context>& node,
                         const std::vector<hub_handle>& hubs,
-                        std::shared_ptr<links::link_directory> directory) {
+                        std::shared_ptr<links::link_environment> links) {
   inside& in = *inside_;
   in.handle = spawn_pinned<leaf::leaf_actor>(
-      home, leaf::leaf_parts{in.rules, std::exchange(in.listener, -1), node, std::move(directory),
-                             hubs[home.index()], &in.threads});
-  in.actor = static_cast<leaf::leaf_actor*>(caf::actor_cast<caf::abstract_actor*>(in.handle));
-  in.post = leaf::poster_for(in.handle);
+      home, leaf::leaf_parts{in.rules, std::exchange(in.listener, -1), node, std::move(links),
+                             hubs[home.index()]});
   // The drivers do not run yet, so this thread may still touch the hubs.
   for (const hub_handle& hub : hubs) {
     leaf_hooks hooks;
     hooks.adopt = [&in](std::unique_ptr<transport> socket, const std::string& ip, uint16_t from) {
-      const auto held = std::make_shared<std::unique_ptr<transport>>(std::move(socket));
-      in.post([&in, held, ip, from] { in.actor->adopt(std::move(*held), {ip, from}); });
+      caf::anon_send(in.handle, std::make_shared<links::open_socket>(
+                                    links::open_socket{std::move(socket), {ip, from}}));
     };
     if (hub == hubs[home.index()])
-      hooks.renew = [&in] { in.post([&in] { in.actor->renew_members(); }); };
+      hooks.renew = [&in] { caf::anon_send(in.handle, leaf::renew_leafs{}); };
     static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub))
         ->serve_leafs(std::move(hooks));
   }
@@ -105,22 +93,16 @@ void leaf_service::reload(const node_policy& policy) {
   if (!rules) return log::error("Leaf nodes go on by their old rules: {}", rules.error().context);
   const std::lock_guard lock(inside_->mutex);
   inside_->rules = *rules;
-  inside_->post([to = inside_->actor, now = *rules] { to->apply(now); });
+  caf::anon_send(inside_->handle, *rules);
 }
 
 void leaf_service::cluster_changed(std::string name, std::vector<std::string> peer_urls) {
-  inside_->post([to = inside_->actor, name = std::move(name), urls = std::move(peer_urls)] {
-    to->on_cluster_change(name, urls);
-  });
+  caf::anon_send(inside_->handle, leaf::leaf_cluster{std::move(name), std::move(peer_urls)});
 }
 
-void leaf_service::enter_lame_duck() {
-  inside_->post([to = inside_->actor] { to->stop_connecting(); });
-}
+void leaf_service::enter_lame_duck() { caf::anon_send(inside_->handle, links::lame_duck_begins{}); }
 
-void leaf_service::close() {
-  inside_->post([to = inside_->actor] { to->stop(); });
-}
+void leaf_service::close() { caf::anon_send(inside_->handle, links::stop_links{}); }
 
 void leaf_service::announce(const config::server_options& options) const {
   const config::leaf_options own = config::leafnodes_with_defaults(options);
@@ -135,29 +117,25 @@ void leaf_service::announce(const config::server_options& options) const {
 }
 
 result<observe::leaf_snapshot> leaf_service::report(caf::actor_system& system,
+                                                    const link_directories& directories,
                                                     observe::routed_interest what) const {
-  struct progress {
-    observe::leaf_snapshot all;
-    size_t listed = 0; // links whose subscriptions are complete
-  };
   caf::scoped_actor self{system};
-  const auto at = std::make_shared<progress>();
-  leaf::leaf_actor* const from = inside_->actor;
-  result<void> good = inside_->await(self, [at, from] { at->all = from->report(); });
-  while (good && what == observe::routed_interest::list && at->listed < at->all.links.size())
-    good = inside_->await(self, [at, from] {
-      if (!from->list_subscriptions(at->all.links[at->listed])) ++at->listed;
-    });
-  if (!good) return good.error();
-  at->all.port = port();
-  return std::move(at->all);
+  const auto report = ask_one<leaf::leaf_report_ptr>(self, inside_->handle, leaf::leaf_query{});
+  if (!report) return report.error();
+  observe::leaf_snapshot& all = (*report)->leafs;
+  all.port = port();
+  if (what != observe::routed_interest::list) return std::move(all);
+  auto rows = directories.gather_interest(self, (*report)->numbers, true);
+  if (!rows) return rows.error();
+  for (links::interest_row& row : *rows)
+    all.links[row.link].subs = std::move(row.filters);
+  return std::move(all);
 }
 
 bool leaf_service::kick(caf::actor_system& system, uint64_t id) const {
   caf::scoped_actor self{system};
-  const auto found = std::make_shared<bool>(false);
-  return inside_->await(self, [to = inside_->actor, found, id] { *found = to->kick(id); })
-         && *found;
+  const auto found = ask_one<bool>(self, inside_->handle, leaf::kick_leaf{links::link_id{id}});
+  return found && *found;
 }
 
 caf::actor leaf_service::actor() const { return caf::actor_cast<caf::actor>(inside_->handle); }

@@ -14,8 +14,9 @@ namespace troupe {
 
 class reactor;
 namespace links {
-class link_directory;
+class link_environment;
 }
+class link_directories;
 
 /// Whether leaf nodes connect to the node, or it has remotes.
 bool has_leafs(const config::server_options& options);
@@ -31,9 +32,9 @@ public:
   leaf_service();
   ~leaf_service();
 
-  /// Spawns the actor of the leaf connections on `home`, the reactor of `directory`.
+  /// Spawns the supervisor of the leaf connections.
   void open(reactor& home, const std::shared_ptr<node_context>& node,
-            const std::vector<hub_handle>& hubs, std::shared_ptr<links::link_directory> directory);
+            const std::vector<hub_handle>& hubs, std::shared_ptr<links::link_environment> links);
   /// Before a reload: whether its remotes and certificates can be used. Any thread.
   result<void> check(const node_policy& policy) const;
   /// After each reload, whatever changed: users and accounts matter too. Any thread.
@@ -50,6 +51,7 @@ public:
 
   // Any thread that may wait, until `close`.
   result<observe::leaf_snapshot> report(caf::actor_system& system,
+                                        const link_directories& directories,
                                         observe::routed_interest what) const;
   /// Closes a connection; false: none has this id.
   bool kick(caf::actor_system& system, uint64_t id) const;

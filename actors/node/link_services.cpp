@@ -2,7 +2,7 @@
 
 #include <caf/send.hpp>
 
-#include "actors/node/link_setup.hpp"
+#include "actors/routing/exchange.hpp"
 
 namespace troupe {
 namespace {
@@ -49,17 +49,25 @@ result<void> link_services::bind(const node_policy& policy) {
   return {};
 }
 
-void link_services::open(reactor& home, const std::shared_ptr<node_context>& node,
-                         const std::vector<hub_handle>& hubs) const {
-  const links::link_directory_ptr directory =
-      open_links(home, *node, hubs, node->policy()->options->gateway.name);
-  leafs->open(home, node, hubs, directory);
+void link_services::open(driver_pool& reactors, const std::shared_ptr<node_context>& node,
+                         const std::vector<hub_handle>& hubs, routing::shard_environment& shards) {
+  const node_policy_ptr policy = node->policy();
+  const routing::account_ptr system = node->accounts->find(policy->system_account);
+  if (system && has_links(*policy->options))
+    for (size_t r = 0; r < hubs.size(); ++r)
+      node->accounts->exchange_of(static_cast<reactor_index>(r))->join_cluster(system);
+  workers = std::make_unique<links::link_workers>();
+  directories.open(*node, hubs, shards);
+  const auto env = std::make_shared<links::link_environment>(
+      reactors, directories.handles(), node->accounts, node->counters, *workers);
+  reactor& home = reactors.at(0);
+  leafs->open(home, node, hubs, env);
   if (gateways)
-    gateways->open(node, directory, [this](std::vector<peer_info> clusters) {
+    gateways->open(home, node, env, [this](std::vector<peer_info> clusters) {
       if (routes)
         caf::anon_send(routes->handle(), cluster::connected_gateways{std::move(clusters)});
     });
-  if (routes) routes->open(node, hubs, directory, listeners_of(*this));
+  if (routes) routes->open(home, node, hubs, env, listeners_of(*this));
 }
 
 std::vector<std::pair<caf::actor, std::string>> link_services::actors() const {
@@ -67,6 +75,9 @@ std::vector<std::pair<caf::actor, std::string>> link_services::actors() const {
   if (routes) all.emplace_back(caf::actor_cast<caf::actor>(routes->handle()), "cluster");
   if (gateways) all.emplace_back(caf::actor_cast<caf::actor>(gateways->handle()), "gateways");
   all.emplace_back(leafs->actor(), "leaf nodes");
+  for (size_t r = 0; r < directories.handles().size(); ++r)
+    all.emplace_back(caf::actor_cast<caf::actor>(directories.handles()[r]),
+                     "link directory of reactor " + std::to_string(r));
   return all;
 }
 
@@ -82,12 +93,6 @@ void link_services::reload(const node_policy& policy) const {
   if (routes) routes->reload(policy, other_ports_of(*this));
 }
 
-/// Either actor refreshes the directory that they share.
-void link_services::accounts_changed() const {
-  if (routes) caf::anon_send(routes->handle(), links::accounts_changed{});
-  else if (gateways) caf::anon_send(gateways->handle(), links::accounts_changed{});
-}
-
 void link_services::enter_lame_duck() const {
   leafs->enter_lame_duck();
   if (gateways) caf::anon_send(gateways->handle(), links::lame_duck_begins{});
@@ -96,7 +101,7 @@ void link_services::enter_lame_duck() const {
 
 void link_services::close() const {
   leafs->close();
-  if (gateways) caf::anon_send(gateways->handle(), gateway::stop_gateways{});
+  if (gateways) caf::anon_send(gateways->handle(), links::stop_links{});
   if (routes) routes->close();
 }
 

@@ -19,6 +19,9 @@ namespace troupe {
 bool has_links(const config::server_options& options);
 
 struct link_services {
+  // First, so that an assignment ends the threads before their jobs' actors lose their handles.
+  std::unique_ptr<links::link_workers> workers;
+  link_directories directories;
   std::unique_ptr<leaf_service> leafs;       // always, since a reload may bring the first remote
   std::unique_ptr<gateway_service> gateways; // nullptr: the node has none
   std::unique_ptr<cluster_service> routes;   // likewise
@@ -26,15 +29,14 @@ struct link_services {
   /// Binds the ports and reads the rules: all that can fail.
   result<void> bind(const node_policy& policy);
   /// Spawns the actors, before the drivers run.
-  void open(reactor& home, const std::shared_ptr<node_context>& node,
-            const std::vector<hub_handle>& hubs) const;
+  void open(driver_pool& reactors, const std::shared_ptr<node_context>& node,
+            const std::vector<hub_handle>& hubs, routing::shard_environment& shards);
   /// With their names, for supervision. Each answers `describe_query`.
   std::vector<std::pair<caf::actor, std::string>> actors() const;
   void announce(const config::server_options& options) const;
 
   // Any thread, after `open`.
   void reload(const node_policy& policy) const;
-  void accounts_changed() const;
   void enter_lame_duck() const;
   /// After the clients have gone, so that their last messages still leave.
   void close() const;

@@ -210,7 +210,6 @@ result<void> node::parts::build_context() {
   c.closed_kept = static_cast<uint64_t>(std::max<int64_t>(options.max_closed_clients, 0));
   for (unsigned i = 0; i < reactor_count; ++i)
     c.counters.push_back(std::make_shared<observe::reactor_counters>());
-  auto shards = std::make_shared<routing::shard_environment>();
   shards->pool = drivers.get();
   shards->counters = c.counters;
   for (unsigned i = 0; i < reactor_count; ++i)
@@ -224,13 +223,12 @@ result<void> node::parts::build_context() {
     // The first ones come before the root, which finds them in its parts.
     if (root) caf::anon_send(root, account_started{account, name});
     jetstream->fetch_claims(name);
-    if (root) links.accounts_changed();
   };
   shards->on_ending = [this](const caf::actor& account) {
     // As urgent as the word of its end, so that it comes first.
     if (root) caf::anon_send<caf::message_priority::high>(root, account_ending{account});
   };
-  c.accounts = std::make_shared<routing::account_directory>(std::move(shards));
+  c.accounts = std::make_shared<routing::account_directory>(shards);
   c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
   if (auto ok = links.bind(*c.policy()); !ok) return ok;
   if (auto ok = jetstream->open(options); !ok) return ok;
@@ -437,7 +435,7 @@ result<void> node::start(const std::function<void()>& before_clients) {
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
   p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators});
-  p_->links.open(p_->drivers->at(0), p_->context, p_->hubs);
+  p_->links.open(*p_->drivers, p_->context, p_->hubs, *p_->shards);
 
   node_parts parts;
   parts.context = p_->context;
@@ -500,6 +498,7 @@ void node::finish() {
   p_->context->events = nullptr;
   p_->system_account = nullptr;
   p_->links = {};
+  p_->shards->watchers.clear();
   p_->system.reset();
   p_->drivers.reset();
   p_->started = false;

@@ -46,6 +46,8 @@ struct node::parts {
   unsigned reactor_count = 1;
   std::shared_ptr<node_context> context = std::make_shared<node_context>();
   std::unique_ptr<driver_pool> drivers;
+  std::shared_ptr<routing::shard_environment> shards =
+      std::make_shared<routing::shard_environment>();
   node_system_config caf_config;
   std::unique_ptr<caf::actor_system> system;
   std::shared_ptr<operator_accounts> operators; // of operator mode

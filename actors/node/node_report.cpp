@@ -25,17 +25,18 @@ result<subs_report> node::subscriptions(const subs_query& q) {
 
 result<observe::cluster_snapshot> node::cluster(observe::routed_interest what) {
   if (!p_->links.routes) return observe::cluster_snapshot{};
-  return p_->links.routes->report(*p_->system, *p_->context->accounts, what);
+  return p_->links.routes->report(*p_->system, p_->links.directories, what);
 }
 
 result<observe::gateway_snapshot> node::gateways(observe::routed_interest what) {
   if (!p_->links.gateways) return observe::gateway_snapshot{};
-  return p_->links.gateways->report(*p_->system, what);
+  return p_->links.gateways->report(*p_->system, p_->links.directories, *p_->context->accounts,
+                                    what);
 }
 
 result<observe::leaf_snapshot> node::leafs(observe::routed_interest what) {
   if (!has_leafs(*options())) return observe::leaf_snapshot{};
-  return p_->links.leafs->report(*p_->system, what);
+  return p_->links.leafs->report(*p_->system, p_->links.directories, what);
 }
 
 result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_query& query) const {
@@ -66,6 +67,8 @@ result<observe::actor_snapshot> node::actors(bool with_connections) {
   // Without leaf nodes in the configuration, their actor only waits for a reload.
   if (tree && !has_leafs(*options()))
     std::erase_if(tree->children, [](const auto& child) { return child.kind == "leafnodes"; });
+  if (tree && !has_links(*options()))
+    std::erase_if(tree->children, [](const auto& child) { return child.kind == "link directory"; });
   if (!tree || !with_connections) return tree;
   auto connections = gather_actors(*p_->system, p_->hubs, described_connections);
   if (!connections) return connections.error();

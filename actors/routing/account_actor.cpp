@@ -74,8 +74,9 @@ observe::actor_snapshot account_actor::describe() {
   };
   observe::actor_snapshot row = row_of("account", *this);
   if (link_shard_)
-    row.children.push_back(row_of("link shard", static_cast<caf::scheduled_actor&>(
-                                                    *caf::actor_cast<caf::abstract_actor*>(link_shard_))));
+    row.children.push_back(row_of(
+        "link shard",
+        static_cast<caf::scheduled_actor&>(*caf::actor_cast<caf::abstract_actor*>(link_shard_))));
   return row;
 }
 

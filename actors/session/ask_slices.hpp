@@ -17,6 +17,16 @@ inline constexpr auto answer_within = std::chrono::seconds(5);
 
 error no_answer(const caf::error& e, const caf::actor_system& sys);
 
+/// A report of one piece.
+template <class Report, class Handle, class Query>
+result<Report> ask_one(caf::scoped_actor& self, const Handle& whom, const Query& query) {
+  result<Report> answer = Report{};
+  self->request(whom, answer_within, query)
+      .receive([&](const Report& report) { answer = report; },
+               [&](const caf::error& e) { answer = no_answer(e, self->home_system()); });
+  return answer;
+}
+
 /// Until it has told all: take(slice, const report&) for each one. `Report` points to what has the
 /// place of the next slice, if there is one.
 template <class Report, class Handle, class Slice, class Take>

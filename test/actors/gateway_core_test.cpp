@@ -181,9 +181,9 @@ TEST_CASE("gateway core: the switch to interest-only mode loses nothing", "[gate
   const std::string filter = GENERATE("x", ">");
   scripted_gateway g(true);
   g.feed("INFO {\"gateway\":\"east\"}\r\nRS- A x\r\n");
-  CHECK_FALSE(g.core.optimistic()->wants("A", "x"));
+  CHECK_FALSE(g.filter->may_send("A", "x", {}));
   g.feed(command + "2}\r\nRS+ A " + filter + "\r\n");
-  CHECK(g.core.optimistic()->wants("A", "x"));
+  CHECK(g.filter->may_send("A", "x", {}));
   g.feed(command + "3}\r\n");
   CHECK(g.interest == (filter == "x" ? "+x->" : "+>"));
 }

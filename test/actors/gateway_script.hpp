@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "actors/gateway/gateway_core.hpp"
+#include "actors/gateway/gateway_filter.hpp"
 
 namespace troupe::gateway {
 
@@ -28,10 +29,15 @@ struct scripted_gateway final : gateway_port {
     return logged_in ? verdict : login_verdict::refused;
   }
   bool accepts_cluster(const std::string& name) override { return name == "east"; }
-  void on_introduction(const peer_info&) override { core.admit(self); }
+  void on_introduction(const peer_info& who) override {
+    filter.emplace(!who.gateway_interest_only);
+    core.admit(self);
+  }
   void on_news(const peer_info& info) override { news += info.gateway + ';'; }
   void on_pong() override {}
-  void on_interest(const peer_op& change) override {
+  void on_interest(const peer_op& told) override {
+    peer_op change = told;
+    if (!filter->takes_interest(change)) return;
     (interest += change.kind == peer_op_kind::subscribe ? '+' : '-') += change.subject;
   }
   void on_message(const peer_op& message) override {
@@ -41,6 +47,7 @@ struct scripted_gateway final : gateway_port {
 
   links::link_settings settings;
   gateway_core core;
+  std::optional<outbound_filter> filter;
   peer_info self;
   login_verdict verdict = login_verdict::accepted; // for the right password
   bool logged_in = false;

@@ -46,7 +46,7 @@ void simulated_end::send(std::string_view bytes) {
   });
 }
 
-bool simulated_end::send_message(const peer_message& line, std::string_view payload,
+bool simulated_end::send_message(const peer_message& line, std::string_view payload, buffer*,
                                  const routing::producer_ref&) {
   const std::string bytes = bytes_of(line, payload);
   const size_t split = world.below(bytes.size());
@@ -136,8 +136,10 @@ void simulated_server::admit(link_id link, const route_slot& slot) {
   end->core().admit(slot, core.introduction(link, slot));
   end->admitted = true;
   reactors.on(0, [&] {
-    reactors.directory().add(
-        *end, cluster::role_of(link, slot, end->core(), core, world.settings[node].accounts));
+    links::link_role role = cluster::role_of(link, slot, core, world.settings[node].accounts);
+    role.understands = end->core().understands();
+    role.is_troupe = end->core().is_troupe();
+    reactors.add_link(*end, role);
   });
   world.after({}, [end] { end->read(); });
   world.on_admitted(node, end->other->server.node);

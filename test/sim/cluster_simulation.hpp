@@ -45,7 +45,7 @@ public:
   void answered() override;
   void change_interest(const peer_op& change) override;
   void deliver(const peer_op& message) override;
-  bool send_message(const peer_message& line, std::string_view payload,
+  bool send_message(const peer_message& line, std::string_view payload, buffer*,
                     const routing::producer_ref& from) override;
   void pause_for_link(reactor_index) override {}
   void pace(uint32_t, bool) override {}

@@ -10,7 +10,7 @@ void simulated_link::open(simulated_link& other, links::link_kind kind,
   role.cluster = other.server_.core.self().cluster;
   role.account = account;
   role.is_troupe = true;
-  server_.reactors.on(0, [&] { server_.reactors.directory().add(*this, role); });
+  server_.reactors.on(0, [&] { server_.reactors.add_link(*this, role); });
 }
 
 void simulated_link::close() {
@@ -26,7 +26,7 @@ void simulated_link::send(std::string_view bytes) {
               [this, line = std::string(bytes)] { other_->receive(line); });
 }
 
-bool simulated_link::send_message(const peer_message& line, std::string_view payload,
+bool simulated_link::send_message(const peer_message& line, std::string_view payload, buffer*,
                                   const routing::producer_ref&) {
   send(bytes_of(line, payload));
   return true;

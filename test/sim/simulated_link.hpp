@@ -18,7 +18,7 @@ public:
   bool has_failed() const { return has_failed_; }
 
   void send(std::string_view bytes) override;
-  bool send_message(const peer_message& line, std::string_view payload,
+  bool send_message(const peer_message& line, std::string_view payload, buffer*,
                     const routing::producer_ref& from) override;
   void pace(uint32_t, bool) override {}
   void pause_for_link(reactor_index) override {}

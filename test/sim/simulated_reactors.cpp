@@ -47,6 +47,12 @@ void simulated_reactors::on_input(reactor_index r, const std::function<void()>& 
   });
 }
 
+void simulated_reactors::add_link(links::server_link& link, const links::link_role& role) {
+  directory_->add(link, role);
+  for (const routing::account_ptr& account : accounts_->all())
+    directory_->open(account);
+}
+
 void simulated_reactors::turn(reactor_index r) {
   drivers_.at(r).enter();
   drivers_.at(r).drain_inbound();

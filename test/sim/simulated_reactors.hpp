@@ -28,6 +28,8 @@ public:
   routing::shard_actor& shard(reactor_index r, size_t account) {
     return accounts_->get(simulated_accounts.at(account))->shard(r);
   }
+  /// Within `on(0)`. The one directory has all accounts, whatever their reactors.
+  void add_link(links::server_link& link, const links::link_role& role);
   /// Belongs to reactor 0.
   links::link_directory& directory() { return *directory_; }
 

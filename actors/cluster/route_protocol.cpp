@@ -1,0 +1,142 @@
+#include "actors/cluster/route_protocol.hpp"
+
+#include <caf/send.hpp>
+
+#include <utility>
+
+#include "actors/auth/certificate_map.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+class route_filter final : public links::link_filter {
+public:
+  explicit route_filter(route_permissions_ptr rules) : rules_(std::move(rules)) {}
+
+  bool is_restricted() const override { return rules_ != nullptr; }
+  bool may_announce(std::string_view filter) const override { return rules_->imports(filter); }
+  bool may_send(std::string_view, std::string_view subject, std::string_view) const override {
+    return rules_->exports_message(subject);
+  }
+  bool may_trace_to(std::string_view subject) const override { return rules_->imports(subject); }
+  bool keeps_interest(std::string_view filter) const override {
+    return !rules_ || rules_->exports(filter);
+  }
+  bool takes_interest(peer_op& change) override {
+    if (change.kind != peer_op_kind::subscribe || keeps_interest(change.subject)) return true;
+    log::debug("Can not export {}, ignoring remote subscription request", go_quote(change.subject));
+    return false;
+  }
+
+private:
+  route_permissions_ptr rules_;
+};
+
+peer_connect route_login_of(const peer_info& self, const route_address& to) {
+  peer_connect who;
+  who.user = to.user;
+  who.pass = to.pass;
+  who.tls_required = self.tls_required;
+  who.headers = self.headers;
+  who.name = self.server_id;
+  who.cluster = self.cluster;
+  who.cluster_dynamic = self.cluster_dynamic;
+  who.lnoc = self.lnoc;
+  who.lnocu = self.lnocu;
+  who.ln = self.ln;
+  return who;
+}
+
+} // namespace
+
+route_protocol::route_protocol(links::link_connection& connection, parts own)
+    : connection_(connection), parts_(std::move(own)), settings_(parts_.rules->route),
+      core_(*this, settings_) {}
+
+void route_protocol::on_open() {
+  const std::shared_ptr<const peer_info> self = std::move(parts_.self);
+  if (parts_.dialed) core_.greet(route_login_of(*self, *parts_.dialed), *self, now());
+  else core_.greet(*self, now());
+}
+
+login_verdict route_protocol::authorize(const peer_connect& who) {
+  const topology_settings& cluster = parts_.rules->topology;
+  const tls_context* const tls = parts_.rules->tls.get();
+  const tls_session* const session = connection_.tls();
+  const login_verdict verdict = connection_.workers().check_login(
+      connection_.self(), {cluster.user, cluster.pass, cluster.routes}, tls, session, who);
+  if (verdict == login_verdict::refused && tls != nullptr && tls->options().verify_and_map
+      && session != nullptr && session->identity)
+    log_error("The certificate is of " + certificate_map::names_in(*session->identity)
+              + ", and none of them is the user of cluster { authorization }");
+  return verdict;
+}
+
+void route_protocol::connected(const peer_connect& who) {
+  caf::anon_send(parts_.supervisor,
+                 route_login{connection_.id(), std::make_shared<const peer_connect>(who)});
+}
+
+void route_protocol::introduce(const peer_info& who) {
+  caf::anon_send(parts_.supervisor,
+                 route_introduced{connection_.id(), std::make_shared<const peer_info>(who)});
+}
+
+void route_protocol::news(const peer_info& info) {
+  caf::anon_send(parts_.supervisor,
+                 route_info{connection_.id(), std::make_shared<const peer_info>(info)});
+}
+
+void route_protocol::answered() { caf::anon_send(parts_.supervisor, route_pong{connection_.id()}); }
+
+links::filter_maker route_protocol::filter() const {
+  return [this] { return std::make_unique<route_filter>(parts_.rules->permissions); };
+}
+
+void route_protocol::on(const route_admission_ptr& admission) {
+  core_.admit(admission->slot, admission->self);
+  links::link_role role = admission->role;
+  role.name = core_.peer_name();
+  role.understands = core_.understands();
+  role.is_troupe = core_.is_troupe();
+  role.traces = core_.traces();
+  connection_.attach(role, filter());
+}
+
+/// Routes keep the certificates that they began with, unless those are no longer welcome.
+void route_protocol::on(const cluster_rules_ptr& rules) {
+  const cluster_rules_ptr before = std::exchange(parts_.rules, rules);
+  settings_ = rules->route;
+  connection_.configure(settings_);
+  if (before->route.compression != settings_.compression) core_.renew_compression();
+  const tls_session* const session = connection_.tls();
+  if (session != nullptr && rules->tls && !session->peers.empty()
+      && !rules->tls->accepts_key(session->peers[0].spki_sha256))
+    core_.end(closed_reason::tls_handshake_failure, {});
+  const route_permissions_ptr &old = before->permissions, &fresh = rules->permissions;
+  if (old && fresh ? *old != *fresh : old != fresh) connection_.feed().restrict(filter());
+}
+
+std::string route_protocol::label() const {
+  const std::string& host = connection_.address().ip;
+  return host + " - rid:" + std::to_string(static_cast<uint64_t>(connection_.id()));
+}
+
+void route_protocol::log_error(std::string_view text) {
+  log::error("{} - {}", label(), text);
+  last_error_ = text;
+}
+
+void route_protocol::on_end(closed_reason why) {
+  log::info("{} - Router connection closed: {}", label(), to_text(why));
+  parts_.supervisor = nullptr;
+}
+
+void route_protocol::describe(links::link_status& to) const {
+  to.compression = to_text(core_.compression());
+  to.last_error = last_error_;
+}
+
+} // namespace troupe::cluster

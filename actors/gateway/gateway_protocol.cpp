@@ -1,0 +1,105 @@
+#include "actors/gateway/gateway_protocol.hpp"
+
+#include <caf/send.hpp>
+
+#include <utility>
+
+#include "actors/gateway/gateway_filter.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::gateway {
+
+gateway_protocol::gateway_protocol(links::link_connection& connection, parts own)
+    : connection_(connection), parts_(std::move(own)), settings_(parts_.rules->link),
+      core_(*this, settings_, parts_.target) {
+  if (own_tls()) settings_.tls_timeout = own_tls()->options().timeout;
+}
+
+const tls_context_ptr& gateway_protocol::own_tls() const {
+  return parts_.target ? parts_.rules->tls_towards(parts_.target->cluster) : parts_.rules->tls;
+}
+
+/// By the rules of routes, with the addresses of all configured clusters as the known ones.
+login_verdict gateway_protocol::authorize(const peer_connect& who) {
+  const mesh_settings& mesh = parts_.rules->mesh;
+  links::login_rules login{mesh.user, mesh.pass, {}};
+  for (const auto& [name, addresses] : mesh.clusters)
+    login.routes.insert(login.routes.end(), addresses.begin(), addresses.end());
+  return connection_.workers().check_login(connection_.self(), login, own_tls().get(),
+                                           connection_.tls(), who);
+}
+
+bool gateway_protocol::accepts_cluster(const std::string& name) {
+  return may_join(parts_.rules->mesh, name);
+}
+
+void gateway_protocol::on_introduction(const peer_info& who) {
+  caf::anon_send(parts_.supervisor,
+                 gateway_introduced{connection_.id(), std::make_shared<const peer_info>(who)});
+}
+
+void gateway_protocol::on_news(const peer_info& info) {
+  caf::anon_send(parts_.supervisor,
+                 gateway_info{connection_.id(), std::make_shared<const peer_info>(info)});
+}
+
+void gateway_protocol::on_pong() {
+  caf::anon_send(parts_.supervisor, gateway_pong{connection_.id()});
+}
+
+void gateway_protocol::on(const gateway_admission& admission) {
+  core_.admit(*admission.self);
+  if (!core_.is_open()) return;
+  const peer_info& remote = core_.remote();
+  const bool outbound = core_.is_outbound();
+  links::link_role role;
+  role.kind = outbound ? links::link_kind::outbound_gateway : links::link_kind::inbound_gateway;
+  role.id = static_cast<uint64_t>(connection_.id());
+  role.name = remote.server_name.empty() ? remote.server_id : remote.server_name;
+  role.cluster = remote.gateway;
+  role.is_troupe = remote.go.starts_with(troupe_runtime);
+  role.traces = remote.proto >= trace_protocol;
+  role.headers = remote.headers;
+  role.is_optimistic = outbound && !remote.gateway_interest_only;
+  connection_.attach(role, [&]() -> std::unique_ptr<links::link_filter> {
+    if (outbound) return std::make_unique<outbound_filter>(role.is_optimistic);
+    return std::make_unique<inbound_filter>(admission.self->gateway);
+  });
+  log::info("{} - {} {} ({}) registered", label(),
+            outbound ? "Outbound gateway connection to" : "Inbound gateway connection from",
+            go_quote(remote.gateway), remote.server_id);
+}
+
+void gateway_protocol::on(const gateway_rules_ptr& rules) {
+  const gateway_rules_ptr before = std::exchange(parts_.rules, rules);
+  // Also in the middle of its handshake: the login may have been checked already.
+  if (!core_.is_outbound()
+      && (before->mesh.user != rules->mesh.user || before->mesh.pass != rules->mesh.pass))
+    core_.end(closed_reason::authentication_failure, {});
+  const tls_session* const session = connection_.tls();
+  if (own_tls()
+      && (session == nullptr || session->peers.empty()
+          || !own_tls()->accepts_key(session->peers[0].spki_sha256)))
+    core_.end(closed_reason::tls_handshake_failure, {});
+}
+
+std::string gateway_protocol::label() const {
+  const std::string& host = connection_.address().ip;
+  return host + " - gid:" + std::to_string(static_cast<uint64_t>(connection_.id()));
+}
+
+void gateway_protocol::log_error(std::string_view text) {
+  last_error_ = text;
+  // The connection's advice on TLS is worded for routes.
+  if (const size_t at = last_error_.find("cluster { tls }"); at != std::string::npos)
+    last_error_.replace(at, std::string_view("cluster").size(), "gateway");
+  log::error("{} - {}", label(), last_error_);
+}
+
+void gateway_protocol::on_end(closed_reason why) {
+  log::info("{} - Gateway connection closed: {}", label(), to_text(why));
+  parts_.supervisor = nullptr;
+}
+
+} // namespace troupe::gateway

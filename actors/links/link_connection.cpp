@@ -1,0 +1,394 @@
+#include "actors/links/link_connection.hpp"
+
+#include <sys/epoll.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/links/tls_advice.hpp"
+#include "actors/reactor/mailbox_depth.hpp"
+#include "actors/reactor/tls_session.hpp"
+#include "protocol/system_error.hpp"
+
+namespace troupe::links {
+namespace {
+
+/// One turn compresses so much, so that others have theirs: about a millisecond, or three.
+constexpr size_t most_written_per_turn = size_t{1024} * 1024;
+constexpr size_t most_written_thoroughly = size_t{256} * 1024;
+constexpr int reads_per_event = 4;
+/// The directories answer within a turn, unless the node is failing.
+constexpr nanos longest_drain = std::chrono::seconds(1);
+
+std::string advised(const std::string& failure) {
+  const std::string_view advice = tls_advice(failure);
+  return failure + (advice.empty() ? "" : "; ") + std::string(advice);
+}
+
+} // namespace
+
+s2_writer::effort effort_of(compression_mode mode) {
+  switch (mode) {
+  case compression_mode::s2_fast:
+    return s2_writer::effort::fast;
+  case compression_mode::s2_better:
+  case compression_mode::s2_best:
+    return s2_writer::effort::better;
+  default:
+    return s2_writer::effort::none;
+  }
+}
+
+/// The connection as `connection_io` reads for it.
+struct link_connection::reader {
+  link_connection& of;
+  size_t on_bytes(std::string_view in) const { return of.take_bytes(in); }
+  size_t needed() const { return of.protocol_->needed(); }
+  bool takes_input() const { return !of.is_over_ && !of.closing_ && !of.drain_; }
+};
+
+link_connection::link_connection(caf::scheduled_actor& actor, reactor& home, connection_parts parts)
+    : actor_(actor), home_(home), env_(std::move(parts.env)), gauges_(std::move(parts.gauges)),
+      id_(parts.id), supervisor_(std::move(parts.supervisor)),
+      address_(std::move(parts.socket.address)), io_(std::move(parts.socket.socket)),
+      feed_(home, gauges_), timer_(
+                                [](void* self, nanos now) {
+                                  auto& link = *static_cast<link_connection*>(self);
+                                  link.handle([&] { link.on_timer(now); });
+                                },
+                                this) {}
+
+// -- opening --------------------------------------------------------------------------------------
+
+void link_connection::open(const socket_settings& settings) {
+  settings_ = settings;
+  opened_ = active_ = written_ = home_.now();
+  gauges_->moved_at = opened_;
+  limit_ = opened_ + settings_.tls_timeout;
+  io_.watch(home_, this, &actor_);
+  shake_hands();
+}
+
+void link_connection::continue_handshake() {
+  if (is_opening_ && !is_stepping_) shake_hands();
+}
+
+void link_connection::shake_hands() {
+  transport& socket = io_.socket();
+  const io_result done = socket.handshake();
+  if (done.status == io_status::would_block) {
+    handshake_step step = socket.take_step();
+    is_stepping_ = static_cast<bool>(step);
+    if (step) workers().run_step(self(), std::move(step));
+    return flush();
+  }
+  if (done.status != io_status::ok) {
+    const std::string why = socket.failure();
+    if (!why.empty()) return fail_handshake(why);
+    return fail_handshake(done.status == io_status::closed ? "EOF" : system_error_text(done.error));
+  }
+  is_opening_ = false;
+  // Input that waits in the stage is left to the timer. This may run within `drain_inbound`, while
+  // the reactor's read block holds another connection's bytes that are not parsed yet.
+  protocol_->on_open();
+}
+
+void link_connection::step_done() {
+  is_stepping_ = false;
+  continue_handshake();
+}
+
+void link_connection::fail_handshake(const std::string& why) {
+  protocol_->on_stage_failure(advised(why));
+  finish(closed_reason::tls_handshake_failure);
+}
+
+proxy_limits link_connection::limits() const {
+  return {settings_.max_backlog, settings_.max_control_line, max_subscriptions_};
+}
+
+void link_connection::configure(const socket_settings& settings) {
+  const proxy_limits before = limits();
+  settings_ = settings;
+  if (limits() != before) feed_.limit(limits());
+}
+
+void link_connection::limit_subscriptions(int64_t most) {
+  if (std::exchange(max_subscriptions_, most) != most) feed_.limit(limits());
+}
+
+void link_connection::attach(const link_role& role, const filter_maker& filter) {
+  if (closing_ || drain_) return;
+  is_admitted_ = is_attaching_ = true;
+  gauges_->round_trip = protocol_->round_trip();
+  feed_.attach(*env_, role, limits(), filter, caf::actor_cast<output_handle>(&actor_), *this);
+}
+
+// -- reading --------------------------------------------------------------------------------------
+
+bool link_connection::reads() const {
+  return !is_over_ && !closing_ && !drain_ && !is_stepping_ && !is_attaching_ && !has_waited_
+         && !feed_.is_congested();
+}
+
+void link_connection::on_io(uint32_t events) {
+  handle([&] { serve(events); });
+}
+
+void link_connection::serve(uint32_t events) {
+  // At the end of the turn, when the batches that a line may confirm have left.
+  if ((events & EPOLLOUT) != 0) home_.flush_later(*this);
+  const bool has_ended = (events & (EPOLLHUP | EPOLLERR)) != 0;
+  // The event may be older than the step or the hold; while nothing is read only an end is told.
+  if (is_opening_) {
+    if (is_stepping_) return has_ended ? fail_handshake("EOF") : void();
+    if ((events & EPOLLOUT) != 0) flush();
+    if (!is_over_) shake_hands();
+  } else if (reads()) {
+    if (has_ended || (events & EPOLLIN) != 0) read();
+    read_on();
+  } else if (has_ended) {
+    finish(closed_reason::client_closed);
+  }
+}
+
+/// Input that waits in a stage, of which epoll says nothing. The rest of much is left to the timer.
+void link_connection::read_on() {
+  for (int i = 0; i < reads_per_event && has_unread(); ++i)
+    read();
+}
+
+void link_connection::read() {
+  const observe::link_traffic before = traffic_;
+  const auto [got, was_full] = io_.read(home_, reader{*this}, reads_wide_);
+  if (got.status == io_status::closed) return finish(closed_reason::client_closed);
+  if (got.status == io_status::failed) {
+    // The dialing side learns of a rejected certificate at its first read.
+    if (const std::string why = io_.socket().failure(); !why.empty())
+      protocol_->log_error(advised(why));
+    return finish(closed_reason::read_error);
+  }
+  if (const uint64_t msgs = traffic_.in_msgs - before.in_msgs; msgs != 0)
+    reads_wide_ =
+        was_full && traffic_.in_bytes - before.in_bytes > msgs * connection_io::wide_payload_bytes;
+}
+
+size_t link_connection::take_bytes(std::string_view in) {
+  const bool was_compressed = s2_ != nullptr;
+  const size_t used = protocol_->on_bytes(in);
+  feed_.end_input();
+  tell_traffic();
+  has_waited_ = protocol_->is_waiting();
+  gauges_->round_trip.store(protocol_->round_trip(), std::memory_order_relaxed);
+  if (was_compressed || s2_ == nullptr) return used;
+  s2_->add_input(in.substr(used));
+  return in.size();
+}
+
+void link_connection::answer_ping() {
+  ++pings_;
+  send_pongs();
+}
+
+/// PINGs that come while a fence is open share the next one.
+void link_connection::send_pongs() {
+  while (pings_ != 0 && !feed_.awaits_fence()) {
+    for (; fenced_pings_ != 0; --fenced_pings_, --pings_)
+      send(pong_line);
+    fenced_pings_ = pings_;
+    if (pings_ != 0) feed_.fence();
+  }
+}
+
+// -- writing --------------------------------------------------------------------------------------
+
+void link_connection::send(std::string_view bytes) {
+  if (is_over_ || closing_) return;
+  if (io_.out().pending() / 2 > settings_.max_backlog)
+    return close(closed_reason::slow_consumer_pending_bytes);
+  io_.out().append(home_.buffers(), bytes);
+  gauges_->backlog.fetch_add(static_cast<int64_t>(bytes.size()), std::memory_order_relaxed);
+  home_.flush_later(*this);
+}
+
+void link_connection::take_output(const output_facts& facts, outbox& bytes) {
+  if (is_over_ || closing_) return bytes.clear();
+  handle([&] {
+    feed_.on_output(facts);
+    queue(facts, bytes);
+    if (!facts.failure.empty()) return fail(facts.failure.c_str());
+    if (facts.has_overflow) return close(closed_reason::slow_consumer_pending_bytes);
+    protocol_->on_output(facts);
+    is_attaching_ = is_attaching_ && (feed_.awaits_fence() || gauges_->is_revoked);
+    send_pongs();
+  });
+}
+
+void link_connection::queue(const output_facts& facts, outbox& bytes) {
+  if (facts.dropped_msgs != 0 && std::exchange(dropped_, dropped_ + facts.dropped_msgs) == 0)
+    protocol_->log_error("the server there lags behind, messages to it are dropped");
+  if (bytes.empty()) return;
+  traffic_.out_msgs += facts.msgs;
+  traffic_.out_bytes += facts.payload_bytes;
+  io_.out().take_all(home_.buffers(), bytes);
+  io_.limit_pins(home_);
+  tell_traffic();
+  if (!io_.is_blocked()) home_.flush_later(*this);
+}
+
+void link_connection::tell_traffic() {
+  if (traffic_ == told_) return;
+  active_ = home_.now();
+  observe::reactor_counters& counters = env_->counters(home_.index());
+  counters.in_msgs.add(traffic_.in_msgs - told_.in_msgs);
+  counters.in_bytes.add(traffic_.in_bytes - told_.in_bytes);
+  counters.out_msgs.add(traffic_.out_msgs - told_.out_msgs);
+  counters.out_bytes.add(traffic_.out_bytes - told_.out_bytes);
+  told_ = traffic_;
+}
+
+void link_connection::at_turn_end() {
+  handle([this] {
+    flush();
+    if (closing_) finish(*closing_);
+  });
+}
+
+void link_connection::compress(compression_mode how) {
+  effort_ = effort_of(how);
+  if (s2_ != nullptr) return s2_->set_effort(effort_);
+  std::string before; // the queued bytes are to be read plainly
+  for (iovec piece{}; io_.out().gather(&piece, 1) != 0; io_.out().consume(piece.iov_len))
+    before.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
+  gauges_->backlog -= static_cast<int64_t>(before.size());
+  auto stage = make_s2_transport(std::move(io_.stages()), std::move(before), effort_);
+  s2_ = stage.get();
+  io_.stages() = std::move(stage);
+  home_.flush_later(*this);
+}
+
+bool link_connection::flush_now() {
+  flush();
+  return !is_over_ && io_.out().empty() && io_.socket().wants() == 0;
+}
+
+void link_connection::flush() {
+  const bool was_idle = !io_.is_blocked() && io_.socket().wants() == 0;
+  if (was_idle) written_ = home_.now(); // the write deadline begins with this write
+  if (io_.out().empty() && io_.socket().wants() != 0 && io_.flush_stages().status == io_status::ok)
+    written_ = home_.now();
+  const io_result sent =
+      io_.flush(home_, effort_ == s2_writer::effort::better ? most_written_thoroughly
+                                                            : most_written_per_turn);
+  if (sent.status != io_status::ok) return finish(closed_reason::write_error);
+  if (sent.bytes == 0) return;
+  written_ = home_.now();
+  const auto bytes = static_cast<int64_t>(sent.bytes);
+  gauges_->backlog.fetch_sub(bytes, std::memory_order_relaxed);
+  gauges_->taken.fetch_add(bytes, std::memory_order_relaxed);
+  gauges_->moved_at.store(written_, std::memory_order_relaxed);
+  feed_.report_progress();
+}
+
+// -- time and end ---------------------------------------------------------------------------------
+
+/// After each event: reads on where it may, and asks for the next events and for the timer.
+void link_connection::settle() {
+  if (drain_ && (!feed_.is_attached() || home_.now() >= limit_)) {
+    const std::unique_ptr<close_link> order = std::move(drain_);
+    protocol_->end(order->reason, order->err);
+  }
+  if (has_waited_ && !protocol_->is_waiting() && !is_attaching_ && reader{*this}.takes_input()) {
+    has_waited_ = false;
+    io_.read_kept(home_, reader{*this});
+    if (is_over_) return;
+  }
+  io_.set_events(home_, reads() ? uint32_t{EPOLLIN} : 0U);
+  nanos next = protocol_->deadline();
+  if (io_.is_blocked() || io_.socket().wants() != 0)
+    next = std::min(next, std::max(written_, told_slow_) + settings_.write_deadline);
+  if (is_opening_) next = std::min(limit_, protocol_->deadline());
+  else if (drain_) next = limit_;
+  else if (has_unread()) next = home_.now();
+  // The timer may come early, so it is never put off.
+  if (next >= armed_for_) return;
+  armed_for_ = next;
+  home_.timers().arm(timer_, next);
+}
+
+void link_connection::on_timer(nanos now) {
+  armed_for_ = nanos::max();
+  if (drain_) return;
+  if (is_opening_) return now >= limit_ ? fail_handshake("timeout") : protocol_->on_deadline(now);
+  const bool is_stuck = io_.is_blocked() || io_.socket().wants() != 0;
+  if (is_stuck && now >= std::max(written_, told_slow_) + settings_.write_deadline) {
+    told_slow_ = now;
+    protocol_->counter_in(env_->counters(home_.index()).slow_consumers).add(1);
+    if (settings_.close_when_stuck) return finish(closed_reason::slow_consumer_write_deadline);
+  }
+  protocol_->on_deadline(now);
+  read_on();
+}
+
+void link_connection::drain(const close_link& order) {
+  if (closing_ || drain_) return;
+  drain_ = std::make_unique<close_link>(order);
+  limit_ = home_.now() + longest_drain;
+  feed_.detach();
+}
+
+void link_connection::close(closed_reason reason) {
+  if (is_over_ || closing_) return;
+  closing_ = reason; // the queued bytes leave first
+  home_.flush_later(*this);
+}
+
+void link_connection::fail(const char* what) {
+  protocol_->log_error(std::string("internal failure: ") + what);
+  finish(closed_reason::protocol_violation);
+}
+
+void link_connection::finish(closed_reason why) {
+  if (std::exchange(is_over_, true)) return;
+  why = closing_.value_or(drain_ ? drain_->reason : why);
+  timer_.cancel();
+  feed_.end_input();
+  feed_.detach();
+  io_.stop(home_);
+  env_->on_link_ended(home_.index());
+  if (why == closed_reason::stale_connection)
+    protocol_->counter_in(env_->counters(home_.index()).stale_connections).add(1);
+  protocol_->on_end(why);
+  caf::anon_send(supervisor_, link_ended{id_, status()});
+  caf::anon_send(self(), caf::exit_msg{actor_.address(), exit_reason_of(why)});
+  io_.socket().close();
+}
+
+void link_connection::release() {
+  finish(closed_reason::server_shutdown);
+  feed_.clear();
+  supervisor_ = nullptr;
+  env_ = nullptr;
+}
+
+link_status_ptr link_connection::status() const {
+  auto out = std::make_shared<link_status>();
+  out->is_open = is_admitted_ && !is_over_ && !closing_ && !drain_;
+  out->reactor = home_.index();
+  out->mailbox_depth = mailbox_depth(actor_);
+  out->address = address_;
+  out->start = observe::wall_now() - (home_.now() - opened_);
+  out->last_activity = out->start + (active_ - opened_);
+  out->round_trip = protocol_->round_trip();
+  out->pending_bytes = is_over_ ? 0 : gauges_->backlog.load();
+  out->traffic = traffic_;
+  out->dropped_msgs = dropped_;
+  if (const tls_session* const session = tls()) {
+    out->tls_version = session->version;
+    out->tls_cipher_suite = session->cipher_suite;
+  }
+  protocol_->describe(*out);
+  return out;
+}
+
+} // namespace troupe::links

@@ -1,0 +1,253 @@
+#include "actors/links/link_proxy.hpp"
+
+#include <caf/send.hpp>
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+#include "actors/observe/refused_lines.hpp"
+
+namespace troupe::links {
+namespace {
+
+/// Its first mebibyte holds producers for a moment, three quarters of it until there is room.
+constexpr int64_t max_pacing_backlog = int64_t{64} * 1024 * 1024;
+/// A smaller payload is written with its line, in one piece; a larger one travels by reference.
+constexpr size_t small_payload = 4096;
+/// Consumed input is worth an output of its own from this size on.
+constexpr int64_t least_reported_input = link_high_bytes / 4;
+constexpr nanos hold_renewal_interval = std::chrono::milliseconds(300);
+
+} // namespace
+
+link_proxy::link_proxy(proxy_owner& owner, link_directory& directory, link_attached& link)
+    : owner_(owner), directory_(directory), home_(*directory.context().home),
+      gauges_(std::move(link.gauges)), actor_(std::move(link.actor)), port_(link.port),
+      limits_(link.limits), pacing_(*this, max_pacing_backlog),
+      timer_([](void* self, nanos now) { static_cast<link_proxy*>(self)->on_timer(now); }, this) {
+  use(std::move(link.filter));
+}
+
+link_proxy::~link_proxy() {
+  directory_.remove(*this);
+  home_.stop_waiting(*this);
+}
+
+template <class Step>
+void link_proxy::contained(Step&& step) {
+  try {
+    step();
+  } catch (const std::exception& e) {
+    facts_.failure = e.what();
+    touch();
+  }
+}
+
+void link_proxy::attach(link_role role) {
+  contained([&] { directory_.add(*this, std::move(role)); });
+}
+
+void link_proxy::use(std::unique_ptr<link_filter> filter) {
+  filter_ = std::move(filter);
+  is_restricted_ = filter_->is_restricted();
+  tracks_replies_ = filter_->tracks_replies();
+}
+
+void link_proxy::restrict(std::unique_ptr<link_filter> filter) {
+  directory_.restrict(
+      *this, [&] { use(std::move(filter)); },
+      [&](std::string_view subject, std::string_view) { return filter_->keeps_interest(subject); });
+  if (is_leaf_connection(role().kind))
+    gauges_->subscriptions = directory_.count_interest(*this, role().account);
+}
+
+/// A gateway without a measurement must not pass for the nearest.
+nanos link_proxy::round_trip() const {
+  const nanos measured = gauges_->round_trip.load(std::memory_order_relaxed);
+  const bool is_unknown = measured == nanos::zero() && role().kind == link_kind::outbound_gateway;
+  return is_unknown ? std::chrono::hours(1) : measured;
+}
+
+// -- input ----------------------------------------------------------------------------------------
+
+void link_proxy::take(const link_input& input) {
+  contained([&] { input.for_each([this](const peer_op& op, buffer* block) { take(op, block); }); });
+  facts_.consumed_input += input.bytes();
+  if (facts_.consumed_input >= least_reported_input) touch();
+}
+
+void link_proxy::take_interest(peer_op change) {
+  if (facts_.has_loop || !filter_->takes_interest(change)) return;
+  if (!directory_.on_interest(*this, change)) {
+    facts_.has_loop = true;
+    touch();
+  } else if (is_leaf_connection(role().kind)) {
+    limit_subscriptions(change);
+  }
+}
+
+/// Only after the change is it known that the line added a filter, and did not change a weight.
+void link_proxy::limit_subscriptions(const peer_op& change) {
+  const size_t count = directory_.count_interest(*this, role().account);
+  const int64_t most = limits_.max_subscriptions;
+  if (count <= gauges_->subscriptions || most < 0 || count <= static_cast<size_t>(most))
+    return gauges_->subscriptions.store(count, std::memory_order_relaxed);
+  peer_op undo = change;
+  undo.kind = peer_op_kind::unsubscribe;
+  directory_.on_interest(*this, undo);
+  ++facts_.refused_subscriptions;
+  touch();
+}
+
+void link_proxy::fence() {
+  ++open_fences_;
+  touch();
+}
+
+void link_proxy::pause_for_link(reactor_index target) {
+  if ((full_targets_ >> target & 1) != 0) return;
+  full_targets_ |= uint64_t{1} << target;
+  touch();
+  home_.wait_for_link(target, *this);
+}
+
+void link_proxy::link_opened(reactor_index target) {
+  full_targets_ &= ~(uint64_t{1} << target);
+  touch();
+}
+
+// -- output ---------------------------------------------------------------------------------------
+
+void link_proxy::send(std::string_view bytes) {
+  if (static_cast<size_t>(backlog()) / 2 > limits_.max_backlog) facts_.has_overflow = true;
+  else out_.append(home_.buffers(), bytes);
+  touch();
+}
+
+void link_proxy::send_interest(const peer_interest& interest, std::string_view line) {
+  if (const line_flaw flaw = flaw_of(interest, peer_line_factor * limits_.max_control_line))
+    return observe::record_refused_line(
+        interest.account.empty() ? role().account : interest.account, flaw);
+  if (const std::string before = filter_->lines_before(interest); !before.empty()) send(before);
+  send(line);
+}
+
+bool link_proxy::send_message(const peer_message& line, std::string_view payload, buffer* owner,
+                              const routing::producer_ref& from) {
+  if (tracks_replies_ && !line.reply.empty()) facts_.replies.emplace_back(line.reply);
+  if (line.header_bytes == 0) return write_message(line, payload, owner, from);
+  std::optional<std::string> rewritten =
+      filter_->headers_for_peer(payload.substr(0, line.header_bytes));
+  if (!rewritten) return write_message(line, payload, owner, from);
+  peer_message other = line;
+  other.header_bytes = rewritten->size();
+  other.total_bytes = rewritten->append(payload.substr(line.header_bytes)).size();
+  return write_message(other, *rewritten, nullptr, from);
+}
+
+bool link_proxy::write_message(const peer_message& line, std::string_view payload, buffer* owner,
+                               const routing::producer_ref& from) {
+  if (const line_flaw flaw = flaw_of(line, peer_line_factor * limits_.max_control_line)) {
+    observe::record_refused_line(line.account.empty() ? role().account : line.account, flaw);
+    return false;
+  }
+  touch();
+  const int64_t pending = backlog() + static_cast<int64_t>(payload.size());
+  if (static_cast<size_t>(pending) > limits_.max_backlog) {
+    ++facts_.dropped_msgs;
+    return false;
+  }
+  const bool is_small = payload.size() < small_payload;
+  char* const at = out_.reserve(
+      home_.buffers(), peer_message_bound(line) + (is_small ? payload.size() + crlf.size() : 0));
+  char* end = at + write_peer_message_line(at, line);
+  if (is_small) end = detail::write_crlf(detail::copy_short(end, payload));
+  out_.commit(static_cast<size_t>(end - at));
+  if (!is_small) {
+    if (owner != nullptr) out_.append_ref(owner, payload);
+    else out_.append(home_.buffers(), payload);
+    out_.append(home_.buffers(), crlf);
+  }
+  ++facts_.msgs;
+  facts_.payload_bytes += payload.size();
+  if (pacing_.is_idle(pending)) return true;
+  pacing_.on_written(gauges_->moved_at.load(std::memory_order_relaxed));
+  pacing_.on_sent(from, line.subject, pending, home_.now()); // `hand_over` arms the timer
+  return true;
+}
+
+void link_proxy::hand_over(bool is_settled) {
+  is_touched_ = false;
+  arm();
+  facts_.from = home_.index();
+  facts_.is_congested = full_targets_ != 0;
+  if (is_settled) facts_.fences = std::exchange(open_fences_, 0);
+  gauges_->backlog.fetch_add(static_cast<int64_t>(out_.pending()), std::memory_order_relaxed);
+  if (port_ != nullptr) return port_->take_output(std::exchange(facts_, {}), out_);
+  const auto output = std::make_shared<link_output>();
+  static_cast<output_facts&>(*output) = std::exchange(facts_, {});
+  out_.move_to(output->bytes);
+  caf::anon_send(actor_, output);
+}
+
+void link_proxy::detach() {
+  is_touched_ = true; // its owner is about to forget it
+  directory_.remove(*this);
+  pacing_.release_all();
+  holds_ = 0;
+  facts_.is_last = true;
+  hand_over(true);
+}
+
+// -- pacing ---------------------------------------------------------------------------------------
+
+void link_proxy::take_pace_signal(const peer_op& message) {
+  const std::optional<pace_signal> signal = read_pace_signal(message);
+  if (!signal || !role().is_troupe) return;
+  pacing_.on_signal(*signal, home_.now());
+  arm();
+}
+
+void link_proxy::pace(uint32_t flow, bool waits) {
+  if (!role().is_troupe) return; // nats-server has no pace signal
+  send_pace_signal({flow, waits});
+  if (!waits) {
+    if (holds_ > 0) --holds_;
+  } else if (holds_++ == 0) {
+    renew_holds_at_ = home_.now() + hold_renewal_interval;
+  }
+}
+
+void link_proxy::send_pace_signal(const pace_signal& signal) {
+  std::string line = pace_line(signal);
+  if (!role().account.empty())
+    line.replace(0, sizeof "RMSG $SYS", is_leaf_connection(role().kind) ? "LMSG " : "RMSG ");
+  send(line);
+}
+
+void link_proxy::on_progress() {
+  if (pacing_.deadline() != nanos::max()) {
+    pacing_.on_written(gauges_->moved_at.load(std::memory_order_relaxed));
+    pacing_.on_progress(backlog(), gauges_->taken.load(std::memory_order_relaxed), home_.now());
+  }
+  arm();
+}
+
+void link_proxy::arm() {
+  nanos next = pacing_.deadline();
+  if (next != nanos::max()) gauges_->waiting.fetch_or(uint64_t{1} << home_.index());
+  if (holds_ > 0) next = std::min(next, renew_holds_at_);
+  if (next == nanos::max()) timer_.cancel();
+  else home_.timers().arm(timer_, next);
+}
+
+void link_proxy::on_timer(nanos now) {
+  if (holds_ > 0 && now >= renew_holds_at_) {
+    renew_holds_at_ = now + hold_renewal_interval;
+    send_pace_signal(pace_renewal);
+  }
+  on_progress();
+}
+
+} // namespace troupe::links

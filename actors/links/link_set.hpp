@@ -1,0 +1,141 @@
+// The links of one supervisor: spawns and monitors their actors, closes them, and asks them for
+// their status.
+//
+// A member of the supervisor, on its reactor.
+#pragma once
+
+#include <caf/actor_cast.hpp>
+#include <caf/send.hpp>
+#include <caf/system_messages.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "actors/links/link_actor.hpp"
+
+namespace troupe::links {
+
+/// A link as its supervisor knows it.
+struct supervised_link {
+  link_id id{};
+  caf::actor actor;
+  link_gauges_ptr gauges;
+  link_status_ptr last; // from its `link_ended`
+  bool is_closing = false;
+
+  void complain(std::string text) const { caf::anon_send(actor, link_complaint{std::move(text)}); }
+  /// The directories drop the link before they hear of any link that is admitted after this call.
+  void close(const link_environment& env, closed_reason why, std::string_view err);
+};
+
+/// The open links, and their numbers for an `interest_slice`.
+struct open_link {
+  link_number number{};
+  link_status_ptr status;
+};
+using open_links = std::map<link_id, open_link>;
+
+/// `Actor` is a `link_actor`. `Entry` derives from `supervised_link`.
+template <class Actor, class Entry>
+class link_set {
+public:
+  /// `account`: see `link_environment::place_link`.
+  template <class Supervisor>
+  Entry& spawn(Supervisor& self, const link_environment_ptr& env, link_id id, open_socket socket,
+               typename Actor::parts parts, std::string_view account) {
+    const link_gauges_ptr gauges = env->make_gauges();
+    connection_parts connection{env, gauges, id, caf::actor_cast<supervisor_handle>(&self),
+                                std::move(socket)};
+    const auto actor = caf::actor_cast<caf::actor>(
+        spawn_pinned<Actor>(env->place_link(account), std::move(connection), std::move(parts)));
+    self.monitor(actor);
+    ids_[actor.id()] = id;
+    Entry& added = entries_[id];
+    added.id = id;
+    added.actor = actor;
+    added.gauges = gauges;
+    return added;
+  }
+
+  /// nullptr: it is closing or gone, and its messages are to be ignored.
+  Entry* find(link_id id) {
+    const auto it = entries_.find(id);
+    return it == entries_.end() || it->second.is_closing ? nullptr : &it->second;
+  }
+  template <class Order>
+  static void tell(const Entry& link, Order order) {
+    caf::anon_send(caf::actor_cast<typename Actor::handle>(link.actor), std::move(order));
+  }
+  template <class Order>
+  void tell(link_id id, Order order) {
+    if (const Entry* const link = find(id)) tell(*link, std::move(order));
+  }
+  std::map<link_id, Entry>& all() { return entries_; }
+  const std::map<link_id, Entry>& all() const { return entries_; }
+  /// No link is left, and no `gather` is under way: the supervisor may exit.
+  bool is_idle() const { return entries_.empty() && gatherings_ == 0; }
+
+  void on_ended(const link_ended& ended) {
+    if (const auto it = entries_.find(ended.link); it != entries_.end()) {
+      it->second.last = ended.status;
+      it->second.is_closing = true;
+    }
+  }
+  /// Takes the link out, with a `last` status in any case.
+  std::optional<Entry> on_down(const caf::down_msg& down) {
+    const auto id = ids_.extract(down.source.id());
+    if (!id) return std::nullopt;
+    Entry gone = std::move(entries_.extract(id.mapped()).mapped());
+    if (!gone.last) gone.last = std::make_shared<link_status>();
+    return gone;
+  }
+  /// At the supervisor's exit: links do not outlive it.
+  void abandon() {
+    for (const auto& [id, link] : std::exchange(entries_, {}))
+      caf::anon_send_exit(link.actor, caf::exit_reason::user_shutdown);
+  }
+
+  /// Calls `done` in the supervisor once each link has answered or ended, with those of `all` that
+  /// are open.
+  template <class Supervisor>
+  void gather(Supervisor& self, std::function<void(const open_links&)> done) {
+    struct progress {
+      open_links links;
+      size_t awaited = 1;
+      std::function<void(const open_links&)> done;
+    };
+    ++gatherings_;
+    const auto at = std::make_shared<progress>(progress{{}, 1, std::move(done)});
+    const auto count_one = [this, at] {
+      if (--at->awaited != 0) return;
+      --gatherings_;
+      std::erase_if(at->links, [this](const auto& link) { return !entries_.contains(link.first); });
+      at->done(at->links);
+    };
+    for (const auto& [id, link] : entries_) {
+      if (link.is_closing) continue;
+      ++at->awaited;
+      self.request(caf::actor_cast<typename Actor::handle>(link.actor), caf::infinite,
+                   status_query{})
+          .then(
+              [at, count_one, id = id,
+               number = link.gauges->number](const link_status_ptr& status) {
+                if (status->is_open) at->links[id] = {number, status};
+                count_one();
+              },
+              [count_one](const caf::error&) { count_one(); });
+    }
+    count_one();
+  }
+
+private:
+  std::map<link_id, Entry> entries_;
+  std::map<caf::actor_id, link_id> ids_;
+  size_t gatherings_ = 0;
+};
+
+} // namespace troupe::links
