@@ -13,7 +13,6 @@ namespace troupe::cluster {
 namespace {
 
 constexpr size_t most_routes = 1024;
-constexpr int64_t most_unread_when_repeating = int64_t{8} * 1024 * 1024;
 
 } // namespace
 
@@ -31,6 +30,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
   arm();
   return {
       [this](const links::link_ended& ended) { links_.on_ended(ended); },
+      [this](const links::link_waits& who) { links_.on_waits(who); },
       [this](const route_login& login) { on_login(login); },
       [this](const route_introduced& route) { on_introduced(route); },
       [this](const route_info& route) { on_info(route); },
@@ -56,7 +56,7 @@ void cluster_actor::on_exit() {
   parts_.links = nullptr;
 }
 
-/// The routes first: their INFO about new permissions follows the change of their interest.
+/// The routes first: a peer answers the INFO about new permissions with more interest.
 void cluster_actor::apply(const cluster_rules_ptr& rules) {
   parts_.rules = rules;
   for (const auto& [id, link] : links_.all())
@@ -204,13 +204,9 @@ void cluster_actor::on_introduced(const route_introduced& route) {
 }
 
 void cluster_actor::on_info(const route_info& route) {
-  const route_entry* const link = links_.find(route.link);
-  if (link != nullptr && topology_.on_news(route.link, *route.info, home().now())) {
-    // Resending all interest is costly: close a peer that asks for it with 8 MiB unread.
-    if (link->gauges->backlog <= most_unread_when_repeating)
-      links_.tell(route.link, repeat_interest{});
-    else close(route.link, closed_reason::slow_consumer_pending_bytes, {});
-  }
+  if (links_.find(route.link) != nullptr
+      && topology_.on_news(route.link, *route.info, home().now()))
+    links_.tell(route.link, repeat_interest{});
   arm();
 }
 

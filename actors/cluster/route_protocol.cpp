@@ -85,11 +85,13 @@ void route_protocol::introduce(const peer_info& who) {
 }
 
 void route_protocol::news(const peer_info& info) {
-  caf::anon_send(parts_.supervisor,
-                 route_info{connection_.id(), std::make_shared<const peer_info>(info)});
+  connection_.report(parts_.supervisor,
+                     route_info{connection_.id(), std::make_shared<const peer_info>(info)});
 }
 
-void route_protocol::answered() { caf::anon_send(parts_.supervisor, route_pong{connection_.id()}); }
+void route_protocol::answered() {
+  connection_.report(parts_.supervisor, route_pong{connection_.id()});
+}
 
 links::filter_maker route_protocol::filter() const {
   return [this] { return std::make_unique<route_filter>(parts_.rules->permissions); };
@@ -116,7 +118,7 @@ void route_protocol::on(const cluster_rules_ptr& rules) {
       && !rules->tls->accepts_key(session->peers[0].spki_sha256))
     core_.end(closed_reason::tls_handshake_failure, {});
   const route_permissions_ptr &old = before->permissions, &fresh = rules->permissions;
-  if (old && fresh ? *old != *fresh : old != fresh) connection_.feed().restrict(filter());
+  if (old && fresh ? *old != *fresh : old != fresh) connection_.restrict(filter());
 }
 
 std::string route_protocol::label() const {

@@ -30,6 +30,7 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
   apply(parts_.rules);
   return {
       [this](const links::link_ended& ended) { links_.on_ended(ended); },
+      [this](const links::link_waits& who) { links_.on_waits(who); },
       [this](const gateway_introduced& link) { on_introduced(link); },
       [this](const gateway_info& link) {
         if (links_.find(link.link) != nullptr) mesh_.on_news(link.link, *link.info, home().now());

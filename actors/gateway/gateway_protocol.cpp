@@ -40,12 +40,12 @@ void gateway_protocol::on_introduction(const peer_info& who) {
 }
 
 void gateway_protocol::on_news(const peer_info& info) {
-  caf::anon_send(parts_.supervisor,
-                 gateway_info{connection_.id(), std::make_shared<const peer_info>(info)});
+  connection_.report(parts_.supervisor,
+                     gateway_info{connection_.id(), std::make_shared<const peer_info>(info)});
 }
 
 void gateway_protocol::on_pong() {
-  caf::anon_send(parts_.supervisor, gateway_pong{connection_.id()});
+  connection_.report(parts_.supervisor, gateway_pong{connection_.id()});
 }
 
 void gateway_protocol::on(const gateway_admission& admission) {
@@ -77,6 +77,9 @@ void gateway_protocol::on(const gateway_rules_ptr& rules) {
   if (!core_.is_outbound()
       && (before->mesh.user != rules->mesh.user || before->mesh.pass != rules->mesh.pass))
     core_.end(closed_reason::authentication_failure, {});
+  // The reload may have added accounts, of which an optimistic gateway wants the first message.
+  if (core_.is_open() && core_.is_outbound() && !core_.remote().gateway_interest_only)
+    connection_.feed().repeat_interest();
   const tls_session* const session = connection_.tls();
   if (own_tls()
       && (session == nullptr || session->peers.empty()

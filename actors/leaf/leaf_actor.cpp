@@ -36,6 +36,7 @@ leaf_actor::behavior_type leaf_actor::make_behavior() {
   apply(parts_.rules);
   return {
       [this](const links::link_ended& ended) { links_.on_ended(ended); },
+      [this](const links::link_waits& who) { links_.on_waits(who); },
       [this](const leaf_login& login) { on_login(login); },
       [this](const leaf_welcomed& welcome) { on_welcomed(welcome); },
       [this](const leaf_urls& told) {

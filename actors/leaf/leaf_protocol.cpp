@@ -139,7 +139,7 @@ void leaf_protocol::welcomed() {
 }
 
 void leaf_protocol::news(const leaf_info& info) {
-  caf::anon_send(
+  connection_.report(
       parts_.supervisor,
       leaf_urls{connection_.id(), is_websocket() ? info.ws_connect_urls : info.leafnode_urls});
 }

@@ -130,7 +130,7 @@ void directory_actor::apply(const link_restricted_ptr& what) {
 }
 
 void directory_actor::apply(const interest_repeated& what) {
-  if (const link_proxy* const proxy = proxy_of(what.link)) directory_->repeat(*proxy);
+  if (link_proxy* const proxy = proxy_of(what.link)) proxy->repeat_interest();
 }
 
 void directory_actor::apply(const link_fence& what) {

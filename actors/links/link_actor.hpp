@@ -14,9 +14,11 @@ namespace troupe::links {
 
 /// `Orders`: the messages of this kind of link.
 template <class... Orders>
-using link_handle = output_handle::extend<
-    caf::reacts_to<handshake_stepped>, caf::reacts_to<close_link>, caf::reacts_to<link_complaint>,
-    caf::replies_to<status_query>::with<link_status_ptr>, caf::reacts_to<Orders>...>;
+using link_handle =
+    output_handle::extend<caf::reacts_to<handshake_stepped>, caf::reacts_to<supervisor_ready>,
+                          caf::reacts_to<close_link>, caf::reacts_to<link_complaint>,
+                          caf::replies_to<status_query>::with<link_status_ptr>,
+                          caf::reacts_to<Orders>...>;
 
 /// `Protocol` is a `link_protocol` with a type `parts`, and a method `on` for each order.
 template <class Protocol, class... Orders>
@@ -41,6 +43,9 @@ protected:
         [this](const link_output_ptr& output) { connection_.take_output(*output, output->bytes); },
         [this](const handshake_stepped&) {
           connection_.handle([this] { connection_.step_done(); });
+        },
+        [this](const supervisor_ready&) {
+          connection_.handle([this] { connection_.on_supervisor_ready(); });
         },
         [this](const close_link& order) { connection_.handle([&] { connection_.drain(order); }); },
         [this](const link_complaint& fault) {

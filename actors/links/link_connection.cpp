@@ -124,11 +124,18 @@ void link_connection::attach(const link_role& role, const filter_maker& filter) 
   feed_.attach(*env_, role, limits(), filter, caf::actor_cast<output_handle>(&actor_), *this);
 }
 
+void link_connection::restrict(const filter_maker& filter) {
+  if (!feed_.is_attached()) return;
+  feed_.restrict(filter);
+  feed_.fence();
+  is_attaching_ = true;
+}
+
 // -- reading --------------------------------------------------------------------------------------
 
 bool link_connection::reads() const {
   return !is_over_ && !closing_ && !drain_ && !is_stepping_ && !is_attaching_ && !has_waited_
-         && !feed_.is_congested();
+         && unconfirmed_events_ < most_unconfirmed_events && !feed_.is_congested();
 }
 
 void link_connection::on_io(uint32_t events) {

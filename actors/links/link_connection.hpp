@@ -51,6 +51,8 @@ public:
   void limit_subscriptions(int64_t most);
   /// The link takes part in routing.
   void attach(const link_role& role, const filter_maker& filter);
+  /// Reading waits until the directories have the new filter.
+  void restrict(const filter_maker& filter);
   link_feed& feed() { return feed_; }
 
   /// Within `on_bytes`. `is_in_block`: the texts of the operation are those that were read.
@@ -65,6 +67,13 @@ public:
   void take_interest(const peer_op& change, bool is_in_block = true) {
     active_ = home_.now();
     feed_.take(*env_, change, is_in_block ? io_.reading_from() : nullptr);
+  }
+  /// For events that the other server can cause at will. Reading waits for a supervisor that lags.
+  template <class Supervisor, class Event>
+  void report(const Supervisor& to, Event event) {
+    caf::anon_send(to, std::move(event));
+    if (++unconfirmed_events_ == most_unconfirmed_events)
+      caf::anon_send(supervisor_, link_waits{self()});
   }
   void answer_ping();
   void send(std::string_view bytes);
@@ -103,6 +112,7 @@ public:
   void take_output(const output_facts& facts, outbox& bytes) override;
   /// The step of the handshake that ran on another thread is done.
   void step_done();
+  void on_supervisor_ready() { unconfirmed_events_ = 0; }
   void drain(const close_link& order);
   link_status_ptr status() const;
   /// Closes the socket at once, tells the supervisor, and ends the actor.
@@ -112,6 +122,7 @@ public:
 
 private:
   struct reader;
+  static constexpr uint32_t most_unconfirmed_events = 64;
 
   void on_io(uint32_t events) override;
   void at_turn_end() override;
@@ -151,14 +162,16 @@ private:
   int64_t max_subscriptions_ = -1;
   observe::link_traffic traffic_, told_;
   uint64_t dropped_ = 0;
+  uint32_t unconfirmed_events_ = 0;
   uint64_t pings_ = 0, fenced_pings_ = 0; // not answered yet; of those, before the open fence
   nanos opened_{}, active_{}, written_{}, told_slow_{};
   nanos limit_{}; // of the opening, or of the drain
   nanos armed_for_ = nanos::max();
   s2_writer::effort effort_ = s2_writer::effort::none;
   bool is_opening_ = true, is_stepping_ = false;
-  bool is_admitted_ = false, is_attaching_ = false;
-  bool has_waited_ = false; // the kept input may have whole operations
+  bool is_admitted_ = false;
+  bool is_attaching_ = false; // until the directories have the link's role and filter
+  bool has_waited_ = false;   // the kept input may have whole operations
   bool reads_wide_ = false;
   bool is_over_ = false;
 };

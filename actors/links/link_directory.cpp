@@ -109,6 +109,9 @@ void link_directory::for_each_shard(const remote_server& server,
 // -- accounts -------------------------------------------------------------------------------------
 
 void link_directory::open(const routing::account_ptr& account) {
+  // Its actor may be ahead of the thread that opens it. This waits for that thread, so that
+  // `add_open_accounts` finds the shards from now on.
+  account->shard(context_.home->index());
   remove_replaced(account->name());
   if (!spanning_.empty()) find_shard(account->name(), false);
 }
@@ -242,6 +245,7 @@ void link_directory::restrict(server_link& link, const std::function<void()>& ch
 
 void link_directory::repeat(const server_link& link) {
   if (link.entry_ == nullptr) return;
+  if (link.role().is_optimistic) return add_open_accounts(true);
   const remote_server& server = *link.entry_->server;
   for_each_shard(server, [&](link_shard& shard) {
     if (member* const who = shard.find_member(server)) shard.interest().attach(*who, who->link);

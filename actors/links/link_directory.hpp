@@ -68,7 +68,8 @@ public:
   /// Runs `change`, which alters what the link `may_announce`, and sends the difference. Of the
   /// interest that came by the link only that stays which `keeps` accepts.
   void restrict(server_link& link, const std::function<void()>& change, const filter_test& keeps);
-  /// Sends all interest again, since the other server now takes more of it.
+  /// Sends all interest again, since the other server now takes more of it. An optimistic gateway
+  /// hears none, and joins the accounts that are new instead.
   void repeat(const server_link& link);
 
   /// The accounts in which the link may have interest, by name and from `first` on, until `visit`

@@ -2,6 +2,7 @@
 // in common.
 #pragma once
 
+#include <caf/actor.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/error.hpp>
 #include <caf/typed_actor.hpp>
@@ -64,7 +65,12 @@ struct link_ended {
   link_id link{};
   link_status_ptr status;
 };
-using supervisor_handle = caf::typed_actor<caf::reacts_to<link_ended>>;
+/// The link has sent many messages, and reads no more until it gets a `supervisor_ready`.
+struct link_waits {
+  caf::actor link;
+};
+struct supervisor_ready {};
+using supervisor_handle = caf::typed_actor<caf::reacts_to<link_ended>, caf::reacts_to<link_waits>>;
 
 /// The exit reason of a link's actor.
 caf::error exit_reason_of(closed_reason why);
@@ -86,5 +92,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::link_complaint)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::status_query)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::link_status_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::link_ended)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::link_waits)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::supervisor_ready)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::lame_duck_begins)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::stop_links)

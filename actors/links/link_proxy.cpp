@@ -69,6 +69,14 @@ nanos link_proxy::round_trip() const {
   return is_unknown ? std::chrono::hours(1) : measured;
 }
 
+/// Resending all interest is costly: close a peer that asks for it with 8 MiB unread.
+void link_proxy::repeat_interest() {
+  constexpr int64_t most_unread = int64_t{8} * 1024 * 1024;
+  if (backlog() > most_unread) facts_.has_overflow = true;
+  else directory_.repeat(*this);
+  touch();
+}
+
 // -- input ----------------------------------------------------------------------------------------
 
 void link_proxy::take(const link_input& input) {

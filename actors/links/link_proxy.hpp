@@ -46,6 +46,7 @@ public:
   void take(const link_input& input);
   void limit(const proxy_limits& limits) { limits_ = limits; }
   void restrict(std::unique_ptr<link_filter> filter);
+  void repeat_interest();
   void fence();
   /// The socket has taken something, or a hold has run out.
   void on_progress();

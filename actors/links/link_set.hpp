@@ -79,6 +79,7 @@ public:
   /// No link is left, and no `gather` is under way: the supervisor may exit.
   bool is_idle() const { return entries_.empty() && gatherings_ == 0; }
 
+  static void on_waits(const link_waits& who) { caf::anon_send(who.link, supervisor_ready{}); }
   void on_ended(const link_ended& ended) {
     if (const auto it = entries_.find(ended.link); it != entries_.end()) {
       it->second.last = ended.status;
