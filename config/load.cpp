@@ -295,6 +295,8 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
     if (auto n = ctx.integer(v)) o.max_connections = *n == 0 ? -1 : *n;
   } else if (name == "write_timeout") {
     load_write_timeout(ctx, v);
+  } else if (name == "slow_consumer_policy") {
+    o.slow_consumer_policy = load_slow_consumer_policy(ctx, v).value_or(o.slow_consumer_policy);
   } else if (name == "jetstream") {
     load_jetstream(ctx, "jetstream", v);
   } else if (name == "default_js_domain") {

@@ -1,6 +1,7 @@
 // The accounts block. Accounts are read in the order of their names; their users join those of the
 // authorization block, since names and keys are unique over all of them.
 #include "config/load_context.hpp"
+#include "config/slow_consumer_policy.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -104,6 +105,8 @@ void load_account_field(load_context& ctx, const option_row& row, const std::str
     out.default_permissions = load_permissions(ctx, v);
   } else if (name == "limits") {
     load_limits(ctx, v, out.limits);
+  } else if (name == "slow_consumer_policy") {
+    out.slow_consumer_policy = load_slow_consumer_policy(ctx, v);
   } else if (name == "msg_trace") {
     load_trace(ctx, v, key, out);
   } else if (name == "jetstream") {
@@ -164,6 +167,13 @@ void load_account_names(load_context& ctx, const array& list) {
 }
 
 } // namespace
+
+std::optional<slow_consumer_policy> load_slow_consumer_policy(load_context& ctx, const value& v) {
+  const auto name = ctx.text(v);
+  const auto policy = name ? slow_consumer_policy_named(*name) : std::nullopt;
+  if (name && !policy) ctx.error(v, "slow_consumer_policy must be 'adaptive', 'evict' or 'pace'");
+  return policy;
+}
 
 void load_accounts(load_context& ctx, const value& v) {
   ctx.options.accounts.clear();

@@ -88,6 +88,8 @@ void load_authorization(load_context& ctx, const value& v);
 std::optional<permissions> load_permissions(load_context& ctx, const value& v);
 /// The accounts block -> options.accounts and options.authorization.users. After load_authorization.
 void load_accounts(load_context& ctx, const value& v);
+/// Of the server or of an account; nothing after an error.
+std::optional<slow_consumer_policy> load_slow_consumer_policy(load_context& ctx, const value& v);
 /// Exports and imports of one account.
 std::vector<export_options> load_exports(load_context& ctx, const value& v);
 std::vector<import_options> load_imports(load_context& ctx, const value& v);

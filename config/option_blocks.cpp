@@ -91,6 +91,7 @@ constexpr option_row blocks[] = {
     {"account", "exports", list, "", live, built, "What other accounts may use.", "export"},
     {"account", "jetstream", boolean_text_or_map, "off", live, built, "JetStream limits.", "account_jetstream"},
     {"account", "limits", map, "", live, built, "Limits.", "account_limits"},
+    {"account", "slow_consumer_policy", text, "the server's", live, built, "Troupe only: for this account's subscribers."},
     {"account", "msg_trace trace_dest", text_or_map, "", live, built, "Message tracing.", "msg_trace"},
     {"mapping", "destination dest", text, "", live, built, "Where messages go."},
     {"mapping", "weight", integer_or_text, "100", live, built, "Percent that goes there."},

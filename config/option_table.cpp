@@ -112,6 +112,9 @@ constexpr option_row top[] = {
     {"", "write_timeout", text, "default", live, built, "default, close or retry."},
     {"", "no_fast_producer_stall", boolean, "false", live, built,
      "Never hold back a producer for a slow consumer.", "", &o::no_fast_producer_stall},
+    {"", "slow_consumer_policy", text, "adaptive", live, built,
+     "Troupe only: publishers wait for a slow subscriber while that harms nobody else (adaptive), as briefly as with "
+     "nats-server (evict), or without limit (pace)."},
     {"", "lame_duck_duration", duration, "2m", live, built,
      "Time over which clients are closed in lame duck mode, 30s at least."},
     {"", "lame_duck_grace_period", duration, "10s", live, built,
@@ -261,6 +264,7 @@ constexpr compared special[] = {
     {"server_name", unlike<&o::server_name>},
     {"max_connections", unlike<&o::max_connections>},
     {"write_timeout", unlike<&o::write_timeout>},
+    {"slow_consumer_policy", unlike<&o::slow_consumer_policy>},
     {"lame_duck_duration", unlike<&o::lame_duck_duration>},
     {"lame_duck_grace_period", unlike<&o::lame_duck_grace_period>},
     {"http", unlike<&o::http_host>},

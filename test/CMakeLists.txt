@@ -23,7 +23,7 @@ set(TROUPE_WAITING_TEST 10)
 function(troupe_leave_out_cores list)
   set(of_cores ${${list}})
   list(FILTER of_cores INCLUDE REGEX
-       "(_core|/consumer|/stream_intake|/auth_permission|/session_flow|/routing_(account_tree|cache|import|index|model|shard))_test")
+       "(_core|/consumer|/stream_intake|/auth_permission|/session_(flow|slow_reader)|/routing_(account_tree|cache|import|index|model|shard))_test")
   foreach(source IN LISTS of_cores)
     file(STRINGS ${source} threads REGEX "std::(j?thread|async)|caf::")
     if(NOT threads)

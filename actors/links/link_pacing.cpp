@@ -57,7 +57,7 @@ void link_pacing::on_signal(const pace_signal& signal, nanos now) {
 void link_pacing::on_progress(int64_t pending, int64_t taken, nanos now) {
   if (!held_.empty() && release_at_ <= now) {
     gate_.on_hold_expired();
-    gate_.look(taken, now);
+    gate_.look(taken, false, now);
     release_at_ = now + flow_gate::look_every;
   }
   if (now - moved_at_ > longest_hold) release(held_, held_.size());

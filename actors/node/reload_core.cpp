@@ -11,6 +11,7 @@
 #include "config/load.hpp"
 #include "config/operator_checks.hpp"
 #include "config/option_table.hpp"
+#include "config/slow_consumer_policy.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe {
@@ -90,6 +91,7 @@ std::string value_text(const option_row& row, const server_options& o) {
   if (name == "lame_duck_grace_period") return text_of(o.lame_duck_grace_period);
   if (name == "http") return o.http_host;
   if (name == "allowed_algorithms") return text_of(o.allowed_algorithms);
+  if (name == "slow_consumer_policy") return std::string(config::name_of(o.slow_consumer_policy));
   if (name == "write_timeout") {
     using enum config::write_timeout_policy;
     return o.write_timeout == close ? "close" : o.write_timeout == retry ? "retry" : "default";

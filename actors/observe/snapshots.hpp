@@ -80,6 +80,9 @@ struct connection_snapshot {
   std::string mqtt_client;
   std::string proxy_key;
   unsigned reactor = 0; // where it lives; not shown in /connz
+  // The publishers that a lagging connection holds: clients, consumers, other servers. Not in /connz.
+  std::vector<uint64_t> held_cids;
+  uint32_t held_consumers = 0, held_elsewhere = 0;
 };
 
 struct kind_counts {

@@ -45,6 +45,7 @@ void delivery_batch::append_record(const message& m, bool plain, uint8_t hops,
   r->wants_untaken = wants_untaken;
   r->by_service = m.by_service;
   r->is_diverted = m.is_diverted;
+  r->hurry = m.hurry;
   r->hops = hops;
   r->producer_reactor = m.producer.reactor;
   r->producer = m.producer.id;

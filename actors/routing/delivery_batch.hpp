@@ -73,9 +73,10 @@ private:
     uint32_t reply_bytes;
     uint32_t queue_bytes;  // names, each behind its 32-bit length
     bool plain;
-    bool wants_untaken;
+    bool wants_untaken : 1;
     bool by_service : 1;
     bool is_diverted : 1;
+    haste hurry;
     uint8_t hops;
     reactor_index producer_reactor;
     uint16_t stream_subject_bytes;
@@ -154,6 +155,7 @@ private:
   m.wants_untaken = r->wants_untaken;
   m.by_service = r->by_service;
   m.is_diverted = r->is_diverted;
+  m.hurry = r->hurry;
   return m;
 }
 

@@ -261,6 +261,7 @@ bool exchange::deliver(subscription& sub, const message& m) {
   a.subject = asked.reply;
   a.header_bytes = m.header_bytes;
   a.producer = m.producer;
+  a.hurry = m.hurry;
   if (m.trace) [[unlikely]] {  // of the responder's account: it ends at the border
     a.copied = set_header(m.headers(), trace_destination_header, tracing_is_off);
     a.header_bytes = static_cast<int32_t>(a.copied.size());
@@ -305,6 +306,7 @@ void exchange::at_turn_end() {
     m.header_bytes = a.header_bytes;
     m.owner = a.block.get();
     m.producer = a.producer;
+    m.hurry = a.hurry;
     m.by_service = true;
     a.to->shard(home_.index()).publish(m, nullptr);
   }

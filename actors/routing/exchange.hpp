@@ -85,6 +85,12 @@ public:
   void untaken(const untaken_request& request) {
     if (on_untaken_) on_untaken_(request);
   }
+  using pace_carrier = std::function<void(const producer_ref&, const pace_notice&)>;
+  /// Sets the way of notices to producers, here or elsewhere.
+  void pace_by(pace_carrier carry) { pace_ = std::move(carry); }
+  void pace(const producer_ref& who, const pace_notice& notice) const {
+    if (pace_) pace_(who, notice);
+  }
   /// Nobody took what these requests of this exchange led to.
   void give_up_untaken(std::span<const uint64_t> requests) {
     for (uint64_t number : requests) give_up(number, 503);
@@ -119,6 +125,7 @@ private:
     std::string_view payload;
     int32_t header_bytes = -1;
     producer_ref producer;
+    haste hurry = haste::none;
   };
   struct ear {
     std::weak_ptr<account> in;
@@ -127,6 +134,7 @@ private:
 
   bool deliver(subscription& sub, const message& m) override;
   void expired(subscription&) override {}
+  bool keeps_up(const message&) const override { return false; }  // the answer's receiver says so
   client_id id() const override { return client_id{}; }
 
   bool listen(const account_ptr& to);
@@ -158,6 +166,7 @@ private:
   std::unique_ptr<remote_latency> remote_;
   nuid ids_;
   untaken_listener on_untaken_;
+  pace_carrier pace_;
   timer timer_;
   bool closed_ = false;
 };

@@ -15,6 +15,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/ids.hpp"
 #include "protocol/line_word.hpp"
+#include "protocol/pacing.hpp"
 
 namespace troupe::routing {
 
@@ -48,7 +49,9 @@ struct message {
   bool by_service = false;
   /// An answer that has to go back over a gateway: only the links get it.
   bool is_diverted = false;
-  /// The same, where more than one party has to say so. Kept as `trace` is.
+  /// How long its publisher waits for slow readers.
+  haste hurry = haste::none;
+  /// As `wants_untaken`, where more than one party has to say so. Kept as `trace` is.
   untaken_watch* watch = nullptr;
   /// The publishing session when it lives on this reactor; for echo suppression.
   subscriber* origin = nullptr;
@@ -90,6 +93,8 @@ struct subscriber {
   virtual void expired(subscription& sub) = 0;
   /// Notes in `m.trace` what became of the message at `sub`; an empty reason: it was delivered.
   virtual void trace_egress(const subscription&, const message&, std::string_view) {}
+  /// After a watched message was offered to it: whether it would be idle if the publisher waited.
+  virtual bool keeps_up(const message&) const { return true; }
   /// Its number in monitoring.
   virtual client_id id() const = 0;
   virtual connection_kind kind() const { return connection_kind::client; }

@@ -148,6 +148,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   }
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues) delivered |= deliver_queue(q, m, 0);
+  if (m.hurry != haste::none) [[unlikely]]
+    report_kept_up(r, m);
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {
     if (!m.wants_untaken || delivered)
       return publish_to_services(m, r.remote_plain, delivered, from, chain);
@@ -246,6 +248,22 @@ inline bool shard_actor::deliver_to_member(const queue_match& q, const message& 
   for (size_t i = start; i < start + size; ++i)
     if (deliver_one(*q.members[i < size ? i : i % size], m)) return true;
   return false;
+}
+
+/// Tells a watched publisher of the first subscriber here that keeps up. Any member of a queue group
+/// counts: it gets its share of the messages.
+void shard_actor::report_kept_up(const match_result& r, const message& m) {
+  if (!is_watched(m.hurry) || !exchange_) return;
+  const auto reports = [&](const subscription* sub) {
+    if (!sub->owner->keeps_up(m)) return false;
+    const kept_up_report report{m.producer, sub->owner->id(), home().now()};
+    if (std::exchange(last_report_, report) != report)
+      exchange_->pace(m.producer, {pace_order::kept_up, static_cast<uint32_t>(value(report.reader))});
+    return true;
+  };
+  if (std::ranges::any_of(r.plain, reports)) return;
+  for (const queue_match& q : r.queues)
+    if (std::ranges::any_of(q.members, reports)) return;
 }
 
 void shard_actor::expire_later(subscription& sub) {
@@ -426,6 +444,8 @@ inline void shard_actor::take_message(const message& m, const remote_delivery& h
   const match_result& r = core_.match(m.subject);
   bool taken = how.plain && deliver_plain(r, m);
   if (!how.queues.empty()) taken |= take_queues(m, r, how);
+  if (m.hurry != haste::none && taken) [[unlikely]]
+    report_kept_up(r, m);
   if (m.watch && taken) [[unlikely]]
     m.watch->took();
   if (queue_target_set_)

@@ -147,6 +147,7 @@ private:
   bool deliver_queue(const queue_match& q, const message& m, uint8_t hops);
   bool deliver_to_member(const queue_match& q, const message& m, uint64_t start);
   bool deliver_one(subscription& sub, const message& m);
+  [[gnu::cold]] void report_kept_up(const match_result& r, const message& m);
   void publish_at_turn_end();
   void publish_gathered();
   void remove_expired();
@@ -183,6 +184,12 @@ private:
   uint64_t queue_target_set_ = 0;
   std::vector<subscription*> expired_;
   uint64_t random_;
+  struct kept_up_report {
+    producer_ref to;
+    client_id reader{};
+    nanos at{};
+    bool operator==(const kept_up_report&) const = default;
+  } last_report_;  // one in a turn is enough
   // The links have two places behind the reactors. The second has queue members of last resort, and answers to divert.
   const reactor_index links_place_ = static_cast<reactor_index>(home().pool().size());
   restart_budget interest_budget_;  // how often it may ask for a peer's interest anew

@@ -43,7 +43,7 @@ client_connection::client_connection(caf::actor_config& cfg, client_hub& hub,
       account_(hub.global_account()),
       shard_(&account_->shard(home().index())),
       core_(*this, &hub.policy().settings_of(socket.kind), home().now()),
-      gate_(hub.policy().settings.max_pending),
+      as_reader_(hub.policy().settings.max_pending),
       core_timer_(core_timer_fired, this),
       flow_timer_(flow_timer_fired, this),
       start_time_(observe::wall_now()),
@@ -53,6 +53,7 @@ client_connection::client_connection(caf::actor_config& cfg, client_hub& hub,
       kind_(socket.kind),
       counted_(kind_ != listener_kind::websocket) {
   if (counted_) account_->enter();
+  choose_slow_policy();
   follow_account();
 }
 
@@ -121,7 +122,7 @@ void client_connection::core_timer_fired(void* self, nanos now) {
 void client_connection::on_core_timer(nanos now) {
   if (state_ != state::open) return;
   if (core_.deadline() <= now) {
-    if (write_deadline_.take_progress() || (gate_.held() && !io_.is_blocked())) core_.excuse_pings();
+    if (write_deadline_.take_progress() || (as_publisher_.waits() && !io_.is_blocked())) core_.excuse_pings();
     core_.on_deadline(now);
   }
   if (state_ == state::open) arm_core_timer();
@@ -130,7 +131,7 @@ void client_connection::on_core_timer(nanos now) {
 void client_connection::arm_flow_timer() {
   nanos next = nanos::max();
   if (io_.is_blocked()) next = write_deadline_.due(hub_.policy().settings.write_deadline);
-  if (!held_.empty()) next = std::min(next, release_at_);
+  next = std::min({next, as_reader_.deadline(), as_publisher_.deadline()});
   if (state_ == state::lingering) next = linger_until_;
   if (opening_) next = opening_->deadline();
   // What waits in the stages below is read as soon as reading is allowed again.
@@ -147,9 +148,10 @@ void client_connection::on_flow_timer(nanos now) {
   if (state_ == state::lingering) return teardown();
   if (state_ == state::opening) return on_opening_deadline(now);
   if (state_ != state::open) return;
-  if (!held_.empty() && release_at_ <= now) {
-    gate_.on_hold_expired();
-    release_producers();
+  if (as_reader_.deadline() <= now) release_producers();
+  if (as_publisher_.deadline() <= now) {
+    as_publisher_.on_deadline(now);
+    update_interest();
   }
   if (io_.is_blocked()) on_write_deadline(now);
   if (state_ != state::open) return;
@@ -186,7 +188,7 @@ void client_connection::end_turn() {
     const bool few = core_.subscriptions().size() <= closed_subs_kept;
     last_words_ = std::make_unique<observe::connection_snapshot>(snapshot(few));
     core_.shut();
-    release_producers();
+    as_reader_.release_all(terms());
     opening_.reset();
     state_ = state::lingering;
     linger_until_ = home().now() + linger_time;

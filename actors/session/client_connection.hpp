@@ -18,8 +18,9 @@
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/session/client_core.hpp"
-#include "actors/session/flow_gate.hpp"
 #include "actors/session/opening_core.hpp"
+#include "actors/session/publisher_pacing.hpp"
+#include "actors/session/reader_pacing.hpp"
 #include "actors/session/session_messages.hpp"
 #include "actors/session/shadow_subscriptions.hpp"
 #include "actors/session/write_deadline.hpp"
@@ -54,7 +55,7 @@ public:
   /// Whether it obeys the hub's newest.
   bool obeys() const;
   bool closing() const { return state_ > state::open; }
-  bool lags() const { return io_.is_blocked() && backlog() > gate_.quick_limit(); }
+  bool lags() const { return io_.is_blocked() && backlog() > gate().quick_limit(); }
   bool is_in(const routing::account& account) const { return account_.get() == &account; }
   /// Queues an INFO; false: the client does not understand it, or not yet.
   bool announce_lame_duck();
@@ -62,9 +63,10 @@ public:
   void announce_cluster();
   /// nullptr before the login.
   user_rules_ptr rules() const { return profile_ ? profile_->rules : nullptr; }
-  /// Back-pressure from a consumer: no reading until then, or until `release`.
-  void hold();
-  void release();
+  /// Back-pressure from a reader of its messages.
+  void pace(const pace_notice& notice);
+  /// Adds the publishers that wait for it.
+  void list_held(observe::connection_snapshot& to) const;
   /// A request that another reactor was to answer found nobody there.
   void nobody_took(std::string_view subject, std::string_view reply) {
     if (state_ == state::open) core_.nobody_took(subject, reply);
@@ -85,6 +87,7 @@ public:
   // subscriber
   bool deliver(routing::subscription& sub, const routing::message& m) override;
   void expired(routing::subscription& sub) override { core_.expired(sub); }
+  bool keeps_up(const routing::message& m) const override;
   void trace_egress(const routing::subscription& sub, const routing::message& m,
                      std::string_view why) override;
   client_id id() const override { return id_; }
@@ -168,7 +171,7 @@ private:
 
   void handle_io(uint32_t events);
   bool reads() const {
-    return state_ <= state::open && links_full_ == 0 && !gate_.held()
+    return state_ <= state::open && links_full_ == 0 && !as_publisher_.waits()
            && !core_.login_pending() && !step_elsewhere_ && turn_ != handshake_turn::awaited;
   }
 
@@ -209,8 +212,12 @@ private:
   bool drained();
   void on_write_deadline(nanos now);
   bool drops_instead(const routing::message& m);
-  void on_congested(const routing::message& m);
+  const flow_gate& gate() const { return as_reader_.gate(); }
+  reader_terms terms() const;
+  void choose_slow_policy();
+  void on_congested(const routing::message& m, size_t bytes);
   void release_producers();
+  void follow_pacing();
   void overflow();  // more than max_pending
   void count_slow_consumer();
 
@@ -257,17 +264,16 @@ private:
   std::shared_ptr<routing::message_trace> trace_;  // of the message at hand
   std::unique_ptr<shadow_subscriptions> shadows_;  // where the account imports streams
   client_core core_;
-  flow_gate gate_;
+  reader_pacing as_reader_;
+  publisher_pacing as_publisher_;
   timer core_timer_;
   timer flow_timer_;  // write deadline, hold of producers, own hold, linger, opening
 
-  std::vector<routing::producer_ref> held_;  // producers that wait for this consumer
   std::unique_ptr<profile> profile_;
   permission_state* guard_ = nullptr;  // profile_'s, when deliveries concern it
   std::unique_ptr<observe::connection_snapshot> last_words_;  // taken when closing begins
   nanos armed_for_ = nanos::max();
   write_deadline write_deadline_;  // while the socket takes no more
-  nanos release_at_{};  // when `held_` producers go on at the latest
   nanos linger_until_{};
   uint64_t links_full_ = 0;  // links this producer waits for
   uint64_t out_msgs_ = 0, out_bytes_ = 0, stalls_ = 0;
@@ -280,6 +286,7 @@ private:
   closed_reason reason_ = closed_reason::unknown;
   state state_ = state::opening;
   listener_kind kind_;
+  config::slow_consumer_policy slow_policy_{};  // its account's, or else the server's
   handshake_turn turn_ = handshake_turn::none;  // at TLS; awaited: the hub calls take_turn
   bool half_closed_ = false;  // the client closed its side during its login
   bool named_by_proxy_ = false;  // ip_ and port_ are those of a PROXY header

@@ -51,7 +51,9 @@ void client_connection::read_what_waits() {
 
 void client_connection::read() {
   const uint64_t msgs = core_.in_msgs(), in_bytes = core_.in_bytes();
-  const auto [got, was_full] = io_.read(home(), reader{*this}, wide_reads_);
+  // A pause follows a whole read, and is shorter after a narrow one.
+  const bool wide = wide_reads_ && as_publisher_.current() != haste::forced;
+  const auto [got, was_full] = io_.read(home(), reader{*this}, wide);
   if (got.status != io_status::ok) return read_failed(got);
   if (core_.in_msgs() == msgs) return;
   wide_reads_ = was_full && core_.in_bytes() - in_bytes
@@ -70,7 +72,12 @@ size_t client_connection::take_input(std::string_view bytes) {
   // What it says is judged by one set of rules, the newest.
   if (!obeys()) obey(hub_.policy());
   if (state_ != state::open) return 0;
+  const bool is_watched = as_publisher_.current() != haste::none;
   const size_t used = core_.on_bytes(bytes, home().now());
+  if (is_watched) [[unlikely]] {
+    as_publisher_.on_read(static_cast<int64_t>(used), home().now());
+    follow_pacing();
+  }
   uint64_t msgs = core_.in_msgs(), in_bytes = core_.in_bytes();
   if (msgs != counted_in_msgs_) {
     hub_.counters().client_msgs_in(msgs - counted_in_msgs_, in_bytes - counted_in_bytes_);

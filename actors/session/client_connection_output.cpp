@@ -35,18 +35,19 @@ bool overflows(const flow_gate& gate, const outbox& out) {
 void client_connection::send(std::string_view bytes) {
   io_.out().append(home().buffers(), bytes);
   queue_flush(early_flush_bytes);
-  if (backlog() <= gate_.quick_limit()) return;
+  if (backlog() <= gate().quick_limit()) return;
   // A client that asks without reading is the producer of its answers.
   routing::message answer;
   answer.producer = {home().index(), id_};
-  on_congested(answer);
+  answer.hurry = as_publisher_.current();
+  on_congested(answer, bytes.size());
 }
 
 bool client_connection::deliver(routing::subscription& sub, const routing::message& m) {
   if (m.trace) [[unlikely]] return deliver_traced(sub, m);
   if (state_ != state::open) return false;
   if (m.origin == this && !core_.echo()) return false;
-  if (backlog() > gate_.quick_limit() && drops_instead(m)) return false;
+  if (backlog() > gate().quick_limit() && drops_instead(m)) return false;
   const std::string_view subject = m.shown_subject();
   if (guard_) [[unlikely]] {
     if (filters_) {
@@ -93,15 +94,21 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   const size_t early =
     payload.size() < large_payload_bytes
       ? early_flush_bytes
-      : std::min(early_flush_large_bytes, static_cast<size_t>(gate_.quick_limit()) / 2);
+      : std::min(early_flush_large_bytes, static_cast<size_t>(gate().quick_limit()) / 2);
   if (!queued || io_.out().pending() > early) queue_flush(early);
-  if (backlog() > gate_.quick_limit()) on_congested(m);
+  if (backlog() > gate().quick_limit())
+    on_congested(m, static_cast<size_t>(p - out) + (copy ? 0 : payload.size() + crlf.size()));
   return true;
+}
+
+bool client_connection::keeps_up(const routing::message& m) const {
+  if (state_ != state::open || io_.is_blocked() || gate().lagging()) return false;
+  return m.origin != this || core_.echo();
 }
 
 bool client_connection::drops_instead(const routing::message&) {
   return hub_.policy().settings.no_fast_producer_stall
-         && gate_.beyond_mark(backlog());
+         && gate().beyond_mark(backlog());
 }
 
 /// Early, that is before the turn ends, with a backlog of more than `early_bytes`.
@@ -119,7 +126,7 @@ void client_connection::flush() {
   }
   if (io_.is_blocked()) {
     if (!was_blocked) write_deadline_.begin(home().now());
-    if (!flow_timer_.armed()) arm_flow_timer();
+    if (!was_blocked || !flow_timer_.armed()) arm_flow_timer();
   }
   if (out_msgs_ != counted_out_msgs_) {
     core_.delivered(home().now());
@@ -129,44 +136,48 @@ void client_connection::flush() {
     counted_out_msgs_ = out_msgs_;
     counted_out_bytes_ = out_bytes_;
   }
-  if (!held_.empty() || gate_.lagging()) release_producers();
+  if (as_reader_.is_active()) release_producers();
   update_interest();
 }
 
 // -- back-pressure ---------------------------------------------------------------------------------
 
-void client_connection::on_congested(const routing::message& m) {
-  if (!gate_.holds(backlog())) return;
-  if (m.producer.is_remote())
-    gate_.on_remote(static_cast<int64_t>(m.payload.size()), backlog());
-  if (overflows(gate_, io_.out())) return overflow();
+reader_terms client_connection::terms() const {
+  return {hub_, static_cast<uint32_t>(value(id_)), slow_policy_};
+}
+
+/// `bytes`: of the backlog, those that `m` has added.
+void client_connection::on_congested(const routing::message& m, size_t bytes) {
+  if (!gate().holds(backlog())) return;
+  as_reader_.count(terms(), m, static_cast<int64_t>(bytes), backlog());
+  if (overflows(gate(), io_.out())) return overflow();
   // Answers have no subject and cannot be dropped.
   if (hub_.policy().settings.no_fast_producer_stall && !m.subject.empty()) return;
-  // From the end: it has most likely just been put there, and what it had read before still comes.
-  if (std::find(held_.rbegin(), held_.rend(), m.producer) != held_.rend()) return;
-  if (held_.empty())
-    release_at_ = home().now() + (gate_.lagging() ? flow_gate::look_every : flow_gate::soft_hold);
-  held_.push_back(m.producer);
-  hub_.hold_producer_of(m.producer);
+  if (state_ > state::open) return;
+  if (!queued && gate().lagging()) home().flush_later(*this);
+  if (!as_reader_.hold(terms(), m, static_cast<int64_t>(bytes), home().now())) return;
   hub_.counters().stalls.add(1);
   ++stalls_;
   arm_flow_timer();
 }
 
 void client_connection::release_producers() {
-  size_t n = held_.size();
-  if (state_ <= state::open) {
-    const nanos now = home().now();
-    if (n > 0 && release_at_ <= now) {
-      gate_.look(acknowledged_bytes(io_.socket().fd()), now);
-      release_at_ = now + flow_gate::look_every;
-      if (overflows(gate_, io_.out())) return overflow();
-    }
-    n = gate_.release(n, backlog());
+  if (state_ > state::open) return;
+  if (const nanos now = home().now(); as_reader_.deadline() <= now) {
+    as_reader_.look(acknowledged_bytes(io_.socket().fd()), as_publisher_.waits(), now);
+    if (overflows(gate(), io_.out())) return overflow();
   }
-  const auto end = held_.begin() + static_cast<ptrdiff_t>(n);
-  for (auto p = held_.begin(); p != end; ++p) hub_.release_producer_of(*p);
-  held_.erase(held_.begin(), end);
+  as_reader_.settle(terms(), backlog());
+}
+
+void client_connection::list_held(observe::connection_snapshot& to) const {
+  for (const reader_pacing::held_producer& one : as_reader_.held()) {
+    if (one.is_hurried && !gate().is_crowded()) continue;  // in line, but it does not wait
+    if (one.who.id == id_) continue;                       // as the producer of its own PINGs, too
+    if (one.who.is_remote()) ++to.held_elsewhere;
+    else if (one.is_consumer) ++to.held_consumers;
+    else to.held_cids.push_back(value(one.who.id));
+  }
 }
 
 void client_connection::on_write_deadline(nanos now) {
@@ -190,7 +201,7 @@ void client_connection::overflow() {
   if (state_ != state::open) return;
   count_slow_consumer();
   const auto fields = log_fields(to_text(closed_reason::slow_consumer_pending_bytes));
-  log::info("{} - Slow Consumer Detected: MaxPending of {} Exceeded", label(), gate_.max_pending());
+  log::info("{} - Slow Consumer Detected: MaxPending of {} Exceeded", label(), gate().max_pending());
   close(closed_reason::slow_consumer_pending_bytes);
 }
 
@@ -199,13 +210,15 @@ void client_connection::count_slow_consumer() {
   shard_->traffic().slow_consumers.add(1);
 }
 
-void client_connection::hold() {
-  gate_.hold();
-  update_interest();
+void client_connection::pace(const pace_notice& notice) {
+  if (state_ > state::open) return;
+  as_publisher_.on_notice(notice, gate().max_pending(), home().now());
+  follow_pacing();
 }
 
-void client_connection::release() {
-  if (gate_.let_go()) update_interest();
+void client_connection::follow_pacing() {
+  update_interest();
+  if (as_publisher_.deadline() != nanos::max()) arm_flow_timer();
 }
 
 void client_connection::pause_for_link(reactor_index target) {

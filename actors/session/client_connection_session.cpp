@@ -293,6 +293,11 @@ void client_connection::apply_bounds() {
     bounds.max_subscriptions = narrower_limit(bounds.max_subscriptions, user.max_subscriptions);
   }
   core_.bound(bounds);
+  choose_slow_policy();
+}
+
+void client_connection::choose_slow_policy() {
+  slow_policy_ = account_->rules()->slow_consumer_policy.value_or(hub_.policy().options->slow_consumer_policy);
 }
 
 void client_connection::on_verdict(const auth_decision& decision) {
@@ -345,6 +350,7 @@ bool client_connection::publish(const op& o) {
                            .owner = io_.reading_from(),
                            .producer = {home().index(), id_},
                            .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
+                           .hurry = as_publisher_.current(),
                            .origin = this,
                            .trace = trace_.get()};
   const bool delivered = hides_trace_ ? publish_untraced(m) : shard_->publish_parsed(m, this);

@@ -93,7 +93,7 @@ bool client_connection::deliver_traced(routing::subscription& sub, const routing
   };
   if (state_ != state::open) return fail(routing::trace_text::closed);
   if (m.origin == this && !core_.echo()) return fail(routing::trace_text::no_echo);
-  if (backlog() > gate_.quick_limit() && drops_instead(m))
+  if (backlog() > gate().quick_limit() && drops_instead(m))
     return fail(routing::trace_text::slow);
   if (guard_ && filters_ && !guard_->may_deliver(m.subject, shard_->core().queue_of(sub)))
     return fail(routing::trace_text::denied);

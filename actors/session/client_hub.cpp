@@ -44,14 +44,15 @@ client_hub::client_hub(caf::actor_config& cfg, std::shared_ptr<node_context> nod
       helpers_budget_(helper_restarts, std::chrono::minutes(1)) {
   set_down_handler([this](caf::down_msg& msg) { on_down(msg); });
   node_->accounts->hear_untaken(home().index(), [this](const auto& m) { tell_untaken(m); });
+  if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
+    e->pace_by([this](const auto& who, const auto& notice) { pace(who, notice); });
 }
 
 client_hub::behavior_type client_hub::make_behavior() {
   return {
     [this](const accepted_socket_ptr& socket) { adopt(*socket); },
     [this](const node_policy_ptr& policy) { obey(policy); },
-    [this](const hold_producer& what) { pace(what.producer, true); },
-    [this](const release_producer& what) { pace(what.producer, false); },
+    [this](const pace_producer& what) { pace_here(what.producer, what.notice); },
     [this](const routing::untaken_request& what) {
       if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
         e->give_up_untaken(what.waiting);
@@ -95,6 +96,7 @@ void client_hub::on_exit() {
   hubs_.clear();
   leafs_ = {};
   pace_remote_ = nullptr;
+  if (routing::exchange* e = node_->accounts->exchange_of(home().index())) e->pace_by(nullptr);
   node_->accounts->close_exchange(home().index());
   logins_.stop();
   handshakes_.stop();
@@ -413,27 +415,18 @@ client_connection* client_hub::find(client_id id) const {
   return it == clients_.end() ? nullptr : it->second;
 }
 
-void client_hub::pace(client_id producer, bool waits) {
-  if (client_connection* c = find(producer)) waits ? c->hold() : c->release();
-  else if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end())
-    it->second(waits);
+void client_hub::pace(const routing::producer_ref& who, const pace_notice& notice) {
+  if (who.reactor == home().index()) pace_here(who.id, notice);
+  else if (who.reactor < hubs_.size()) caf::anon_send(hubs_[who.reactor], pace_producer{who.id, notice});
+}
+
+void client_hub::pace_here(client_id producer, const pace_notice& notice) {
+  if (client_connection* c = find(producer)) return c->pace(notice);
+  // A consumer's messages wait in its stream, so it waits for any reader.
+  if (notice.what == pace_order::stall || notice.what == pace_order::kept_up) return;
+  const bool waits = notice.what == pace_order::hold || notice.what == pace_order::lag;
+  if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end()) it->second(waits);
   else if (pace_remote_) pace_remote_(producer, waits);
-}
-
-void client_hub::hold_producer_of(const routing::producer_ref& p) {
-  if (p.reactor == home().index()) {
-    pace(p.id, true);
-  } else if (p.reactor < hubs_.size()) {
-    caf::anon_send(hubs_[p.reactor], hold_producer{p.id});
-  }
-}
-
-void client_hub::release_producer_of(const routing::producer_ref& p) {
-  if (p.reactor == home().index()) {
-    pace(p.id, false);
-  } else if (p.reactor < hubs_.size()) {
-    caf::anon_send(hubs_[p.reactor], release_producer{p.id});
-  }
 }
 
 void client_hub::tell_untaken(const routing::untaken_request& what) const {

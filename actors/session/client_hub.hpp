@@ -21,6 +21,7 @@
 #include "actors/session/costly_work.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/session/question_backlog.hpp"
+#include "actors/session/reader_pacing.hpp"
 #include "actors/session/round_core.hpp"
 #include "actors/session/session_messages.hpp"
 #include "actors/session/told_login.hpp"
@@ -43,7 +44,7 @@ struct login_waiter {
   std::function<bool()> is_gone;
 };
 
-class client_hub final : public pinned<hub_handle::base>, private turn_hook {
+class client_hub final : public pinned<hub_handle::base>, public pace_port, private turn_hook {
 public:
   client_hub(caf::actor_config& cfg, std::shared_ptr<node_context> node);
 
@@ -97,9 +98,10 @@ public:
     const auto it = logins_told_.find(value(id));
     return it == logins_told_.end() ? nullptr : &it->second;
   }
-  /// Holds a producer back wherever it lives; lets it go on.
-  void hold_producer_of(const routing::producer_ref& p);
-  void release_producer_of(const routing::producer_ref& p);
+  /// Carries a notice to a producer, wherever it lives.
+  void pace(const routing::producer_ref& who, const pace_notice& notice) override;
+  void hold_producer_of(const routing::producer_ref& p) { pace(p, {pace_order::hold}); }
+  void release_producer_of(const routing::producer_ref& p) { pace(p, {pace_order::release}); }
   /// Told of producers on this reactor that are no clients: whether they are to wait.
   void pace_remote_producers(std::function<void(client_id who, bool waits)> carry) {
     pace_remote_ = std::move(carry);
@@ -144,7 +146,7 @@ private:
   bool count(client_connection& c);
   void forget(client_connection& c, bool counted);
   client_connection* find(client_id id) const;
-  void pace(client_id producer, bool waits);
+  void pace_here(client_id producer, const pace_notice& notice);
   void publish_measured(routing::measured_answer& what);
   uint64_t close_some(const close_clients& what);
   caf::result<uint64_t> close_in_order(const close_clients& what);

@@ -108,6 +108,7 @@ void client_hub::report_open(const connections_slice& q, hub_report& to) const {
     if (q.lagging && !c->lags()) continue;
     if (!q.account.empty() && c->account_name() != q.account) continue;
     observe::connection_snapshot& shown = to.open.emplace_back(c->snapshot(false));
+    if (q.lagging) c->list_held(shown);
     if (!q.subs) continue;
     const uint64_t told = id == q.from.number ? q.from.within : 0;
     const uint64_t more = c->list_subscriptions(shown.subs, told, left + 1);

@@ -42,12 +42,10 @@ struct accepted_socket {
   uint16_t port = 0;
 };
 
-/// A consumer on another reactor holds a producer back, or lets it go on.
-struct hold_producer {
+/// From a reader on another reactor.
+struct pace_producer {
   client_id producer{};
-};
-struct release_producer {
-  client_id producer{};
+  pace_notice notice;
 };
 
 /// Tells every client that takes it that the node is about to go; `connect_urls` of others.
@@ -150,8 +148,7 @@ using hub_handle = caf::typed_actor<
   // A reload: these rules from now on.
   caf::reacts_to<node_policy_ptr>,
   // Back-pressure from consumers on other reactors.
-  caf::reacts_to<hold_producer>,
-  caf::reacts_to<release_producer>,
+  caf::reacts_to<pace_producer>,
   // Nobody took a request of a client here, wherever it went.
   caf::reacts_to<routing::untaken_request>,
   // Servers of the cluster came or went.
@@ -190,8 +187,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::login_verdict_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::step_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::accepted_socket_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::node_policy_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::hold_producer)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::release_producer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::pace_producer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::untaken_request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_notice)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::measured_answer_ptr)

@@ -50,6 +50,9 @@ private:
     return true;
   }
   void expired(routing::subscription&) override {}
+  bool keeps_up(const routing::message& m) const override {
+    return !m.by_service && session_.subscriber->keeps_up(m);
+  }
   client_id id() const override { return session_.subscriber->id(); }
 
   shadowed_session session_;

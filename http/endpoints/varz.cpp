@@ -6,6 +6,7 @@
 
 #include "actors/observe/snapshot_json.hpp"
 #include "config/load.hpp"
+#include "config/slow_consumer_policy.hpp"
 #include "config/version.hpp"
 #include "http/render.hpp"
 #include "protocol/auth/algorithms.hpp"
@@ -260,6 +261,8 @@ void write_limits(json_writer& w, const varz_view& view, const config::server_op
   if (o.write_timeout != config::write_timeout_policy::unset)
     w.member("write_timeout",
              o.write_timeout == config::write_timeout_policy::close ? "close" : "retry");
+  if (o.slow_consumer_policy != config::slow_consumer_policy::adaptive)
+    w.member("slow_consumer_policy", config::name_of(o.slow_consumer_policy));
 }
 
 void write_ocsp_cache(json_writer& w, const observe::ocsp_cache_snapshot& c) {

@@ -32,8 +32,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"link_closed", "warning", "",
      "Unless that server was stopped on purpose, read its log: it has to dial again."},
     {"client_lagging", "warning", "",
-     "Check whether the application hangs, or spread its work over a queue group. It slows its "
-     "publishers and is closed at `max_pending`."},
+     "Check whether the application hangs, or spread its work over a queue group. It holds "
+     "its publishers as `slow_consumer_policy` allows, and may be closed at `max_pending`."},
     {"slow_consumer", "warning", "connections closed",
      "The client lost messages. Make it read faster, spread its work over a queue group, or use a "
      "stream."},

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "http/render.hpp"
@@ -158,10 +159,33 @@ private:
     if (expired) f.since = end;
   }
 
+  /// Empty if it holds none.
+  std::string held_by(const observe::connection_snapshot& reader) const {
+    std::string list;
+    const auto list_also = [&](const std::string& more) {
+      list += (list.empty() ? "" : ", ") + more;
+    };
+    const size_t named = std::min(reader.held_cids.size(), most_named_publishers);
+    for (const uint64_t cid : std::span(reader.held_cids).first(named)) {
+      const auto known = node_.held_names.find(cid);
+      if (known == node_.held_names.end() || known->second.empty())
+        list_also(fmt::format("cid {}", cid));
+      else list_also(fmt::format("{} (cid {})", go_quote(known->second.substr(0, 200)), cid));
+    }
+    if (reader.held_cids.size() > named)
+      list_also(fmt::format("{} more", reader.held_cids.size() - named));
+    if (reader.held_consumers > 0)
+      list_also(fmt::format("{} in this server's JetStream", reader.held_consumers));
+    if (reader.held_elsewhere > 0)
+      list_also(fmt::format("{} on other servers", reader.held_elsewhere));
+    return list.empty() ? list : "; publishers that it holds: " + list;
+  }
+
   void check_client(const observe::connection_snapshot& c) {
     finding& f =
         add(kind::client_lagging, client_title(c.name) + " does not read its messages fast enough",
-            format_bytes(static_cast<double>(c.pending_bytes)) + " wait for it at " + c.ip);
+            format_bytes(static_cast<double>(c.pending_bytes)) + " wait for it at " + c.ip
+                + held_by(c));
     f.variant = std::to_string(c.cid);
     f.patience = client_patience;
     f.account = c.account;

@@ -1,11 +1,25 @@
 #include "http/status/status_board.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "http/status/problem_rules.hpp"
 
 namespace troupe::http {
+namespace {
+
+/// Each costs a question to all reactors.
+std::set<uint64_t> publishers_to_name(const std::vector<observe::connection_snapshot>& lagging) {
+  constexpr size_t most = 32;
+  std::set<uint64_t> cids;
+  for (const observe::connection_snapshot& reader : lagging)
+    for (size_t i = 0; i < std::min(reader.held_cids.size(), most_named_publishers); ++i)
+      if (cids.size() < most) cids.insert(reader.held_cids[i]);
+  return cids;
+}
+
+} // namespace
 
 survey status_board::take_survey(observe::wall_time now) {
   survey s;
@@ -23,6 +37,12 @@ survey status_board::take_survey(observe::wall_time now) {
   connections_request lagging;
   lagging.lagging = true;
   s.lagging = ask([&] { return source_.connections(lagging); }).open;
+  for (const uint64_t cid : publishers_to_name(s.lagging)) {
+    connections_request one;
+    one.cid = cid;
+    for (auto& found : ask([&] { return source_.connections(one); }).open)
+      s.held_names[found.cid] = std::move(found.name);
+  }
   s.actors = ask([&] { return source_.actors(false); });
   const auto cluster = ask([&] { return source_.cluster(routed_interest::nothing); });
   const auto leafs = ask([&] { return source_.leafs(routed_interest::nothing); });

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,9 @@
 
 namespace troupe::http {
 
+/// Of those that one slow reader holds; further ones are counted.
+inline constexpr size_t most_named_publishers = 5;
+
 struct survey {
   observe::wall_time at{};
   /// Why a part of the node did not answer; its values below are then empty.
@@ -18,6 +22,8 @@ struct survey {
   process_facts process;
   bool last_reload_failed = false;
   std::vector<observe::connection_snapshot> lagging;
+  /// The names of some clients that those hold, by cid.
+  std::map<uint64_t, std::string> held_names;
   std::string cluster_name;
   std::vector<link_state> links;
   std::vector<observe::jetstream_peer> jetstream_peers; // those with a route

@@ -70,6 +70,7 @@ TEST_CASE("reload core: every live option has the server's line", "[reload]") {
          {"max_pending: 2MB", "Reloaded: max_pending = 2097152"},
          {"max_subs: 3", "Reloaded: max_subscriptions = 3"},
          {"max_sub_tokens: 3", "Reloaded: max_sub_tokens = 3"},
+         {"slow_consumer_policy: evict", "Reloaded: slow_consumer_policy = evict"},
          {"write_timeout: retry", "Reloaded: write_timeout = retry"},
          {"lame_duck_duration: '40s'", "Reloaded: lame_duck_duration = 40s"},
          {"logfile_size_limit: 1K", "Reloaded: logfile_size_limit = 1000"}}) {

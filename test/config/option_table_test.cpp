@@ -148,6 +148,7 @@ TEST_CASE("option table: every built option of the top level, given another valu
       {"prof_port", "5003"},
       {"logtime", "false"},
       {"log_format", "json"},
+      {"slow_consumer_policy", "evict"},
   };
   // Files and tokens that are checked elsewhere, and blocks with tests of their own.
   static const std::set<std::string_view> elsewhere{

@@ -97,6 +97,7 @@ private:
     set(".system_account", "x", "y");
     set(".logtime", "false", "true");
     set(".log_format", "json", "text");
+    for (auto policy : {".slow_consumer_policy", "account.slow_consumer_policy"}) set(policy, "evict", "pace");
     set(".lame_duck_duration", "\"40s\"", "\"50s\"");
     set(".lame_duck_grace_period", seven, eight);
     set(".accounts", "{A {}}", "{B {}}");

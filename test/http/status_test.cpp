@@ -90,6 +90,20 @@ TEST_CASE("status: a survey that fails ends no problem and closes no link", "[ht
   CHECK(node.after(10s) == "unresponsive client_lagging");
 }
 
+TEST_CASE("status: a lagging client's problem names the publishers that it holds", "[http]") {
+  surveyed_node node;
+  observe::connection_snapshot& reader = node.lagging.emplace_back();
+  reader.held_cids = {4, 5, 6, 7, 8, 9, 10};
+  reader.held_consumers = 1;
+  reader.held_elsewhere = 3;
+  node.held_names = {{4, "a\nb"}, {5, ""}};
+  node.after(0s);
+  REQUIRE(node.after(2s) == "client_lagging");
+  CHECK(node.problems[0].reason.ends_with(
+      R"(holds: "a\nb" (cid 4), cid 5, cid 6, cid 7, cid 8, 2 more, 1 in this server's JetStream, )"
+      "3 on other servers"));
+}
+
 TEST_CASE("status: events end after five minutes and are forgotten after a day", "[http]") {
   surveyed_node node;
   node.actors.restarts = 1;

@@ -1,4 +1,4 @@
-"""Publishers are paced, readers are not closed: each of these readers takes less than it is sent, all the time, and gets
+"""Publishers without other receivers are paced: each of these readers takes less than it is sent, all the time, and gets
 everything. The Go server closes most of them, for it holds a publisher back for a few milliseconds only."""
 
 import threading
@@ -75,18 +75,6 @@ class SteadyReaders(PacingCase):
         self.assertEqual(follow(c, want, 60 * MEGA), want)
         c.fence()
 
-    def test_of_one_publisher_at_different_paces(self) -> None:
-        readers, payload, count = [self.reader("fan") for _ in range(4)], b"x" * 20_000, 1000
-        want, got = count * len(msg("fan", 1, payload)), {}
-        threads = [threading.Thread(target=lambda i=i, c=c: got.update({i: follow(c, want, (15 + 20 * i) * MEGA)}))
-                   for i, c in enumerate(readers)]
-        self.flood(self.client(deadline=30), pub("fan", payload) * count)
-        for t in threads:
-            t.start()
-        for t in threads:
-            t.join()
-        self.assertEqual(got, dict.fromkeys(range(4), want))
-
     def test_that_pause_for_a_while(self) -> None:
         c, count = self.reader("pause"), 20_000
         self.flood(self.client(deadline=30), pub("pause", b"x" * 1000) * count)
@@ -117,6 +105,23 @@ class SteadyReaders(PacingCase):
             a.expect(msg("quick", 1, "x"))
             took.append(time.monotonic() - started)
         self.assertLess(sorted(took)[len(took) // 2], 0.02)
+
+
+@unittest.skipUnless(is_troupe(server_binary()), "the Go server has no such policy")
+class PacedReaders(PacingCase):
+    config = "max_pending: 4MB\nmax_payload: 1MB\nslow_consumer_policy: pace\n"
+
+    def test_of_one_publisher_at_different_paces(self) -> None:
+        readers, payload, count = [self.reader("fan") for _ in range(4)], b"x" * 20_000, 1000
+        want, got = count * len(msg("fan", 1, payload)), {}
+        threads = [threading.Thread(target=lambda i=i, c=c: got.update({i: follow(c, want, (15 + 20 * i) * MEGA)}))
+                   for i, c in enumerate(readers)]
+        self.flood(self.client(deadline=30), pub("fan", payload) * count)
+        for t in threads:
+            t.start()
+        for t in threads:
+            t.join()
+        self.assertEqual(got, dict.fromkeys(range(4), want))
 
 
 @unittest.skipUnless(is_troupe(server_binary()), "the Go server closes this reader")

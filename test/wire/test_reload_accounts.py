@@ -5,7 +5,7 @@ import unittest
 
 from harness import connect_line, hpub, msg, pub, wait_until
 from harness.nkeys import ACCOUNT, USER, Key
-from harness.reload_case import IS_TROUPE
+from harness.reload_case import IS_TROUPE, troupe_only
 from test_reload_blocks import LOGIN, T, UserCase, as_user
 
 
@@ -44,6 +44,15 @@ class Account(AccountCase):
                     b.expect(msg("x.y", 1, after[-3:]))
             for wrong in (Key(USER).public, "A" * 56, "x"):
                 t.refused(self.config(f"nkey: {wrong}"), r".*Not a valid public nkey for an account: .*" + wrong[:20])
+
+    @troupe_only
+    def test_slow_consumer_policy(self):
+        """Its clients stay. test_slow_policy.py has the policy at work."""
+        with self.running(self.config(), login=LOGIN) as t:
+            a, _ = self.both(t)
+            t.refused(self.config("slow_consumer_policy: drop"), ".*slow_consumer_policy must be 'adaptive', 'evict' or 'pace'")
+            t.reload(self.config("slow_consumer_policy: evict"))
+            a.fence()
 
     def test_users(self):
         with self.running(self.config(), login=LOGIN) as t:

@@ -300,6 +300,13 @@ class KeepAlive(ReloadOptionCase):
                 self.assertEqual(c.read_op(), msg("slow", 1, BLOCK))
             c.fence()
 
+    @troupe_only
+    def test_slow_consumer_policy(self):
+        with self.running("slow_consumer_policy: pace") as t:  # test_slow_policy.py has each of them at work
+            t.refused("slow_consumer_policy: drop", ".*slow_consumer_policy must be 'adaptive', 'evict' or 'pace'")
+            t.reload("slow_consumer_policy: evict")
+            self.assertEqual(t.varz()["slow_consumer_policy"], "evict")
+
     def test_no_fast_producer_stall(self):
         with self.running('max_pending: 4MB\nmax_payload: 1MB\nwrite_deadline: "30s"\n') as t:
             t.reload('max_pending: 4MB\nmax_payload: 1MB\nwrite_deadline: "30s"\nno_fast_producer_stall: true\n')
