@@ -72,7 +72,9 @@ void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
   const std::int64_t now = observe::wall_nanoseconds();
   if (m.subject.starts_with("$JS.ACK.")) {
-    if (core_->on_ack(m.subject, m.reply, body, now)) tools_.confirm(m.reply);
+    const bool may_be_foreign = m.producer.is_remote() || !tools_.settings.domain.empty()
+                                || tools_.bus.has_leaf_connections();
+    if (core_->on_ack(m.subject, m.reply, body, now, may_be_foreign)) tools_.confirm(m.reply);
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {

@@ -22,6 +22,8 @@ constexpr std::size_t expiries_at_once = 4096;
 constexpr std::int64_t all_percent = 100;
 /// A client needs a moment between two pull requests, however short the threshold is.
 constexpr auto grace_between_pulls = 100ms;
+/// September 2001. An ack subject with an earlier time was written by hand, and names no time.
+constexpr std::int64_t earliest_stored_time = 1'000'000'000'000'000'000;
 
 } // namespace
 
@@ -140,11 +142,22 @@ std::optional<status_line> consumer_core::refusal_of(const pull_request& request
   return std::nullopt;
 }
 
+/// The short ack subject names no domain, but it has the time at which its message was stored.
+bool consumer_core::is_foreign(stream_seq seq, std::int64_t stored_at) const {
+  if (stored_at < earliest_stored_time) return false;
+  if (const auto is_same = ledger_.pending().has_stamp(seq, stored_at)) return !*is_same;
+  if (seq > host_.store.totals().last) return true;
+  const result<storage::message_view> stored = host_.store.read(seq);
+  // In doubt the message stays: it is delivered again, and then has its stamp.
+  return stored ? stored->time != stored_at : stored.error().code == errc::unavailable;
+}
+
 bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-                           std::int64_t now) {
+                           std::int64_t now, bool may_be_foreign) {
   const std::optional<ack_subject> about = parse_ack_subject(subject);
   if (!about || about->stream_seq == 0 || about->consumer != name_) return false;
   const stream_seq seq{about->stream_seq};
+  if (may_be_foreign && is_foreign(seq, about->time_ns)) return false;
   const ack_body said = parse_ack(body);
   const message* pending = ledger_.pending().find(seq);
   const message named{seq, storage::consumer_seq{about->consumer_seq},
@@ -451,12 +464,12 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
   if (!out.send(d) && std::exchange(untaken_, m.sequence) != m.sequence)
     return delivery_step{step::untaken};
   pace_.sent(m.time, bytes, now);
-  note_delivery(m.sequence, deliveries, bytes, now);
+  note_delivery(m.sequence, about.time_ns, deliveries, bytes, now);
   return std::nullopt;
 }
 
-void consumer_core::note_delivery(stream_seq seq, std::uint32_t deliveries, std::int64_t bytes,
-                                  std::int64_t now) {
+void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,
+                                  std::int64_t bytes, std::int64_t now) {
   untaken_ = {};
   last_delivery_ = last_use_ = last_heartbeat_ = now;
   if (deliveries == 1) cursor_.pass(seq);
@@ -465,6 +478,7 @@ void consumer_core::note_delivery(stream_seq seq, std::uint32_t deliveries, std:
     host_.release(seq);
   } else {
     ledger_.deliver(seq, deliveries, now);
+    ledger_.pending().stamp(seq, stored_at);
   }
   if (!config_.is_push()) return pulls_.served(bytes, now);
   if (!config_.flow_control) return;

@@ -81,9 +81,10 @@ public:
   // Clients.
 
   void on_pull(std::string_view reply, std::string_view body, std::int64_t now);
-  /// True if the client waits for an empty answer, once the change is committed.
+  /// True if the client waits for an empty answer, once the change is committed. `may_be_foreign`:
+  /// a consumer of the same names in another JetStream may get the same acks.
   bool on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-              std::int64_t now);
+              std::int64_t now, bool may_be_foreign = false);
   void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now);
   /// Whether a push consumer's subject has a subscriber.
   void set_bound(bool bound, std::int64_t now);
@@ -130,13 +131,14 @@ private:
   std::optional<delivery_step> send(const storage::message_view& m, std::uint32_t deliveries,
                                     delivery_sink& out, std::int64_t now);
   std::optional<delivery_step> on_unreadable(stream_seq seq, const error& why);
-  void note_delivery(stream_seq seq, std::uint32_t deliveries, std::int64_t bytes,
-                     std::int64_t now);
+  void note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,
+                     std::int64_t bytes, std::int64_t now);
   void pin(waiting_pull& request, std::int64_t now);
   const std::string& current_ack_prefix();
   void request_flow_control();
   std::string heartbeat() const;
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
+  bool is_foreign(stream_seq seq, std::int64_t stored_at) const;
   void acknowledge(stream_seq seq, std::int64_t now);
   bool is_exhausted(const message& m) const;
   void redeliver(message m, std::int64_t now);

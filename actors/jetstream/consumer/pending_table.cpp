@@ -60,6 +60,18 @@ void pending_table::add(const message& first_delivery) {
   schedule(first_delivery);
 }
 
+void pending_table::stamp(stream_seq seq, std::int64_t stored_at) {
+  entry& e = entries_.back().it.stream == seq ? entries_.back() : entries_.at(index_of(seq));
+  e.is_stamped = true;
+  e.stamp = static_cast<std::uint32_t>(stored_at);
+}
+
+std::optional<bool> pending_table::has_stamp(stream_seq seq, std::int64_t stored_at) const {
+  const std::size_t at = index_of(seq);
+  if (at == entries_.size() || !entries_[at].is_stamped) return std::nullopt;
+  return entries_[at].stamp == static_cast<std::uint32_t>(stored_at);
+}
+
 void pending_table::restart(stream_seq seq, std::int64_t time, std::uint32_t deliveries) {
   entry& e = entries_.at(index_of(seq));
   if (std::exchange(e.is, phase::waiting) == phase::due) {

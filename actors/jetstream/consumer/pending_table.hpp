@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "storage/consumer_state.hpp"
@@ -40,6 +41,10 @@ public:
   void add(const message& first_delivery);
   /// The wait of a pending message begins anew at `time`.
   void restart(stream_seq seq, std::int64_t time, std::uint32_t deliveries);
+  /// Remembers when the stream stored a pending message; a restart forgets it.
+  void stamp(stream_seq seq, std::int64_t stored_at);
+  /// Nothing if it is not pending, or has no stamp.
+  std::optional<bool> has_stamp(stream_seq seq, std::int64_t stored_at) const;
   /// A pending message is due now.
   void make_due(stream_seq seq);
   void remove(stream_seq seq);
@@ -60,6 +65,8 @@ private:
   struct entry {
     message it;
     phase is = phase::waiting;
+    bool is_stamped = false;
+    std::uint32_t stamp = 0; // the low bits of the time, which fit into the padding
   };
   struct deadline {
     std::int64_t at;

@@ -25,6 +25,7 @@ public:
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }
+  bool has_leaf_connections() const { return account_.leafs() + account_.leafs_elsewhere() > 0; }
 
   bool has_interest(std::string_view subject) const override;
   void post(notice what) override;
