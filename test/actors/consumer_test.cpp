@@ -6,7 +6,7 @@
 #include "actors/jetstream/commit/commit_core.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "actors/jetstream/consumer/delivery_share.hpp"
-#include "actors/jetstream/source/source_core.hpp"
+#include "actors/jetstream/source/source_set.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "test/catch.hpp"
@@ -130,6 +130,24 @@ TEST_CASE_METHOD(consumer_bench, "consumer: a late ack takes back the redelivery
   after(1h);
   answer(1, "");
   CHECK(pull("2") == numbers{2});
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: an ack for another domain's message does not count") {
+  now = 1'700'000'000'000'000'000;
+  create();
+  publish(), publish(), publish();
+  pull("3");
+  const auto left_after = [&](uint64_t seq, int64_t stored_at, bool may_be_foreign = true) {
+    c().on_ack("$JS.ACK.S.C.1." + std::to_string(seq) + ".1." + std::to_string(stored_at) + ".0",
+               {}, "", now, may_be_foreign);
+    return c().info(now).num_ack_pending;
+  };
+  SECTION("while it runs") {}
+  SECTION("after a restart") { reopen(); }
+  CHECK(left_after(1, now + 1) == 3);
+  CHECK(left_after(1, now) == 2);
+  CHECK(left_after(2, 0) == 1);
+  CHECK(left_after(3, now + 1, false) == 0);
 }
 
 TEST_CASE_METHOD(consumer_bench, "consumer: uncommitted and untaken messages are not delivered") {
@@ -335,6 +353,44 @@ TEST_CASE_METHOD(consumer_bench,
   CHECK(finish(commits.take_unit(60ms)));
 }
 
+TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {
+  stream_config config = stream->config();
+  config.sources.emplace_back().name = "O";
+  stream->change(config, now);
+  source_set sources({*stream, *this, "A", ""}, nullptr);
+  sources.configure();
+  held_answers out;
+  const auto next_request = [&] {
+    notices.clear();
+    for (int step = 0; step < 10 && notices.empty(); ++step) {
+      sources.advance(now = std::max(now, sources.next_deadline()));
+      sources.checkpoint(now);
+    }
+    REQUIRE(!notices.empty());
+    CHECK(sources.inboxes().contains(notices.front().reply));
+    return notices.front();
+  };
+  const notice create = next_request();
+  CHECK(next_request().body == create.body);
+  sources.on_message(
+      create.reply,
+      {"", "", "", R"({"config":{"ack_policy":"none"},"delivered":{"stream_seq":0}})"}, now, out);
+  sources.advance(now);
+  const std::string inbox = *sources.inboxes().begin();
+  const notice probe = next_request();
+  CHECK(probe.to == create.to);
+  for (int n = 0; n < 100; ++n)
+    CHECK(next_request().reply == probe.reply);
+  sources.on_message(inbox, {"a", "$JS.ACK.O.c.1.1.1.1.9", "", "x"}, now, out);
+  sources.on_message(probe.reply, {}, now, out);
+  sources.on_message(inbox, {"a", "$JS.ACK.O.c.1.2.2.1.9", "", "x"}, now, out);
+  CHECK(store().state().messages == 2);
+
+  // An answer with nothing before it: the consumer is gone.
+  sources.on_message(next_request().reply, {}, now, out);
+  CHECK(next_request().body.find(R"("opt_start_seq":3)") != std::string::npos);
+}
+
 TEST_CASE_METHOD(consumer_bench, "source: asks again after a gap or silence, and reports a stall") {
   source_host host{*stream, *this, "A", ""};
   stream_source origin;
@@ -356,8 +412,10 @@ TEST_CASE_METHOD(consumer_bench, "source: asks again after a gap or silence, and
   source.on_message({"a", "$JS.API.STREAM.DELETE.S", flow_control_headers, ""}, now, out);
   CHECK(out.empty());
   const int64_t heard = now;
+  source.on_time(now = source.next_deadline());
+  CHECK(now == later_by(heard, 10s));
+  source.on_probe_answered(now);
   CHECK(asks_for(R"("opt_start_seq":6)"));
-  CHECK(now >= later_by(heard, 10s));
 
   const auto error_after_heartbeat = [&](std::string_view stalled_on) {
     source.on_message({"a", "", heartbeat_headers(0, 5, stalled_on), ""}, now, out);

@@ -150,8 +150,9 @@ void source_core::ask(std::int64_t now) {
   if (config_.consumer) {
     inbox_ = new_reply_subject(config_.consumer->name);
     deliver_subject_ = config_.consumer->deliver_subject;
-    return host_.port.post(
-        {api_subject("RESET") + "." + config_.consumer->name, headers.finish(), {}, inbox_, true});
+    request_ = {
+        api_subject("RESET") + "." + config_.consumer->name, headers.finish(), {}, inbox_, true};
+    return host_.port.post(request_);
   }
   const consumer_config wanted = wanted_consumer();
   inbox_ = new_reply_subject(wanted.name);
@@ -159,8 +160,19 @@ void source_core::ask(std::int64_t now) {
   if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
   std::string subject = api_subject("CREATE");
   if (!wanted.filter_subject.empty()) subject += "." + wanted.name + "." + wanted.filter_subject;
-  host_.port.post({subject, headers.finish(),
-                   to_json(create_consumer_request{config_.name, wanted}), inbox_, true});
+  request_ = {subject, headers.finish(), to_json(create_consumer_request{config_.name, wanted}),
+              inbox_, true};
+  host_.port.post(request_);
+}
+
+/// Permissions and imports may let no other subject pass, so the probe has that of the request,
+/// in a form that every origin refuses.
+void source_core::probe() {
+  if (probe_inbox_.empty())
+    probe_inbox_ = new_reply_subject(config_.consumer ? config_.consumer->name : consumer_name_);
+  header_builder headers;
+  headers.add("Nats-Required-Api-Level", "1000000");
+  host_.port.post({request_.to, headers.finish(), "{}", probe_inbox_, true});
 }
 
 void source_core::on_siblings_changed() {
@@ -219,6 +231,7 @@ void source_core::retry(std::optional<api_error> why, std::int64_t now) {
   error_ = std::move(why);
   phase_ = phase::pausing;
   inbox_.clear();
+  probe_inbox_.clear();
   deadline_ = later_by(now, first_pause * (1 << failures_));
   failures_ = std::min(failures_ + 1, most_doublings);
 }
@@ -226,10 +239,14 @@ void source_core::retry(std::optional<api_error> why, std::int64_t now) {
 void source_core::on_time(std::int64_t now) {
   if (now < deadline_) return;
   if (phase_ == phase::pausing) return ask(now);
-  retry(setup_error(phase_ == phase::asking
-                        ? "no answer to " + api_subject(config_.consumer ? "RESET" : "CREATE")
-                        : "no heartbeat on " + deliver_subject_),
-        now);
+  deadline_ = later_by(now, answer_patience);
+  if (phase_ == phase::copying) {
+    error_ = setup_error("no heartbeat on " + deliver_subject_);
+    return probe();
+  }
+  // The same request and inbox: an answer that waits behind other traffic still counts.
+  error_ = setup_error("no answer to " + api_subject(config_.consumer ? "RESET" : "CREATE"));
+  host_.port.post(request_);
 }
 
 // Copying.
@@ -238,6 +255,7 @@ void source_core::on_message(const published_message& m, std::int64_t now, held_
   if (phase_ == phase::asking) return on_answer(m, now);
   if (phase_ != phase::copying) return;
   last_heard_ = now;
+  probe_inbox_.clear();
   deadline_ = later_by(now, silence_patience);
   if (const auto about = parse_ack_subject(m.reply)) on_delivery(m, *about, now, out);
   else if (m.headers.starts_with("NATS/1.0 100")) on_status(m, now, out);

@@ -1,5 +1,8 @@
 // Follows one origin of a stream, as its mirror or as one of its sources: asks for a consumer
-// there, copies what it delivers, and asks again after a gap, a refusal or ten silent seconds.
+// there, copies what it delivers, and asks again after a gap or a refusal.
+//
+// Ten silent seconds may also be a large message on a slow line. The source then sends a probe,
+// whose answer queues behind the deliveries, and gives the consumer up only if it comes first.
 //
 // Flow control is answered after the commit, so a work queue gives up a message only when its copy
 // is safe. Pure; times are nanoseconds since 1970.
@@ -42,6 +45,8 @@ public:
   void resume_at(const source_position& at);
   /// Where it expects the API's answer or the deliveries; empty between two attempts.
   const std::string& inbox() const { return inbox_; }
+  /// Where it expects the answer to a probe; empty while none is under way.
+  const std::string& probe_inbox() const { return probe_inbox_; }
   /// It has been near the end of its origin.
   bool has_caught_up() const { return caught_up_; }
   stream_source_info info(std::int64_t now) const;
@@ -49,6 +54,8 @@ public:
   /// `m` came to the inbox, with the subject that it has in the origin. `out` is published after
   /// the commit.
   void on_message(const published_message& m, std::int64_t now, held_answers& out);
+  /// Any answer, also "no responders", came to `probe_inbox`.
+  void on_probe_answered(std::int64_t now) { retry(error_, now); }
   std::int64_t next_deadline() const { return deadline_; }
   void on_time(std::int64_t now);
   /// It ends for good: a work queue must not keep messages for it.
@@ -67,6 +74,7 @@ private:
   consumer_config wanted_consumer();
   void delete_consumer(const std::string& name);
   void ask(std::int64_t now);
+  void probe();
   void on_answer(const published_message& m, std::int64_t now);
   void on_refusal(api_error why, std::int64_t now);
   void on_status(const published_message& m, std::int64_t now, held_answers& out);
@@ -87,7 +95,8 @@ private:
 
   phase phase_ = phase::pausing;
   std::int64_t deadline_ = 0, last_heard_ = 0;
-  std::string inbox_, deliver_subject_;
+  std::string inbox_, deliver_subject_, probe_inbox_;
+  notice request_; // the last one for a consumer
   std::uint64_t deliveries_ = 0, last_delivered_ = 0, lag_ = 0;
   unsigned failures_ = 0;
   std::string stalled_on_; // the request of flow control that the last heartbeats have named

@@ -100,8 +100,13 @@ void source_set::on_stream_deleted() {
 void source_set::on_message(std::string_view to, const published_message& m, std::int64_t now,
                             held_answers& out) {
   const auto at = by_inbox_.find(to);
-  if (at == by_inbox_.end() || at->second->inbox() != to) return;
+  if (at == by_inbox_.end()) return;
   source_core& source = *at->second;
+  if (source.probe_inbox() == to) {
+    deadline_ = 0;
+    return source.on_probe_answered(now);
+  }
+  if (source.inbox() != to) return;
   const std::uint64_t before = source.position().sequence;
   const bool had_caught_up = source.has_caught_up();
   source.on_message(m, now, out);
@@ -122,7 +127,8 @@ request_step source_set::advance(std::int64_t now) {
     if (unplaced_.contains(key)) continue;
     source.on_time(now);
     deadline_ = std::min(deadline_, source.next_deadline());
-    if (!source.inbox().empty()) by_inbox_[source.inbox()] = &source;
+    for (const std::string* inbox : {&source.inbox(), &source.probe_inbox()})
+      if (!inbox->empty()) by_inbox_[*inbox] = &source;
   }
   return step;
 }
