@@ -14,9 +14,13 @@ source_kinds sources_heard_by(const member& listener, const wanted_filter& filte
   const source_kinds own = kinds(kind::reactor, kind::leaf);
   if (listener.kind == link_kind::route) return own;
   if (listener.kind == link_kind::inbound_gateway) return own | kinds(kind::peer, kind::peer_leaf);
-  source_kinds heard = own | kinds(kind::offer);
+  const bool detects_loops = filter.text.starts_with(loop_detection_prefix);
+  if (detects_loops && listener.trial_ends) return kinds(kind::offer);
+  const bool is_hub = listener.kind == link_kind::hub;
+  source_kinds heard =
+      own | kinds(kind::offer, is_hub ? kind::offer_to_hubs : kind::offer_to_leafs);
   // Each server of a spoke cluster has its own uplink, and speaks only for itself there.
-  if (listener.kind == link_kind::leaf || filter.text.starts_with(loop_detection_prefix))
+  if (!is_hub || detects_loops)
     heard |= kinds(kind::peer, kind::peer_leaf, kind::hub, kind::gateway);
   return listener.link->role().is_isolated ? heard & ~kinds(kind::leaf, kind::hub, kind::peer_leaf)
                                            : heard;
@@ -36,6 +40,14 @@ std::optional<std::string_view> leaf_line_of(const interest_source& source, leaf
   if (peer_has < (name.empty() ? leaf_support::clusterless : leaf_support::withdrawn))
     return std::nullopt;
   return name;
+}
+
+/// The leaf cluster of `source` if the sources so far have the same one; otherwise empty.
+std::string_view common_cluster(std::optional<std::string_view> so_far,
+                                const interest_source& source) {
+  if (source.kind != kind::leaf) return {};
+  const std::string_view name = source.origin->name;
+  return so_far.value_or(name) == name ? name : std::string_view();
 }
 
 } // namespace
@@ -81,25 +93,30 @@ bool hears(const member& listener, const interest_source& source, const wanted_f
          && (!listener.origin || listener.origin != source.origin);
 }
 
-route_line line_for(const member& route, const interest_source& source,
-                    const wanted_filter& filter) {
+route_line line_for(const member& route, const interest_source& source, const wanted_filter& filter,
+                    int64_t growth) {
   const leaf_support peer_has = route.link->role().understands;
   const auto own = leaf_line_of(source, peer_has);
   route_line line;
   line.weight.cap = cap_of(filter);
-  bool is_of_one_origin = source.kind == kind::leaf;
+  int64_t own_weight = 0;
+  std::optional<std::string_view> of_others;
   for (const claim& c : filter.claims) {
     if (!hears(route, *c.by, filter) || leaf_line_of(*c.by, peer_has) != own) continue;
     line.weight.sum += c.weight;
     if (line.first == nullptr) line.first = c.by;
-    is_of_one_origin = is_of_one_origin && c.by->origin == source.origin;
+    if (c.by == &source) own_weight = c.weight;
+    else of_others = common_cluster(of_others, *c.by);
   }
-  // An old peer keeps one entry for a filter, with the first origin that it heard. That would hide
-  // later plain subscriptions from the leaf cluster, so only groups and loop detection name one.
-  const bool needs_origin =
-      !filter.queue().empty() || filter.text.starts_with(loop_detection_prefix);
-  line.names.leaf = own.has_value() || (is_of_one_origin && needs_origin);
-  if (line.names.leaf) line.names.origin = source.origin->name;
+  line.names.leaf = own.has_value();
+  line.names.origin = own.value_or("");
+  if (peer_has != leaf_support::announced) return line;
+  // Such a peer has one entry for a filter. It names an origin only while all interest has that
+  // one, or the peer would hide the rest from that leaf cluster.
+  const std::string_view of_all = common_cluster(of_others, source);
+  line.names.origin = own_weight != 0 ? of_all : of_others.value_or(of_all);
+  line.names.leaf = !line.names.origin.empty();
+  line.is_renamed = (own_weight == 0 || own_weight == growth) && of_others && *of_others != of_all;
   return line;
 }
 

@@ -47,8 +47,10 @@ struct route_line {
   peer_interest names; // `leaf` and `origin`
   heard_weight weight;
   const interest_source* first = nullptr; // of those that count in it
+  bool is_renamed = false;                // the peer has this entry under another origin
 };
-route_line line_for(const member& route, const interest_source& source,
-                    const wanted_filter& filter);
+/// The line in which `source` counts, after its weight has grown by `growth`.
+route_line line_for(const member& route, const interest_source& source, const wanted_filter& filter,
+                    int64_t growth);
 
 } // namespace troupe::links

@@ -37,10 +37,11 @@ source_kinds receivers_behind(link_kind from, std::string_view subject) {
 }
 
 inline bool delivery_core::is_usable(const interest_source& source, std::string_view subject,
-                                     std::string_view queue) const {
+                                     std::string_view queue, const reach& how) const {
   if (source.owner == nullptr) return source.kind == source_kind::reactor;
   server_link* const link = source.owner->link;
-  return link != nullptr && (!link->is_restricted() || link->may_send(account_, subject, queue));
+  if (link == nullptr || (how.from_leaf && link->role().is_isolated)) return false;
+  return !link->is_restricted() || link->may_send(account_, subject, queue);
 }
 
 inline delivery_target& delivery_core::target_of(const interest_source& source, uint8_t hops) {
@@ -74,7 +75,7 @@ bool delivery_core::make_plan(const routing::match_result& found, std::string_vi
         if (!is_within(how, *c.by)) continue;
         const server_link* const link = c.by->owner != nullptr ? c.by->owner->link : nullptr;
         if (link != nullptr && link->is_restricted()) holds = false;
-        if (is_usable(*c.by, subject, {})) target_of(*c.by, 0).plain = true;
+        if (is_usable(*c.by, subject, {}, how)) target_of(*c.by, 0).plain = true;
       }
   for (const routing::queue_match& group : found.queues)
     if (how.all_queues || std::ranges::find(how.queues, group.name) != how.queues.end())
@@ -107,7 +108,7 @@ void delivery_core::pick(const routing::queue_match& group, const routing::match
   for (const routing::subscription* indexed : group.members)
     for (const claim& c : interest_.filter_of(*indexed).claims) {
       const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
-      if (rank > best || !is_usable(*c.by, subject, group.name)) continue;
+      if (rank > best || !is_usable(*c.by, subject, group.name, how)) continue;
       if (rank == queue_rank::passed_on && how.hops >= max_queue_hops) continue;
       if ((rank == queue_rank::passed_on || how.hops > 0) && !takes_passed_on(*c.by, found, how))
         continue;

@@ -23,6 +23,8 @@ struct reach {
   bool plain = true;
   /// How often it was passed on for a queue member that had left. Plain subscriptions have had it.
   uint8_t hops = 0;
+  /// It came by a leaf connection, here or at another server: isolated ones do not get it.
+  bool from_leaf = false;
 };
 
 inline constexpr source_kinds other_servers =
@@ -48,7 +50,7 @@ public:
   std::span<const delivery_target> plan(std::string_view subject, const reach& how) {
     const routing::match_result& found = interest_.match(subject);
     const question asked{&found, interest_.version(), how.origin,
-                         how.plain && how.hops == 0 ? how.receivers : 0};
+                         how.plain && how.hops == 0 ? how.receivers : 0, how.from_leaf};
     if (asked != answered_) {
       answered_ = {};
       if (make_plan(found, subject, how)) answered_ = asked;
@@ -63,12 +65,13 @@ private:
     uint64_t version = 0;
     const leaf_origin* origin = nullptr;
     source_kinds receivers = 0;
+    bool from_leaf = false;
     bool operator==(const question&) const = default;
   };
 
   bool make_plan(const routing::match_result& found, std::string_view subject, const reach& how);
-  bool is_usable(const interest_source& source, std::string_view subject,
-                 std::string_view queue) const;
+  bool is_usable(const interest_source& source, std::string_view subject, std::string_view queue,
+                 const reach& how) const;
   bool takes_passed_on(const interest_source& source, const routing::match_result& found,
                        const reach& how) const;
   void pick(const routing::queue_match& group, const routing::match_result& found,

@@ -9,6 +9,9 @@
 namespace troupe::links {
 namespace {
 
+constexpr source_kinds counted_sources =
+    kinds(source_kind::peer, source_kind::peer_leaf, source_kind::leaf, source_kind::hub);
+
 source_kind source_of(link_kind link, bool is_of_leaf) {
   if (link == link_kind::route) return is_of_leaf ? source_kind::peer_leaf : source_kind::peer;
   if (link == link_kind::leaf) return source_kind::leaf;
@@ -35,6 +38,7 @@ interest_core::interest_core(std::string account, uint64_t seed)
 member& interest_core::join(const link_role& role) {
   auto who = std::make_unique<member>();
   who->kind = role.kind;
+  who->joined = ++changes_;
   if (is_leaf_connection(role.kind)) {
     // A leaf node that is back must not hear its own old interest: it would see a loop.
     for (const auto& source : retired_)
@@ -79,6 +83,27 @@ bool interest_core::sweep(size_t at_most) {
   return retired_.empty();
 }
 
+nanos interest_core::end_trials(nanos now) {
+  nanos next = nanos::max();
+  for (const auto& who : members_) {
+    if (!who->trial_ends) continue;
+    if (now < *who->trial_ends) {
+      next = std::min(next, *who->trial_ends);
+      continue;
+    }
+    std::vector<const wanted_filter*> withheld;
+    for_each_filter([&](const wanted_filter& filter) {
+      if (filter.text.starts_with(loop_detection_prefix)
+          && filter_totals(filter).heard_by(*who).sum == 0)
+        withheld.push_back(&filter);
+    });
+    who->trial_ends.reset();
+    for (const wanted_filter* const filter : withheld)
+      tell(*who, *filter, true);
+  }
+  return next;
+}
+
 std::shared_ptr<leaf_origin> interest_core::origin_named(std::string_view name) {
   if (name.empty()) return std::make_shared<leaf_origin>();
   std::weak_ptr<leaf_origin>& known = origins_[std::string(name)];
@@ -99,8 +124,21 @@ const leaf_origin* interest_core::find_origin(std::string_view name) const {
 
 // -- claims ---------------------------------------------------------------------------------------
 
+/// A loop detection subject that was known here by another way before this connection came. Passed
+/// on, it would reach its owner by an old connection, and the owner would close that one. The two
+/// ends of the new connection find the ring by their own subjects.
+bool interest_core::comes_around(const member& from, std::string_view subject) const {
+  if (!from.origin || !subject.starts_with(loop_detection_prefix)) return false;
+  const uint32_t id = find_filter(subject, {}, hash_of(subject, {}));
+  return id != 0 && filters_[id].born < from.joined
+         && std::ranges::any_of(filters_[id].claims, [&](const claim& c) {
+              return c.by->owner != nullptr && c.by->origin != from.origin;
+            });
+}
+
 void interest_core::change(member& who, const server_link& by, const peer_op& op, nanos now) {
-  if (who.kind == link_kind::inbound_gateway) return;
+  const bool begins = op.kind == peer_op_kind::subscribe;
+  if (who.kind == link_kind::inbound_gateway || (begins && comes_around(who, op.subject))) return;
   who.told_by = &by;
   const bool is_of_leaf = op.leaf && who.kind == link_kind::route;
   const std::string_view name = !is_of_leaf ? "" : op.origin.empty() ? no_leaf_origin : op.origin;
@@ -112,7 +150,6 @@ void interest_core::change(member& who, const server_link& by, const peer_op& op
     source->origin = is_of_leaf ? origin_named(op.origin) : who.origin;
     it = who.sources.emplace(name, std::move(source)).first;
   }
-  const bool begins = op.kind == peer_op_kind::subscribe;
   set(*it->second, op.subject, op.queue, begins ? static_cast<uint32_t>(std::max(op.weight, 1)) : 0,
       now);
   // An old peer has one total for a filter, whichever origin its lines name.
@@ -127,6 +164,13 @@ uint32_t interest_core::hash_of(std::string_view subject, std::string_view queue
   return static_cast<uint32_t>((queue.empty() ? hash : routing::hash_text(queue, hash)) >> 32);
 }
 
+uint32_t interest_core::find_filter(std::string_view subject, std::string_view queue,
+                                    uint32_t hash) const {
+  return by_text_.find(hash, [&](uint32_t candidate) {
+    return filters_[candidate].subject() == subject && filters_[candidate].queue() == queue;
+  });
+}
+
 /// 0: it is no valid filter.
 uint32_t interest_core::add_filter(std::string_view subject, std::string_view queue,
                                    uint32_t hash) {
@@ -135,6 +179,7 @@ uint32_t interest_core::add_filter(std::string_view subject, std::string_view qu
   wanted_filter& filter = filters_[id];
   filter.text.assign(subject).append(queue);
   filter.subject_bytes = subject.size();
+  filter.born = changes_;
   filter.indexed =
       index_.subscribe(nullptr, subject, queue, {reinterpret_cast<const char*>(&id), sizeof id});
   if (filter.indexed == nullptr) return 0;
@@ -148,13 +193,12 @@ uint32_t interest_core::add_filter(std::string_view subject, std::string_view qu
 void interest_core::set(interest_source& by, std::string_view subject, std::string_view queue,
                         uint32_t weight, nanos now) {
   const uint32_t hash = hash_of(subject, queue);
-  uint32_t id = by_text_.find(hash, [&](uint32_t candidate) {
-    return filters_[candidate].subject() == subject && filters_[candidate].queue() == queue;
-  });
+  uint32_t id = find_filter(subject, queue, hash);
   if (id == 0 && weight != 0) id = add_filter(subject, queue, hash);
   if (id == 0) return;
   constexpr source_kinds foreign =
-      kinds(source_kind::gateway, source_kind::gateway_reply, source_kind::offer);
+      kinds(source_kind::gateway, source_kind::gateway_reply, source_kind::offer,
+            source_kind::offer_to_leafs, source_kind::offer_to_hubs);
   if (weight != 0 && (kinds(by.kind) & foreign) == 0) filters_[id].claimed_at = last_claim_ = now;
   set_claim(by, id, weight);
 }
@@ -169,6 +213,7 @@ void interest_core::set_claim(interest_source& by, uint32_t id, uint32_t weight)
     rollback unlist([&] { by.filters.pop_back(); });
     own = filter.claims.insert(own, {&by, 0, static_cast<uint32_t>(by.filters.size() - 1)});
     unlist.keep();
+    if ((kinds(by.kind) & counted_sources) != 0) ++remote_claims_;
   }
   const int64_t growth = int64_t{weight} - std::exchange(own->weight, weight);
   if (weight == 0) {
@@ -177,6 +222,7 @@ void interest_core::set_claim(interest_source& by, uint32_t id, uint32_t weight)
     by.filters.pop_back();
     *own = filter.claims.back();
     filter.claims.pop_back();
+    if ((kinds(by.kind) & counted_sources) != 0) --remote_claims_;
   }
   if (growth != 0) publish(filter, by, growth);
   if (!filter.claims.empty()) return;
@@ -220,10 +266,12 @@ void interest_core::publish(const wanted_filter& filter, const interest_source& 
   for (const auto& listener : members_) {
     if (!hears(*listener, by, filter)) continue;
     const route_line line = listener->kind == link_kind::route
-                                ? line_for(*listener, by, filter)
+                                ? line_for(*listener, by, filter, growth)
                                 : route_line{{}, totals.heard_by(*listener)};
-    if (line.weight.changed_by(growth) && may_hear(*listener, filter))
-      write(*listener, line.names, filter, line.weight.now());
+    if (!(line.is_renamed || line.weight.changed_by(growth)) || !may_hear(*listener, filter))
+      continue;
+    if (line.is_renamed) rename(*listener, line.names, filter, line.weight.now());
+    else write(*listener, line.names, filter, line.weight.now());
   }
 }
 
@@ -235,22 +283,41 @@ void interest_core::tell(const member& to, const wanted_filter& filter, bool beg
   }
   for (const claim& c : filter.claims) {
     if (!hears(to, *c.by, filter)) continue;
-    const route_line line = line_for(to, *c.by, filter);
+    const route_line line = line_for(to, *c.by, filter, 0);
     if (line.first == c.by) write(to, line.names, filter, begins ? line.weight.now() : 0);
   }
 }
 
 void interest_core::write(const member& to, peer_interest line, const wanted_filter& filter,
                           uint32_t weight) {
+  send_line(to, line, filter.subject(), filter, weight);
+}
+
+/// An old peer keeps the first origin that it heard for a filter, so the entry has to be made anew.
+/// It files entries under the exact text of their lines: one with a further blank covers the gap,
+/// in which it would drop messages. The last line is for a peer that ignores that blank.
+void interest_core::rename(const member& to, const peer_interest& names,
+                           const wanted_filter& filter, uint32_t weight) {
+  const std::string cover = std::string(filter.subject()) + ' ';
+  send_line(to, {}, cover, filter, weight);
+  write(to, {}, filter, 0);
+  write(to, names, filter, weight);
+  send_line(to, {}, cover, filter, 0);
+  write(to, names, filter, weight);
+}
+
+void interest_core::send_line(const member& to, peer_interest line, std::string_view subject,
+                              const wanted_filter& filter, uint32_t weight) {
   const link_role& role = to.link->role();
   line.leaf_line = is_leaf_connection(to.kind);
   if (role.account.empty()) line.account = account_;
-  line.subject = filter.subject();
+  line.subject = subject;
   line.queue = filter.queue();
   line.weight = static_cast<int32_t>(weight);
   line_.clear();
   if (weight != 0) append_subscribe(line_, line, role.understands);
   else append_unsubscribe(line_, line, role.understands);
+  line.subject = filter.subject();
   to.link->send_interest(line, line_);
 }
 

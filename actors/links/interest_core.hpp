@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -24,15 +25,17 @@ inline constexpr std::string_view loop_detection_prefix = "$LDS.";
 
 enum class source_kind : uint8_t {
   reactor,
-  offer,         // what only leaf connections hear: service imports, mappings, loop detection
-  gateway_reply, // a subject that leaves with a gateway's prefix
-  peer,          // a server of this cluster
-  peer_leaf,     // leaf nodes at such a server
+  offer,          // for all leaf connections: loop detection, replies with a gateway's prefix
+  offer_to_leafs, // service imports and mappings
+  offer_to_hubs,  // the same, in a queue group if this server has peers
+  gateway_reply,  // a subject that leaves with a gateway's prefix
+  peer,           // a server of this cluster
+  peer_leaf,      // leaf nodes at such a server
   leaf,
   hub,
   gateway,
 };
-using source_weights = std::array<uint64_t, 8>; // by kind
+using source_weights = std::array<uint64_t, 10>; // by kind
 using source_kinds = uint32_t;
 template <class... Kinds>
 constexpr source_kinds kinds(Kinds... each) {
@@ -66,6 +69,9 @@ struct member {
   /// Its own under "", those of its leaf nodes under their clusters.
   std::map<std::string, std::unique_ptr<interest_source>, std::less<>> sources;
   uint32_t target = 0; // hint of `delivery_core`
+  uint64_t joined = 0; // `interest_core::changes_` at that moment
+  /// Until then it hears no loop detection subject but this server's own.
+  std::optional<nanos> trial_ends;
 };
 
 struct claim {
@@ -79,6 +85,7 @@ struct wanted_filter {
   size_t subject_bytes = 0;
   routing::subscription* indexed = nullptr;
   nanos claimed_at = nanos::min(); // last, in this cluster or at its leaf nodes
+  uint64_t born = 0;               // as member::joined
   std::vector<claim> claims;
 
   std::string_view subject() const { return std::string_view(text).substr(0, subject_bytes); }
@@ -104,6 +111,8 @@ public:
   void leave(member& who);
   /// Removes at most so many retired claims; true when none is left.
   bool sweep(size_t at_most);
+  /// Tells the members whose trial is over what was withheld. Returns when the next one ends.
+  nanos end_trials(nanos now);
 
   /// A weight of 0 ends the claim. An invalid filter is left out.
   void set(interest_source& by, std::string_view subject, std::string_view queue, uint32_t weight,
@@ -137,14 +146,22 @@ public:
   bool is_fresh(std::string_view subject, nanos since);
   const leaf_origin* find_origin(std::string_view name) const;
   std::span<const std::unique_ptr<member>> members() const { return members_; }
+  /// The claims of routes and leaf connections, which monitoring counts as subscriptions.
+  int64_t remote_claims() const { return remote_claims_; }
 
 private:
   uint32_t hash_of(std::string_view subject, std::string_view queue) const;
+  uint32_t find_filter(std::string_view subject, std::string_view queue, uint32_t hash) const;
+  bool comes_around(const member& from, std::string_view subject) const;
   uint32_t add_filter(std::string_view subject, std::string_view queue, uint32_t hash);
   void set_claim(interest_source& by, uint32_t id, uint32_t weight);
   void publish(const wanted_filter& filter, const interest_source& by, int64_t growth);
   std::shared_ptr<leaf_origin> origin_named(std::string_view name);
   void write(const member& to, peer_interest line, const wanted_filter& filter, uint32_t weight);
+  void rename(const member& to, const peer_interest& names, const wanted_filter& filter,
+              uint32_t weight);
+  void send_line(const member& to, peer_interest line, std::string_view subject,
+                 const wanted_filter& filter, uint32_t weight);
 
   const std::string account_;
   const uint64_t seed_;
@@ -158,6 +175,7 @@ private:
   std::function<void(const wanted_filter&, bool)> leaf_watcher_;
   nanos last_claim_ = nanos::min();
   uint64_t changes_ = 0;
+  int64_t remote_claims_ = 0;
   std::string line_;
 };
 

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <climits>
-#include <set>
 #include <utility>
 
 #include "actors/links/audience.hpp"
@@ -13,6 +12,7 @@
 #include "actors/observe/logger.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/peer/hop_marker.hpp"
+#include "protocol/peer/offer_group.hpp"
 
 namespace troupe::links {
 namespace {
@@ -20,6 +20,13 @@ namespace {
 // The interest of a lost link goes in slices: it may be a million filters.
 constexpr size_t sweep_slice = 1024;
 constexpr nanos sweep_pause = std::chrono::milliseconds(1);
+/// nats-server passes on a loop detection subject that has come around a ring, and its owner then
+/// closes an old connection. This server's own subject gets so much of a lead to come back.
+constexpr nanos hub_trial_time = std::chrono::milliseconds(500);
+
+bool came_by_leaf_connection(const routing::producer_ref& producer) {
+  return producer.is_remote() && is_leaf_connection(link_kind_of(producer.id));
+}
 
 } // namespace
 
@@ -30,8 +37,8 @@ link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
       latency_(exchange_ != nullptr ? exchange_->latency_with_peers() : nullptr),
       interest_(account_->name(), context.seed),
       delivery_(interest_, account_->name(), context.seed), replies_(interest_),
-      writer_(account_->name()), reactors_(shards_.size()), outgoing_(shards_.size()),
-      timer_(timer_fired, this) {
+      offers_(interest_, account_->name(), context.server_id), writer_(account_->name()),
+      reactors_(shards_.size()), outgoing_(shards_.size()), timer_(timer_fired, this) {
   for (size_t r = 0; r < reactors_.size(); ++r)
     reactors_[r].reactor = static_cast<reactor_index>(r);
   if (context.gateway_name.empty()) return;
@@ -77,6 +84,7 @@ void link_shard::close() {
   if (!account_) return;
   if (on_informed_) std::exchange(on_informed_, nullptr)();
   timer_.cancel();
+  count_subscriptions(0);
   local_.forget_links_watcher(this);
   local_.count_servers_by(nullptr);
   interest_.watch_leaf_interest(nullptr);
@@ -97,11 +105,19 @@ member& link_shard::member_of(const remote_server& server, const server_link& li
   if (member* const known = find_member(server)) return *known;
   if (is_leaf_connection(link.role().kind) && loop_subject_.empty()) {
     loop_subject_ = std::string(loop_detection_prefix) + nuid().next();
+    interest_.set(control_subjects_, loop_subject_, {}, 1, home().now());
+    if (!reply_prefix_.empty())
+      interest_.set(control_subjects_, routed_reply_filter, {}, 1, home().now());
     local_.watch_links(this, [this] { follow_account(); });
     follow_account();
   }
   member& joined = interest_.join(link.role());
   members_[&server] = &joined;
+  if (joined.kind == link_kind::route) offers_.follow_peers(home().now());
+  if (joined.kind == link_kind::hub && !link.role().is_troupe) {
+    joined.trial_ends = home().now() + hub_trial_time;
+    wake_by(*joined.trial_ends);
+  }
   if (link.role().is_optimistic) {
     peer_op all;
     all.kind = peer_op_kind::subscribe;
@@ -120,25 +136,22 @@ void link_shard::detach(const remote_server& server, const server_link& link, bo
   if (who->told_by == &link) interest_.retire(*who);
   if (was_last) {
     members_.erase(&server);
+    forecasts_.forget(*who);
     interest_.leave(*who);
+    if (link.role().kind == link_kind::route) offers_.follow_peers(home().now());
   }
   on_timer(home().now());
 }
 
-/// Leaf nodes have no copy of the account's imports and mappings: this server asks for what those
-/// take, and applies them.
 void link_shard::follow_account() {
   if (!local_.links()) return;
-  std::set<std::string, std::less<>> offered{loop_subject_};
-  if (!reply_prefix_.empty()) offered.emplace(routed_reply_filter);
+  offer_core::subject_set offered;
   const routing::account_links& rules = *local_.links();
   for (const routing::service_import& import : rules.imports.services())
     offered.insert(import.to);
   for (size_t i = 0; i < rules.mappings.size(); ++i)
     offered.insert(rules.mappings.source(i));
-  interest_.erase_if(offers_, [&](const wanted_filter& f) { return !offered.contains(f.text); });
-  for (const std::string& subject : offered)
-    interest_.set(offers_, subject, {}, 1, home().now());
+  offers_.set_subjects(std::move(offered), home().now());
   send_imported();
   imports_ = nullptr;
   interest_.watch_leaf_interest(nullptr);
@@ -161,6 +174,7 @@ bool link_shard::change_interest(member& from, const server_link& by, const peer
       && change.subject == loop_subject_)
     return false;
   interest_.change(from, by, change, home().now());
+  if (change.kind == peer_op_kind::subscribe) forecasts_.on_announced(change.subject, home().now());
   publish_later();
   return true;
 }
@@ -187,6 +201,7 @@ void link_shard::take_batch(const routing::delivery_batch& batch) {
     p.how.receivers = other_servers;
     p.how.queues = how.queues;
     p.how.hops = how.hops;
+    p.how.from_leaf = !m.by_service && came_by_leaf_connection(m.producer);
     // What reaches a link counts as taken, as in nats-server.
     const bool taken = m.is_diverted ? take_diverted(p) : route(p);
     if (routing::remote_latency::is_tracked(m.subject) && latency_ != nullptr) [[unlikely]]
@@ -218,6 +233,7 @@ void link_shard::send_imported() {
     passage p{{}, {.receivers = leaf_connections, .queues = queues, .plain = one.plain}};
     if (one.producer.is_remote())
       p.how.receivers &= receivers_behind(link_kind_of(one.producer.id), {});
+    p.how.from_leaf = came_by_leaf_connection(one.producer);
     p.m.subject = one.subject;
     p.m.reply = one.reply;
     p.m.stream_subject = one.stream_subject;
@@ -279,25 +295,38 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
     p.how.origin = interest_.find_origin(op.origin);
     p.origin = op.origin;
   }
+  p.how.from_leaf = from.origin || !op.origin.empty();
   if (const auto way = read_routed_reply(op.subject)) take_routed_reply(p, *way);
-  else if (from.origin && p.how.hops == 0) take_from_leaf(p, by);
+  else if (from.origin) take_from_leaf(p, by);
   else route(p);
   if (asked.trace) local_.end_trace(*asked.trace);
 }
 
 void link_shard::take_from_leaf(passage& p, server_link& by) {
+  const offer_scope scope = p.how.sender->kind == link_kind::hub
+                                ? offers_.scope_of(p.how.queues, home().now())
+                                : offer_scope::server;
+  const bool is_chosen = scope != offer_scope::none, is_for_cluster = scope == offer_scope::cluster;
+  if (p.how.hops > 0 && !is_for_cluster) {
+    route(p);
+    return;
+  }
   const std::optional<std::string> mapped = local_.map(p.m.subject);
   if (mapped) {
+    if (!is_chosen) return; // a peer maps it for the whole cluster
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
     if (mapped->empty()) return;
     p.m.subject = *mapped;
-    p.how.all_queues = p.how.queues.empty(); // the sender knew only the groups of the old subject
+    // The sender knew only the groups of the old subject.
+    p.how.all_queues = is_for_cluster || std::ranges::all_of(p.how.queues, is_offer_group);
+    p.how.hops = 0;
+    if (is_for_cluster) p.how.receivers = everybody;
   }
   route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);
   // A shard that has ended has no imports: the node stops, and links close last.
-  if (local_.links() && local_.links()->imports.may_serve(p.m.subject)
+  if (is_chosen && local_.links() && local_.links()->imports.may_serve(p.m.subject)
       && local_.serve(p.m, &by, nullptr))
     expect_reply(p);
 }
@@ -325,7 +354,8 @@ bool link_shard::send_routed_reply(const passage& p) {
   if (!way) return false;
   if (send_by_hash(p, link_kind::outbound_gateway, way->cluster)) return true;
   passage up = p;
-  up.how = {.receivers = kinds(source_kind::hub), .origin = p.how.origin};
+  up.how = {
+      .receivers = kinds(source_kind::hub), .origin = p.how.origin, .from_leaf = p.how.from_leaf};
   return route(up);
 }
 
@@ -341,7 +371,16 @@ bool link_shard::send_by_hash(const passage& p, link_kind kind, std::string_view
 void link_shard::expect_reply(const passage& p) {
   if (p.routed_reply.empty()) return;
   replies_.expect(p.routed_reply, home().now());
-  if (!timer_.armed()) home().timers().arm(timer_, home().now() + routed_reply_time);
+  wake_by(replies_.deadline());
+}
+
+void link_shard::expect_interest(const passage& p, std::span<const delivery_target> targets) {
+  const std::string_view body = p.m.payload.substr(p.m.headers().size());
+  for (const delivery_target& to : targets)
+    if (to.server != nullptr && to.server->kind == link_kind::outbound_gateway)
+      forecasts_.on_request(*to.server, p.m.subject, body, home().now());
+  wake_by(forecasts_.deadline());
+  publish_later();
 }
 
 // -- on to reactors and links ---------------------------------------------------------------------
@@ -363,6 +402,8 @@ bool link_shard::route(const passage& p) {
                          p.m.wants_untaken && targets.size() == 1);
     expect_reply(p);
   }
+  if (!reply_prefix_.empty() && forecast_core::may_create(p.m.subject)) [[unlikely]]
+    expect_interest(p, targets);
   return !targets.empty();
 }
 
@@ -373,7 +414,9 @@ void link_shard::send(const delivery_target& to, const passage& p) {
   else if (to.server->kind == link_kind::outbound_gateway && !p.m.reply.empty()
            && interest_.is_fresh(p.m.reply, home().now() - routed_reply_time))
     prefix = reply_prefix_;
-  writer_.write(to, p.m, p.origin, prefix);
+  // The other server has to keep it from its isolated leaf nodes, whatever the origin is called.
+  const bool is_nameless = p.how.from_leaf && p.origin.empty() && to.server->link->role().is_troupe;
+  writer_.write(to, p.m, is_nameless ? no_leaf_origin : p.origin, prefix);
 }
 
 void link_shard::publish_later() {
@@ -390,6 +433,12 @@ void link_shard::at_turn_end() {
   for (size_t r = 0; r < outgoing_.size(); ++r)
     if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
   contributors_.clear();
+  count_subscriptions(interest_.remote_claims());
+}
+
+void link_shard::count_subscriptions(int64_t now_there) {
+  local_.traffic().remote_subscriptions.add(now_there
+                                            - std::exchange(counted_subscriptions_, now_there));
 }
 
 void link_shard::send_batch(reactor_index target) {
@@ -402,14 +451,21 @@ void link_shard::send_batch(reactor_index target) {
       link->pause_for_link(target);
 }
 
+void link_shard::wake_by(nanos when) {
+  if (when == nanos::max() || (timer_.armed() && timer_at_ <= when)) return;
+  timer_at_ = when;
+  home().timers().arm(timer_, when);
+}
+
 void link_shard::timer_fired(void* self, nanos now) {
   static_cast<link_shard*>(self)->on_timer(now);
 }
 
 void link_shard::on_timer(nanos now) {
   replies_.on_deadline(now);
-  const nanos next = interest_.sweep(sweep_slice) ? replies_.deadline() : now + sweep_pause;
-  if (next != nanos::max()) home().timers().arm(timer_, next);
+  forecasts_.on_deadline(now);
+  if (!interest_.sweep(sweep_slice)) wake_by(now + sweep_pause);
+  wake_by(std::min({replies_.deadline(), forecasts_.deadline(), interest_.end_trials(now)}));
   publish_later();
 }
 

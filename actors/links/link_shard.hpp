@@ -11,9 +11,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/links/forecast_core.hpp"
 #include "actors/links/leaf_imports.hpp"
 #include "actors/links/line_writer.hpp"
 #include "actors/links/link_directory.hpp"
+#include "actors/links/offer_core.hpp"
 #include "actors/links/reply_core.hpp"
 #include "actors/routing/remote_latency.hpp"
 #include "protocol/peer/gateway_reply.hpp"
@@ -74,7 +76,10 @@ private:
   bool route(const passage& p);
   void send(const delivery_target& to, const passage& p);
   void expect_reply(const passage& p);
+  void expect_interest(const passage& p, std::span<const delivery_target> targets);
   void send_batch(reactor_index target);
+  void count_subscriptions(int64_t now_there);
+  void wake_by(nanos when);
   static void timer_fired(void* self, nanos now);
   void on_timer(nanos now);
 
@@ -88,10 +93,12 @@ private:
   interest_core interest_;
   delivery_core delivery_;
   reply_core replies_;
+  offer_core offers_;
+  forecast_core forecasts_{interest_};
   line_writer writer_;
   std::unique_ptr<leaf_imports> imports_;
   std::vector<interest_source> reactors_;
-  interest_source offers_{.kind = source_kind::offer};
+  interest_source control_subjects_{.kind = source_kind::offer};
   std::unordered_map<const remote_server*, member*> members_;
   std::vector<routing::delivery_batch_ptr> outgoing_; // by reactor
   std::vector<server_link*> contributors_;            // which filled them
@@ -99,7 +106,9 @@ private:
   uint64_t awaited_reactors_ = 0;                     // for their whole interest
   std::function<void()> on_informed_;
   caf::strong_actor_ptr until_published_;
+  int64_t counted_subscriptions_ = 0;
   timer timer_;
+  nanos timer_at_{}; // while it is armed
 };
 
 } // namespace troupe::links

@@ -13,6 +13,9 @@
 
 namespace troupe {
 
+/// The queue group in which a stream and its mirrors take direct gets.
+inline constexpr std::string_view direct_get_queue = "_sys_";
+
 enum class api_call : uint8_t {
   unknown, // error 10003, `bad request`
   account_info,

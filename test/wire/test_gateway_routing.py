@@ -42,6 +42,21 @@ class Routing(SuperCluster):
         self.assertEqual(self.count(sender, "work", worker.send("UNSUB 1\r\n")), [0])
         self.assertEqual(peer.line_with("RMSG $G"), ["RMSG", "$G", "work", "|", "q", "0"])
 
+    def test_a_pull_and_a_publish_follow_a_create_before_its_interest(self) -> None:
+        self.only_troupe()  # nats-server has the race
+        far = GatewayPort(self, "far")
+        client = self.client(self.member("west", [far]), headers=True, no_responders=True).send("SUB in 1\r\n")
+        peer = far.accept().welcome()
+        peer.wire.send("RS+ $G $JS.API.*.CREATE.>\r\n")
+        peer.lines_to_fence()
+        for create, body, use in (("CONSUMER.CREATE.S.C", "{}", "$JS.API.CONSUMER.MSG.NEXT.S.C"),
+                                  ("STREAM.CREATE.T", '{"name":"T","subjects":["t.*"]}', "t.1")):
+            self.assertIn(b"NATS/1.0 503", client.send(pub(use, reply="in")).read_op())
+            client.send(pub(f"$JS.API.{create}", body, "in"))
+            peer.line_with(f"RMSG $G $JS.API.{create}")
+            client.send(pub(use, reply="in")).fence()
+            peer.line_with(f"RMSG $G {use}")
+
     def test_attack_case_26_a_trace_needs_the_permission_for_its_destination(self) -> None:
         east = self.member("east")
         west = self.member("west", [east], more='authorization { users: [{user: a, password: p, permissions: {publish: {deny: secret}}}] }')

@@ -15,8 +15,6 @@ using namespace std::chrono_literals;
 /// Publishers are held back while more than this waits for the disk, until it is a quarter.
 constexpr std::uint64_t hold_bytes = 8 << 20;
 constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
-/// Mirrors share the direct gets of their origin.
-constexpr std::string_view direct_get_queue = "_sys_";
 
 published_message published(const routing::message& m) {
   return {m.shown_subject(), m.reply, m.headers(), m.payload.substr(m.headers().size())};

@@ -1,0 +1,245 @@
+// The routing cores of `actors/links`, with links that record their lines.
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "actors/links/delivery_core.hpp"
+#include "actors/links/forecast_core.hpp"
+#include "actors/links/offer_core.hpp"
+#include "protocol/peer/offer_group.hpp"
+#include "test/catch.hpp"
+
+using namespace troupe;
+using namespace troupe::links;
+using namespace std::chrono_literals;
+
+namespace {
+
+using lines = std::vector<std::string>;
+
+struct recording_link final : server_link {
+  member* self = nullptr;
+  lines sent;
+
+  void send(std::string_view bytes) override {
+    sent.emplace_back(bytes.substr(0, bytes.size() - crlf.size()));
+  }
+  bool send_message(const peer_message& /*line*/, std::string_view /*payload*/, buffer* /*owner*/,
+                    const routing::producer_ref& /*from*/) override {
+    return true;
+  }
+  void pace(uint32_t /*flow*/, bool /*waits*/) override {}
+  void pause_for_link(reactor_index /*target*/) override {}
+  lines take() { return std::exchange(sent, {}); }
+};
+
+struct routing_bench {
+  interest_core interest{"A", 1};
+  delivery_core delivery{interest, "A", 1};
+  interest_source clients;
+  std::deque<recording_link> links;
+  nanos now = 1h;
+
+  recording_link& connect(link_kind kind, const std::string& name,
+                          const std::function<void(link_role&)>& more = {}) {
+    recording_link& link = links.emplace_back();
+    auto& role = const_cast<link_role&>(link.role()); // NOLINT(*-const-cast): there is no directory
+    role.kind = kind;
+    (kind == link_kind::route ? role.server_id : role.cluster) = name;
+    if (is_leaf_connection(kind)) role.account = "A";
+    if (more) more(role);
+    link.self = &interest.join(role);
+    interest.attach(*link.self, &link);
+    return link;
+  }
+  void tell(recording_link& link, std::string_view subject, int32_t weight = 1,
+            std::string_view queue = {}) {
+    peer_op op;
+    op.kind = weight == 0 ? peer_op_kind::unsubscribe : peer_op_kind::subscribe;
+    op.subject = subject;
+    op.queue = queue;
+    op.weight = weight;
+    interest.change(*link.self, link, op, now);
+  }
+  size_t targets(std::string_view subject, bool from_leaf = false) {
+    return delivery
+        .plan(subject, {.receivers = everybody, .all_queues = true, .from_leaf = from_leaf})
+        .size();
+  }
+};
+
+std::string group_in(const std::string& line) {
+  const size_t at = line.find(offer_group_prefix);
+  REQUIRE(at != std::string::npos);
+  return line.substr(at, line.find(' ', at) - at);
+}
+
+} // namespace
+
+TEST_CASE_METHOD(routing_bench, "links: an isolated leaf node gets no message of another") {
+  recording_link& leaf = connect(link_kind::leaf, "l", [](link_role& r) { r.is_isolated = true; });
+  tell(leaf, "plain");
+  tell(leaf, "work", 1, "q");
+  for (const char* subject : {"plain", "work"}) {
+    CHECK(targets(subject) == 1);
+    CHECK(targets(subject, true) == 0);
+    CHECK(targets(subject) == 1);
+  }
+}
+
+TEST_CASE_METHOD(routing_bench, "links: a loop subject that comes around is not passed on") {
+  recording_link& old = connect(link_kind::hub, "a");
+  tell(old, "$LDS.a");
+  recording_link& added = connect(link_kind::leaf, "c");
+  CHECK(added.take() == lines{"LS+ $LDS.a"});
+  tell(added, "$LDS.a");
+  CHECK(old.take().empty());
+
+  // A subject that is younger than both connections has to get back to its owner.
+  tell(added, "$LDS.c");
+  tell(old, "$LDS.c");
+  CHECK(old.take() == lines{"LS+ $LDS.c"});
+  CHECK(added.take() == lines{"LS+ $LDS.c"});
+
+  // A second uplink of a leaf cluster keeps the subject when the first one ends.
+  tell(old, "$LDS.c", 0);
+  tell(connect(link_kind::leaf, "c"), "$LDS.c");
+  tell(added, "$LDS.c", 0);
+  CHECK(old.take().empty());
+}
+
+TEST_CASE_METHOD(routing_bench, "links: a hub on trial hears only this server's loop subject") {
+  interest_source own{.kind = source_kind::offer};
+  recording_link& hub = connect(link_kind::hub, "a");
+  hub.self->trial_ends = now + 1s;
+  interest.set(own, "$LDS.own", {}, 1, now);
+  recording_link& leaf = connect(link_kind::leaf, "b");
+  tell(leaf, "$LDS.b");
+  tell(leaf, "x");
+  CHECK(interest.end_trials(now) == now + 1s);
+  CHECK(hub.take() == lines{"LS+ $LDS.own", "LS+ x"});
+  CHECK(interest.end_trials(now + 1s) == nanos::max());
+  CHECK(hub.take() == lines{"LS+ $LDS.b"});
+}
+
+TEST_CASE_METHOD(routing_bench, "links: an old peer knows the origin while there is only one") {
+  recording_link& peer =
+      connect(link_kind::route, "p", [](link_role& r) { r.understands = leaf_support::announced; });
+  recording_link &first = connect(link_kind::leaf, "edge"),
+                 &second = connect(link_kind::leaf, "edge");
+  tell(first, "bar");
+  tell(second, "bar");
+  CHECK(peer.take() == lines{"LS+ edge A bar"});
+  interest.set(clients, "bar", {}, 1, now);
+  CHECK(peer.take() == lines{"RS+ A bar ", "RS- A bar", "RS+ A bar", "RS- A bar ", "RS+ A bar"});
+  tell(second, "bar", 0);
+  CHECK(peer.take().empty());
+  interest.set(clients, "bar", {}, 0, now);
+  CHECK(peer.take().back() == "LS+ edge A bar");
+  tell(first, "bar", 0);
+  CHECK(peer.take() == lines{"LS- A bar"});
+
+  tell(first, "work", 2, "q");
+  tell(first, "work", 3, "q");
+  CHECK(peer.take() == lines{"LS+ edge A work q 2", "LS+ edge A work q 3"});
+  tell(connect(link_kind::leaf, "other"), "work", 1, "q");
+  CHECK(peer.take().back() == "RS+ A work q 4");
+}
+
+TEST_CASE_METHOD(routing_bench, "links: routes and leaf nodes count as subscriptions") {
+  recording_link& peer = connect(link_kind::route, "p");
+  tell(peer, "x");
+  tell(peer, "x", 5, "q");
+  tell(connect(link_kind::leaf, "l"), "x");
+  tell(connect(link_kind::outbound_gateway, "g"), "x");
+  interest.set(clients, "x", {}, 1, now);
+  CHECK(interest.remote_claims() == 3);
+  interest.leave(*peer.self);
+  interest.sweep(SIZE_MAX);
+  CHECK(interest.remote_claims() == 1);
+}
+
+TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one of a group") {
+  offer_core offers(interest, "A", "self");
+  recording_link &hub = connect(link_kind::hub, "core"), &leaf = connect(link_kind::leaf, "below");
+  offers.set_subjects({"charge"}, now);
+  CHECK(hub.take() == lines{"LS+ charge"});
+  CHECK(offers.scope_of({}, now) == offer_scope::server);
+
+  recording_link& peer = connect(link_kind::route, "peer");
+  offers.follow_peers(now);
+  const std::string group = group_in(hub.sent.at(0));
+  const std::vector<std::string_view> named{"q", group}, foreign{"$SYS..OFFER.other"};
+  CHECK(hub.take() == lines{"LS+ charge " + group + " 1", "LS- charge"});
+  CHECK(leaf.take() == lines{"LS+ charge"});
+  CHECK(peer.take().empty());
+  CHECK(offers.scope_of({}, now) == offer_scope::server); // it was on its way
+  now += offer_core::handover_time;
+  CHECK(offers.scope_of({}, now) == offer_scope::none);
+  CHECK(offers.scope_of(foreign, now) == offer_scope::none);
+  CHECK(offers.scope_of(named, now) == offer_scope::cluster);
+
+  SECTION("its peer names the same group, another site or account does not") {
+    const auto group_of = [](const char* account, const char* self, const char* other) {
+      routing_bench there;
+      offer_core theirs(there.interest, account, self);
+      there.connect(link_kind::route, other);
+      theirs.follow_peers(there.now);
+      theirs.set_subjects({"charge"}, there.now);
+      return group_in(there.connect(link_kind::hub, "core").take().at(0));
+    };
+    CHECK(group_of("A", "peer", "self") == group);
+    CHECK(group_of("B", "peer", "self") != group);
+    CHECK(group_of("A", "one", "two") != group);
+  }
+  SECTION("alone again, it asks plainly") {
+    interest.leave(*peer.self);
+    offers.follow_peers(now);
+    CHECK(hub.take() == lines{"LS+ charge", "LS- charge " + group});
+    CHECK(offers.scope_of(named, now) == offer_scope::cluster);
+  }
+}
+
+TEST_CASE_METHOD(routing_bench, "forecasts: a gateway is expected to want what it creates") {
+  forecast_core forecasts(interest);
+  recording_link& gateway = connect(link_kind::outbound_gateway, "east");
+  const std::string pull = "$JS.API.CONSUMER.MSG.NEXT.S.C";
+  forecasts.on_request(*gateway.self, "$JS.API.CONSUMER.INFO.S.C", "", now);
+  CHECK(targets(pull) == 0);
+  forecasts.on_request(*gateway.self, "$JS.API.CONSUMER.CREATE.S.C.x", "", now);
+  CHECK(targets(pull) == 1);
+  CHECK(targets("$JS.ACK.S.C.1.1.1.1.0") == 1);
+  CHECK(targets("$JS.API.CONSUMER.MSG.NEXT.S.D") == 0);
+
+  SECTION("until it says so itself") {
+    tell(gateway, pull);
+    forecasts.on_announced(pull, now);
+    CHECK(targets(pull) == 1);
+    tell(gateway, pull, 0);
+    CHECK(targets(pull) == 0);
+  }
+  SECTION("for a while after the last request") {
+    forecasts.on_request(*gateway.self, "$JS.API.CONSUMER.DURABLE.CREATE.S.C", "", now + 1s);
+    forecasts.on_deadline(now + forecast_core::patience);
+    CHECK(targets(pull) == 1);
+    forecasts.on_deadline(forecasts.deadline());
+    CHECK(targets(pull) == 0);
+  }
+  SECTION("while it is there") {
+    forecasts.forget(*gateway.self);
+    CHECK(targets(pull) == 0);
+    CHECK(forecasts.deadline() == nanos::max());
+  }
+  SECTION("within a bound") {
+    for (size_t i = 0; i < forecast_core::max_filters / 2; ++i)
+      forecasts.on_request(*gateway.self, "$JS.API.CONSUMER.CREATE.S" + std::to_string(i), "", now);
+    CHECK(targets(pull) == 0);
+  }
+  SECTION("the subjects and gets of a stream too") {
+    forecasts.on_request(*gateway.self, "$JS.API.STREAM.CREATE.T",
+                         R"({"name":"T","subjects":["t.*","a b"],"allow_direct":true})", now);
+    CHECK(targets("t.1") == 1);
+    CHECK(targets("$JS.API.DIRECT.GET.T.t.1") == 1);
+    CHECK(targets("a b") == 0);
+  }
+}
