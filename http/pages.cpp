@@ -31,7 +31,7 @@ process_usage pages::measure() {
 }
 
 result<std::string> pages::varz() {
-  auto node = source_.node();
+  auto node = source_.node({accounts_request::depth::names, {}});
   if (!node) return node.error();
   auto reactors = source_.reactors();
   if (!reactors) return reactors.error();

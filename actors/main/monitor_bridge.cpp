@@ -7,6 +7,7 @@
 #include "actors/main/process_survey.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
+#include "actors/routing/indirect_subscriptions.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/system/system_service.hpp"
 #include "config/version.hpp"
@@ -135,6 +136,7 @@ monitor_bridge::snapshots(const http::accounts_request& q) {
   if (!report) return report.error();
   for (size_t i = 0; i < list.size(); ++i) {
     list[i].stats = report->figures[i];
+    list[i].stats.num_subscriptions += routing::count_indirect_subscriptions(*query.accounts[i]);
     list[i].subscriptions = static_cast<uint32_t>(list[i].stats.num_subscriptions);
   }
   return list;
@@ -186,11 +188,22 @@ result<observe::subs_snapshot> monitor_bridge::subscriptions(const http::subs_re
   auto report = node_.subscriptions(query);
   if (!report) return report.error();
   for (const observe::sublist_stats& one : report->figures) all.stats += one;
+  for (const routing::account_ptr& account : query.accounts)
+    all.stats.num_subscriptions += routing::count_indirect_subscriptions(*account);
   if (!q.want_subs) return all;
   query.what = subs_slice::wanted::list;
   report = node_.subscriptions(query);
   if (!report) return report.error();
   all.subs = std::move(report->subs);
+  for (const routing::account_ptr& account : query.accounts) {
+    size_t number = 0;
+    for (std::string& filter : routing::imported_services(*account)) {
+      observe::sub_snapshot& sub = all.subs.emplace_back();
+      sub.account = account->name();
+      sub.subject = std::move(filter);
+      sub.sid = std::to_string(++number);
+    }
+  }
   name_tags tag_of(*node_.context().accounts);
   for (auto& sub : all.subs) sub.account_tag = tag_of(sub.account);
   return all;

@@ -8,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/routing/account_actor.hpp"
 #include "actors/routing/exchange.hpp"
+#include "actors/routing/indirect_subscriptions.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/subject/transform.hpp"
 
@@ -63,7 +64,8 @@ observe::account_snapshot account::snapshot() const {
   s.leafnodes = leafs();
   s.total_connections = s.connections + s.leafnodes;  // open ones and leaf nodes, as the NATS server counts
   const observe::account_traffic_totals sum = traffic();
-  s.subscriptions = static_cast<uint32_t>(std::max<int64_t>(sum.subscriptions, 0));
+  s.subscriptions = static_cast<uint32_t>(std::max<int64_t>(sum.subscriptions, 0)
+                                          + count_indirect_subscriptions(*this));
   s.sent_msgs = static_cast<int64_t>(sum.out_msgs);
   s.sent_bytes = static_cast<int64_t>(sum.out_bytes);
   s.received_msgs = static_cast<int64_t>(sum.in_msgs);

@@ -7,6 +7,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/processors.hpp"
+#include "actors/routing/indirect_subscriptions.hpp"
 #include "actors/session/gather.hpp"
 #include "actors/system/resolver_sync.hpp"
 #include "actors/system/system_service.hpp"
@@ -172,8 +173,10 @@ void system_service::send_statsz(const std::string& to) {
   for (size_t i = 0; i < counters.size(); ++i)
     stats.traffic += observe::snapshot_of(*counters[i], static_cast<unsigned>(i));
   // The service itself is a client of the system account.
-  for (const routing::account_ptr& account : parts_.context->accounts->all())
+  for (const routing::account_ptr& account : parts_.context->accounts->all()) {
     if (is_in_use(*account) || account->is_system()) ++stats.active_accounts;
+    stats.traffic.subscriptions += routing::count_indirect_subscriptions(*account);
+  }
   if (is_clustered()) {
     if (auto cluster = parts_.routes()) stats.routes = std::move(cluster->routes);
     if (auto gateways = parts_.gateways()) stats.gateways = std::move(*gateways);

@@ -122,7 +122,8 @@ void write_matching(metrics_writer& w, const observe::sublist_stats& s) {
     uint64_t value;
   };
   for (auto& [name, type, help, value] :
-       {row{"troupe_match_subscriptions", gauge, "Subscriptions in all shards.",
+       {row{"troupe_match_subscriptions", gauge,
+            "Subscriptions, with those of other servers and imported services.",
             s.num_subscriptions},
         {"troupe_match_cache_entries", gauge, "Subjects in the match caches.", s.num_cache},
         {"troupe_match_cache_hits", counter, "Matches answered from a cache.", s.cache_hits},

@@ -45,7 +45,8 @@ std::string render_subsz(const subsz_options& options, const observe::subs_snaps
         chosen.push_back(&sub);
   // The same order at every call, so that pages fit together.
   std::sort(chosen.begin(), chosen.end(), [](auto a, auto b) {
-    return std::tie(a->cid, a->sid, a->subject) < std::tie(b->cid, b->sid, b->subject);
+    return std::tie(a->cid, a->sid, a->subject, a->account)
+           < std::tie(b->cid, b->sid, b->subject, b->account);
   });
   auto count = static_cast<int64_t>(chosen.size());
   auto first = std::min(options.offset, count);

@@ -322,6 +322,9 @@ std::string render_varz(const varz_view& view) {
   observe::reactor_snapshot sum;
   for (auto& reactor : view.reactors)
     sum += reactor;
+  sum.subscriptions = 0;  // accounts count those of other servers and their imports too
+  for (auto& account : view.node.accounts)
+    sum.subscriptions += account.subscriptions;
   return document([&](json_writer& w) {
     write_identity(w, view.node, options);
     write_limits(w, view, options);
