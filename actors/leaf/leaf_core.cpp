@@ -179,6 +179,7 @@ void leaf_core::on_info(std::string_view json, nanos now) {
   if (!dialed_) return; // a leaf node with a listener of its own tells all its links of its URLs
   port_.news(*info);
   if (state_ == state::expects_welcome && info->connect_info) on_welcome(*info);
+  else if (is_open() && info->connect_info && peer_.is_troupe) on_new_terms(*info);
 }
 
 void leaf_core::on_first_info(const leaf_info& info, nanos now) {
@@ -238,25 +239,54 @@ void leaf_core::admit(const leaf_admission& terms, nanos jitter, nanos now) {
   state_ = state::open;
   account_ = terms.account;
   heartbeat_.begin(jitter, now);
-  permissions_->set_border(terms.border);
-  if (dialed_) {
-    const account_names names{.account = account_, .remote = peer_.account};
-    permissions_->deny_inbound(settings_.deny_imports, names);
-    return permissions_->deny_outbound(settings_.deny_exports, names);
-  }
-  permissions_->deny_outbound(std::exchange(denied_by_peer_, {}),
-                              {.account = peer_.account, .remote = account_});
+  is_of_system_ = terms.is_system;
+  apply_denies(*permissions_, terms.border);
+  if (dialed_) return;
+  if (terms.user) permissions_->restrict_peer(*terms.user);
+  send_terms(terms.user);
+}
+
+void leaf_core::apply_denies(leaf_permissions& to, domain_border border) const {
+  to.set_border(std::move(border));
+  if (!dialed_)
+    return to.deny_outbound(denied_by_peer_, {.account = peer_.account, .remote = account_});
+  const account_names names{.account = account_, .remote = peer_.account};
+  to.deny_inbound(settings_.deny_imports, names);
+  to.deny_outbound(settings_.deny_exports, names);
+}
+
+void leaf_core::send_terms(const std::optional<config::permissions>& user) {
   leaf_info welcome = port_.own_info();
   welcome.nonce.clear();
   welcome.connect_info = true;
   welcome.remote_account = account_;
-  welcome.account_is_system = terms.is_system;
-  if (terms.user) {
-    permissions_->restrict_peer(*terms.user);
-    welcome.import_subjects = for_info(terms.user->subscribe);
-    welcome.export_subjects = for_info(terms.user->publish);
+  welcome.account_is_system = is_of_system_;
+  if (user) {
+    welcome.import_subjects = for_info(user->subscribe);
+    welcome.export_subjects = for_info(user->publish);
   }
   port_.send(leaf_info_line(welcome));
+}
+
+// -- wider permissions ----------------------------------------------------------------------------
+
+/// nats-server is not told: with new lists it would forget the border of its JetStream domain.
+void leaf_core::widen(const std::optional<config::permissions>& user) {
+  if (!is_open()) return;
+  auto next = std::make_shared<leaf_permissions>();
+  apply_denies(*next, permissions_->border());
+  if (user) next->restrict_peer(*user, permissions_.get());
+  permissions_ = std::move(next);
+  if (peer_.is_troupe) send_terms(user);
+  port_.permissions_changed();
+}
+
+void leaf_core::on_new_terms(const leaf_info& info) {
+  auto next = std::make_shared<leaf_permissions>();
+  next->restrict_self(info.import_subjects, info.export_subjects);
+  apply_denies(*next, permissions_->border());
+  permissions_ = std::move(next);
+  port_.permissions_changed();
 }
 
 // -- compression ----------------------------------------------------------------------------------

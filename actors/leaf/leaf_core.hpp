@@ -95,6 +95,8 @@ public:
   virtual void welcomed() = 0;
   /// An INFO of a server that was dialed, for its URLs.
   virtual void news(const leaf_info& info) = 0;
+  /// `shared_permissions` are new ones.
+  virtual void permissions_changed() {}
   /// False: it is this server's own subject for loop detection.
   virtual bool change_interest(const peer_op& change) = 0;
   virtual void deliver(const peer_op& message) = 0;
@@ -118,6 +120,8 @@ public:
   bool check_peer();
   /// `jitter` delays the first PING.
   void admit(const leaf_admission& terms, nanos jitter, nanos now);
+  /// The user of an accepted connection has new permissions, which take nothing away.
+  void widen(const std::optional<config::permissions>& user);
   void bound(const leaf_bounds& bounds) { bounds_ = bounds; }
 
   /// As `route_core::on_bytes`.
@@ -166,6 +170,9 @@ private:
   void on_info(std::string_view json, nanos now);
   void on_first_info(const leaf_info& info, nanos now);
   void on_welcome(const leaf_info& info);
+  void on_new_terms(const leaf_info& info);
+  void apply_denies(leaf_permissions& to, domain_border border) const;
+  void send_terms(const std::optional<config::permissions>& user);
   void on_interest(const peer_op& change);
   void on_message(const peer_op& message, nanos now);
   void violated(std::string_view action, std::string_view subject);
@@ -179,9 +186,10 @@ private:
   leaf_peer peer_;
   leaf_bounds bounds_;
   std::string account_;
-  std::vector<std::string> denied_by_peer_; // until the admission
+  std::vector<std::string> denied_by_peer_;
   state state_ = state::silent;
   const bool dialed_;
+  bool is_of_system_ = false;
   bool negotiated_ = false, compressed_below_ = false;
   bool stream_changed_ = false; // what follows is not for this call of on_bytes
   compression_mode compression_ = compression_mode::not_supported;

@@ -52,6 +52,10 @@ struct leaf_limits {
   leaf_bounds bounds;
   int64_t max_subscriptions = no_limit;
 };
+/// New permissions of an accepted connection's user, which take nothing away.
+struct leaf_widening {
+  std::optional<config::permissions> user;
+};
 /// After a reload.
 struct leaf_renewal {
   leaf_rules_ptr rules;
@@ -72,6 +76,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_urls)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_peer_judged)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_admission_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_limits)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_widening)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_renewal)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_info_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_loop_found)

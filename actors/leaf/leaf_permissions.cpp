@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/peer/offer_group.hpp"
+
 namespace troupe::leaf {
 namespace {
 
@@ -38,7 +40,64 @@ std::vector<std::string> with_accounts(std::vector<std::string> subjects,
   return subjects;
 }
 
+using rule_list = std::vector<std::string>;
+
+bool is_covered(const std::string& rule, const rule_list& by) {
+  const std::string subject = split_rule(rule).first;
+  return std::ranges::count(by, rule) != 0 || std::ranges::any_of(by, [&](const std::string& one) {
+           const auto [wider, queue] = split_rule(one);
+           return queue.empty() && !wider.empty() && is_subset_match(subject, wider);
+         });
+}
+
+bool touches(const std::string& rule, const rule_list& others) {
+  const std::string subject = split_rule(rule).first;
+  return std::ranges::any_of(others, [&](const std::string& one) {
+    return subjects_collide(split_rule(one).first, subject);
+  });
+}
+
+/// One direction of a user's permissions. With `allow_responses` an empty list allows nothing.
+struct direction {
+  config::subject_permission lists;
+  bool allows_all;
+
+  direction(const std::optional<config::subject_permission>& given, bool has_responses)
+      : lists(given.value_or(config::subject_permission{})),
+        allows_all(lists.allow.empty() && !has_responses) {}
+
+  bool is_within(const direction& now) const {
+    const auto is_harmless_denial = [&](const std::string& rule) {
+      return is_covered(rule, lists.deny) || (!allows_all && !touches(rule, lists.allow));
+    };
+    // A rule with a queue group shuts the other groups out of its subject.
+    const auto is_harmless_grant = [&](const std::string& rule) {
+      return split_rule(rule).second.empty() || std::ranges::count(lists.allow, rule) != 0
+             || !touches(rule, lists.allow);
+    };
+    const auto is_kept = [&](const std::string& rule) {
+      return split_rule(rule).second.empty() ? is_covered(rule, now.lists.allow)
+                                             : std::ranges::count(now.lists.allow, rule) != 0;
+    };
+    return std::ranges::all_of(now.lists.deny, is_harmless_denial)
+           && (now.allows_all
+               || (!allows_all && std::ranges::all_of(lists.allow, is_kept)
+                   && std::ranges::all_of(now.lists.allow, is_harmless_grant)));
+  }
+};
+
 } // namespace
+
+bool takes_nothing_away(const std::optional<config::permissions>& before,
+                        const std::optional<config::permissions>& now) {
+  const config::permissions from = before.value_or(config::permissions{});
+  const config::permissions to = now.value_or(config::permissions{});
+  const direction publish(to.publish, to.responses.has_value());
+  const bool keeps_responses = !from.responses || from.responses == to.responses
+                               || (publish.allows_all && publish.lists.deny.empty());
+  return keeps_responses && direction(from.publish, from.responses.has_value()).is_within(publish)
+         && direction(from.subscribe, false).is_within(direction(to.subscribe, false));
+}
 
 void subject_gate::allow_only(const std::vector<std::string>& rules) {
   if (!lists_) lists_ = std::make_unique<lists>();
@@ -77,12 +136,14 @@ bool subject_gate::judge_some(std::string_view filter) const {
                                 [&](const auto& one) { return subjects_collide(one, filter); });
 }
 
-void leaf_permissions::restrict_peer(const config::permissions& user) {
+void leaf_permissions::restrict_peer(const config::permissions& user,
+                                     const leaf_permissions* earlier) {
   restrict_gate(user_in_, user.publish);
   restrict_gate(user_out_, user.subscribe);
   if (!user.responses) return;
   user_in_.allow_only({});
-  responses_ = std::make_unique<permission_state>(permission_set::make(user));
+  if (earlier != nullptr) responses_ = earlier->responses_;
+  if (!responses_) responses_ = std::make_shared<permission_state>(permission_set::make(user));
 }
 
 void leaf_permissions::restrict_self(const std::optional<subject_permission>& imports,
@@ -117,6 +178,7 @@ bool leaf_permissions::may_announce(std::string_view filter) const {
 
 bool leaf_permissions::may_send(std::string_view subject, std::string_view queue) const {
   subject = plain_subject(subject);
+  if (is_offer_group(queue)) queue = {}; // rules for groups are about those of clients
   if (!border_.own_api.empty() && subject.starts_with(border_.own_api)) return false;
   return !stops_at_border(subject) && user_out_.passes(subject, queue)
          && out_.passes(subject, queue);

@@ -56,12 +56,17 @@ struct domain_border {
 /// `violation`: the peer knew that it must not send this.
 enum class passage : uint8_t { allowed, dropped, violation };
 
+/// Whether `now` allows all that `before` does; in doubt it says no. Nothing allows everything.
+bool takes_nothing_away(const std::optional<config::permissions>& before,
+                        const std::optional<config::permissions>& now);
+
 class leaf_permissions {
 public:
   using nanos = std::chrono::nanoseconds;
 
-  /// The peer has logged in here as a user with these permissions.
-  void restrict_peer(const config::permissions& user);
+  /// The peer has logged in here as a user with these permissions. It may still answer the
+  /// requests that it got under `earlier`, whose `allow_responses` must be the same or none.
+  void restrict_peer(const config::permissions& user, const leaf_permissions* earlier = nullptr);
   /// This server has logged in at the peer, whose INFO has these.
   void restrict_self(const std::optional<subject_permission>& imports,
                      const std::optional<subject_permission>& exports);
@@ -91,7 +96,7 @@ private:
   bool stops_at_border(std::string_view subject) const;
 
   subject_gate user_in_, user_out_, in_, out_;
-  std::unique_ptr<permission_state> responses_;
+  std::shared_ptr<permission_state> responses_;
   domain_border border_;
 };
 

@@ -38,6 +38,7 @@ public:
 
   void on(const leaf_limits& limits);
   void on(const leaf_admission_ptr& terms);
+  void on(const leaf_widening& wider) { core_.widen(wider.user); }
   void on(const leaf_renewal& renewal);
   void on(const leaf_info_ptr& self);
   void on(const leaf_loop_found& loop) { core_.end_loop(loop.account); }
@@ -70,6 +71,7 @@ private:
   void authorize(const leaf_connect& who) override;
   void welcomed() override;
   void news(const leaf_info& info) override;
+  void permissions_changed() override { connection_.feed().restrict(filter()); }
   bool change_interest(const peer_op& change) override;
   void deliver(const peer_op& message) override;
 
@@ -94,7 +96,8 @@ private:
   uint64_t errors_ = 0;
 };
 
-using leaf_link_actor = links::link_actor<leaf_protocol, leaf_limits, leaf_admission_ptr,
-                                          leaf_renewal, leaf_info_ptr, leaf_loop_found>;
+using leaf_link_actor =
+    links::link_actor<leaf_protocol, leaf_limits, leaf_admission_ptr, leaf_widening, leaf_renewal,
+                      leaf_info_ptr, leaf_loop_found>;
 
 } // namespace troupe::leaf

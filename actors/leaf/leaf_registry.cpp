@@ -139,9 +139,15 @@ void leaf_registry::renew_user(leaf_member& link) {
   }
   if (const auto fault = proxy_fault(*rules_, link.proxy_key, now->proxy_required))
     return end(link, *fault, err_text::authorization_violation);
-  if (account_of(*rules_, *now) != link.account->name()
-      || listed_permissions(*now) != listed_permissions(*link.user))
+  if (account_of(*rules_, *now) != link.account->name())
     return end(link, closed_reason::client_closed, {});
+  const auto before = listed_permissions(*link.user), after = listed_permissions(*now);
+  if (before != after) {
+    if (!takes_nothing_away(before, after)) return end(link, closed_reason::client_closed, {});
+    leaf_links::tell(link, leaf_widening{after});
+    log::info("{} - Permissions widened{}", link.label(),
+              link.peer->is_troupe ? "" : "; the leaf node learns of them when it connects again");
+  }
   link.user = std::move(now);
 }
 

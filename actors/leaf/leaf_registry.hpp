@@ -23,8 +23,8 @@ public:
   void conclude_login(leaf_member& link, const auth_decision& verdict);
   /// Admits the connection to the account, or ends it.
   void join(leaf_member& link, const std::string& account_name);
-  /// Ends an admitted connection unless its user and account are as they were. A connection whose
-  /// permissions changed ends too: the peer learns of them only in a handshake.
+  /// Ends an admitted connection unless its user and account are as they were. Wider permissions
+  /// apply in place; narrower ones end it, since messages under way would violate them.
   void renew(leaf_member& link);
   void on_end(leaf_member& link, closed_reason why);
   size_t size() const { return size_; }

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "actors/leaf/remote_core.hpp"
+#include "protocol/peer/pace_signal.hpp"
 #include "test/actors/leaf_end.hpp"
 #include "test/catch.hpp"
 
@@ -107,6 +108,52 @@ TEST_CASE("leaf core: both ends agree on the subjects that cross", "[leaf]") {
   CHECK_FALSE(hub.may_send("work", {}));
   for (const char* filter : {">", "*.x", "work", "$LDS.x"})
     CHECK(spoke.may_announce(filter));
+}
+
+TEST_CASE("leaf core: wider permissions keep denies and open requests", "[leaf]") {
+  leaf::leaf_settings settings;
+  settings.deny_imports = {"b.no"};
+  leaf_pair p(settings);
+  const bool is_troupe = GENERATE(true, false);
+  p.hub.info.go = troupe_runtime;
+  if (is_troupe) p.spoke.info.go = troupe_runtime;
+  p.hub.sent = p.hub.core.greeting();
+  config::permissions& user = p.hub.terms.user.emplace();
+  user.subscribe = {{"a"}, {}};
+  user.responses.emplace();
+  p.settle();
+  p.hub.core.permissions().on_request("inbox", {});
+  user.subscribe->allow.emplace_back("b.*");
+  p.hub.core.widen(user);
+  p.settle();
+  CHECK(p.hub.core.permissions().may_send("b.x", {}));
+  CHECK(p.spoke.core.permissions().may_announce("b.x") == is_troupe);
+  for (const char* subject : {"b.no", "c"}) {
+    CHECK_FALSE(p.hub.core.permissions().may_send(subject, {}));
+    CHECK_FALSE(p.spoke.core.permissions().may_announce(subject));
+  }
+  p.hub.receive("LMSG inbox 0\r\n\r\n");
+  CHECK(p.hub.delivered == std::vector<std::string>{"inbox"});
+}
+
+TEST_CASE("leaf permissions: which changes take nothing away", "[leaf]") {
+  using lists = config::subject_permission;
+  const auto is_wider = [](const lists& before, const lists& now) {
+    return leaf::takes_nothing_away(config::permissions{{}, before, {}},
+                                    config::permissions{{}, now, {}});
+  };
+  CHECK(is_wider({{"a.x"}, {}}, {{"a.*", "b"}, {}}));
+  CHECK(is_wider({{"a"}, {"n.>"}}, {{}, {"n.x"}}));
+  CHECK(is_wider({{"a"}, {}}, {{"a", "b.*", "w q"}, {"b.x"}}));
+  CHECK_FALSE(is_wider({{"a.*"}, {}}, {{"a.x", "b"}, {}}));
+  CHECK_FALSE(is_wider({{}, {}}, {{"a"}, {}}));
+  CHECK_FALSE(is_wider({{"a.*"}, {}}, {{"a.*"}, {"a.x"}}));
+  CHECK_FALSE(is_wider({{}, {"a q"}}, {{}, {"a"}}));
+  CHECK_FALSE(is_wider({{"a"}, {}}, {{"a", "a q"}, {}}));
+  const config::permissions responds{{}, {}, config::response_permission{}};
+  CHECK_FALSE(leaf::takes_nothing_away({}, responds));
+  CHECK_FALSE(leaf::takes_nothing_away(responds, config::permissions{lists{{"a"}, {}}, {}, {}}));
+  CHECK(leaf::takes_nothing_away(responds, {}));
 }
 
 TEST_CASE("leaf remote: pauses grow to four intervals, and an admission resets them", "[leaf]") {

@@ -1,0 +1,225 @@
+"""Who gets a message where leaf nodes meet imports, isolation, rings and JetStream; nats-server is the other end too."""
+
+import unittest
+
+from harness import RawClient, peer, pub, wait_until
+from harness.jetstream import Asker
+from harness.leaf_case import LeafCase, change, interest, leafs, remote, troupe_only
+from harness.server import Server
+
+SHOP = """accounts {
+  SHOP { users: [{user: shop, password: pw}], exports: [{service: charge}] }
+  LINK { users: [{user: link, password: pw}], imports: [{service: {account: SHOP, subject: charge}}], mappings: {old: new} }
+}
+"""
+with_go = unittest.skipUnless(peer.recent_go_server(), "no recent nats-server")
+
+
+@troupe_only
+class LeafCluster(LeafCase):
+    def site(self, hub: Server, size: int) -> list[Server]:
+        """The uplinks come after the routes, so no message is sent for an earlier set of servers."""
+        servers: list[Server] = []
+        for _ in range(size):
+            more = SHOP + self.cluster("edge", servers[0] if servers else None)
+            servers.append(self.spoke(remote(hub, "account: LINK, disabled: true"), more=more))
+        clients = [self.user(server, "link") for server in servers]
+        for i, sender in enumerate(clients):
+            for receiver in clients[:i] + clients[i + 1:]:
+                self.reaches(sender, receiver, f"routed.{id(receiver)}")
+        for server in servers:
+            change(server, "disabled: true", "disabled: false")
+            self.reaches(self.client(hub), self.user(server, "link"), f"linked.{id(server)}")
+        return servers
+
+    def received(self, sender: RawClient, subject: str, servers: list[Server], readers: list[RawClient]) -> list[int]:
+        """Of 30 messages. A mark down each uplink, then one over each route, flush what is on its way."""
+        users = [self.user(server, "link") for server in servers]
+        for user in users:
+            self.listen(sender, user, subject)  # so each server gets each message from the hub
+        self.arrivals(sender, [subject] * 30, *users)
+        for name in ("link", "shop"):
+            clients = [self.user(server, name) for server in servers]
+            for i, one in enumerate(clients):
+                for other in clients[:i] + clients[i + 1:]:
+                    self.reaches(one, other, f"flushed.{id(other)}")
+        return [len(reader.read_to_fence()) for reader in readers]
+
+    def test_imports_and_mappings_apply_once(self) -> None:
+        hub = self.hub()
+        servers, sender = self.site(hub, 3), self.client(hub)
+        for user, asked, served in (("shop", "charge", "charge"), ("link", "old", "new")):
+            with self.subTest(asked):
+                plain = [self.user(server, user).send(f"SUB {served} 1\r\n").fence() for server in servers]
+                group = [self.user(server, user).send(f"SUB {served} q 1\r\n").fence() for server in servers]
+                self.received(sender, "warm", servers, [])
+                counts = self.received(sender, asked, servers, plain + group)
+                self.assertEqual((counts[:3], sum(counts[3:])), ([30] * 3, 30))
+
+    def test_two_sites_with_one_cluster_name_are_both_asked(self) -> None:
+        hub = self.hub()
+        sites = [self.site(hub, 2), self.site(hub, 2)]
+        services = [self.user(site[0], "shop").send("SUB charge 1\r\n").fence() for site in sites]
+        asker = self.client(hub).send("SUB answer 1\r\n")
+        for site in sites:
+            self.reaches(self.user(site[1], "shop"), self.user(site[0], "shop"), "known")
+        asker.send(pub("charge", "?", "answer"))
+        for service in services:
+            service.send(pub(service.read_op().split()[3].decode(), "!"))
+            asker.expect("MSG answer 1 1\r\n!\r\n")
+
+    def test_the_domain_of_a_leaf_cluster_answers(self) -> None:
+        hub = self.hub()
+        first = self.spoke(remote(hub), more=self.cluster("edge") + "jetstream { domain: edge }")
+        self.joined(hub, first, self.spoke(remote(hub), more=self.cluster("edge", first)))
+        self.assertEqual(Asker(self, hub).publish("$JS.edge.API.INFO")["domain"], "edge")
+
+
+@with_go
+class LeafClusterBelowGo(LeafCluster):
+    hub_binary = peer.recent_go_server()
+
+
+@troupe_only
+class Isolation(LeafCase):
+    def test_no_message_passes_between_leaf_nodes_of_a_cluster(self) -> None:
+        hub = self.hub("isolate: true", self.cluster("core"))
+        other = self.hub("isolate: true", self.cluster("core", hub))
+        at_hub = self.client(hub).send("SUB x 1\r\nSUB x q 2\r\nSUB end 3\r\n").fence()
+        readers = [self.client(self.spoke(remote(server))) for server in (hub, other)]
+        marker = self.client(hub)
+        for reader in readers:
+            self.listen(marker, reader, "x", "x q")
+        for cluster in ("named", ""):
+            sender = self.leaf_peer(hub).join(cluster=cluster)
+            sender.send("LMSG x | q 0\r\n\r\n").read_to_fence()
+            self.assertEqual(self.arrivals(marker, [], at_hub, *readers), [["x", "x"], [], []])
+
+
+@troupe_only
+class Rings(LeafCase):
+    def ring_spares_the_old_connections(self, old: str | None, new: str | None) -> None:
+        self.hub_binary = old
+        top = self.hub()
+        middle = self.hub(f"remotes: [{remote(top)}]")
+        bottom = self.hub(f"remotes: [{remote(middle)}]")
+        wait_until(lambda: all(sum(s.startswith("$LDS.") for s in interest(end)) == 2 for end in (top, bottom)), "the chain")
+        self.spoke_binary = new
+        for _ in range(3):
+            closer = self.spoke(remote(top), remote(bottom))
+            closer.wait_log("Loop detected")
+            closer.stop()
+            self.linked(top), self.linked(bottom)
+            self.joined(top, bottom)
+            self.assertEqual(len(leafs(middle)), 2)
+            self.assertNotIn("Loop detected", middle.log())
+
+    def test_among_troupe_servers(self) -> None:
+        self.ring_spares_the_old_connections(None, None)
+
+    @with_go
+    def test_made_by_nats_server(self) -> None:
+        self.ring_spares_the_old_connections(None, peer.recent_go_server())
+
+    @with_go
+    def test_through_nats_servers(self) -> None:
+        self.ring_spares_the_old_connections(peer.recent_go_server(), None)
+
+
+@troupe_only
+class Acks(LeafCase):
+    def test_an_ack_counts_only_for_the_message_that_it_names(self) -> None:
+        hub = self.hub()
+        servers = [self.spoke(remote(hub), more=f"jetstream {{ domain: {name} }}") for name in ("north", "south")]
+        shops, acks = [Asker(self, server) for server in servers], []
+        for i, shop in enumerate(shops):
+            shop.n = 1000 * i  # each sees the answers to the other
+            shop.create("JOBS", subjects=[f"jobs.{i}"], retention="workqueue")
+            shop.api("CONSUMER.CREATE.JOBS.w", {"stream_name": "JOBS", "config": {"durable_name": "w", "ack_policy": "explicit"}})
+            shop.publish(f"jobs.{i}", "job")
+            puller = self.client(servers[i]).send(f"SUB job.{i} 1\r\n".encode() + pub("$JS.API.CONSUMER.MSG.NEXT.JOBS.w", "1", f"job.{i}"))
+            acks.append(puller.read_op().split()[3].decode())
+        self.assertEqual(len(acks[0].split(".")), 9)
+        north, south = self.joined(*servers)
+
+        def left() -> list[int]:
+            self.reaches(north, south, "flushed")
+            return [shop.api("STREAM.INFO.JOBS")["state"]["messages"] for shop in shops]
+
+        for body in ("+TERM", "+ACK"):
+            north.send(pub(acks[0], body))
+            self.assertEqual(left(), [0, 1])
+        north.send(pub(acks[1], "+ACK"))
+        self.assertEqual(left(), [0, 0])
+
+
+@troupe_only
+class WiderPermissions(LeafCase):
+    def widened(self) -> tuple[RawClient, RawClient]:
+        """Clients of the hub and of the leaf node; the latter has subscribed to `down.new` before."""
+        rules = 'publish: [up.old, "end.>"], subscribe: [down.old, end, "end.>"]'
+        hub = self.hub(more=f"authorization {{ users: [{{user: a, password: pw}}, {{user: l, password: pw, permissions: {{{rules}}}}}] }}")
+        above, below = self.user(hub, "a"), self.client(self.spoke(remote(hub, login="l:pw")))
+        self.listen(above, below, "down.old", "down.new")
+        before = leafs(hub)[0]["id"]
+        change(hub, rules, rules.replace("up.old", '"up.*"').replace("down.old", '"down.*"'))
+        hub.wait_log("Permissions widened")
+        self.assertIn("down.old", self.arrivals(above, ["down.old"], below)[0])
+        self.assertEqual(leafs(hub)[0]["id"], before)
+        return above, below
+
+    def test_they_apply_to_the_open_connection(self) -> None:
+        above, below = self.widened()
+        self.reaches(below, above, "up.new")
+        wait_until(lambda: self.arrivals(above, ["down.new"], below) == [["down.new"]], "the older subscription")
+
+    @with_go
+    def test_nats_server_stays_too(self) -> None:
+        self.spoke_binary = peer.recent_go_server()
+        self.widened()
+
+
+class OldPeer(LeafCase):
+    @troupe_only
+    def test_it_is_told_the_origin(self) -> None:
+        hub = self.hub(more=self.cluster("west"))
+        old = self.route_peer(hub).join(lnoc=True)
+        leaf = self.leaf_peer(hub).join(cluster="edge").send("LS+ bar\r\n")
+        self.assertEqual(old.line_with("LS+"), ["LS+", "edge", "$G", "bar"])
+        leaf.send("LS- bar\r\n")
+        self.assertEqual(old.line_with("LS-"), ["LS-", "$G", "bar"])
+
+    @troupe_only
+    @unittest.skipUnless(peer.debian_go_server(), "no nats-server of Debian")
+    def test_a_second_origin_costs_no_message(self) -> None:
+        hub = self.hub(more=self.cluster("west"))
+        old = self.node([hub], binary=peer.debian_go_server(), more='leafnodes { listen: "127.0.0.1:-1" }')
+        sender, reader, local = self.client(old), self.client(self.spoke(remote(hub), more=self.cluster("edge"))), self.client(hub)
+        self.listen(sender, reader, "bar")
+        for _ in range(40):
+            sender.send(pub("bar") * 500)
+            local.send("SUB bar 1\r\n").read_to_fence()
+            local.send("UNSUB 1\r\n").read_to_fence()
+        self.assertEqual(len(self.arrivals(sender, [], reader)[0]), 20_000)
+        self.reaches(self.client(self.spoke(remote(old), more=self.cluster("edge"))), local, "bar")
+
+
+class Counts(LeafCase):
+    def test_other_servers_and_imports_are_subscriptions(self) -> None:
+        hub = self.hub(more=SHOP.replace("subject: charge}", "subject: charge}, to: pay") + self.cluster("west"))
+
+        def counts() -> list[int]:
+            account, = [a for a in hub.json("/accstatz?unused=1")["account_statz"] if a["acc"] == "LINK"]
+            return [hub.json("/varz")["subscriptions"], hub.json("/subsz?acc=LINK")["num_subscriptions"], account["num_subscriptions"]]
+
+        route, leaf = self.route_peer(hub).join(), self.leaf_peer(hub).join(user="link", **{"pass": "pw"})
+        leaf.read_to_fence()
+        before = counts()
+        route.wire.send("RS+ LINK a\r\nRS+ LINK a q 7\r\n")
+        leaf.send("LS+ a\r\n")
+        wait_until(lambda: counts() == [n + 3 for n in before], "three more")
+        leaf.close()
+        wait_until(lambda: counts() == [n + 2 for n in before], "the end of the leaf node's")
+        page = hub.json("/subsz?subs=1&acc=LINK")
+        self.assertIn(("LINK", "pay"), [(sub["account"], sub["subject"]) for sub in page["subscriptions_list"]])
+        self.assertEqual(page["num_subscriptions"], page["total"] + 2)
