@@ -14,7 +14,7 @@ std::string_view line_writer::queues_of(const delivery_target& to) {
   return queues_;
 }
 
-void line_writer::write(const delivery_target& to, const routing::message& m,
+bool line_writer::write(const delivery_target& to, const routing::message& m,
                         std::string_view origin, std::string_view reply_prefix) {
   server_link& link = *to.server->link;
   const link_role& role = link.role();
@@ -38,7 +38,7 @@ void line_writer::write(const delivery_target& to, const routing::message& m,
   if (role.headers) line.header_bytes = m.headers().size();
   else payload.remove_prefix(m.headers().size());
   line.total_bytes = payload.size();
-  link.send_message(line, payload, m.owner, m.producer);
+  return link.send_message(line, payload, m.owner, m.producer);
 }
 
 } // namespace troupe::links

@@ -12,7 +12,8 @@ public:
   explicit line_writer(std::string account) : account_(std::move(account)) {}
 
   /// `origin`: the leaf cluster that it came from. `reply_prefix` is put before its reply subject.
-  void write(const delivery_target& to, const routing::message& m, std::string_view origin,
+  /// False: it was dropped.
+  bool write(const delivery_target& to, const routing::message& m, std::string_view origin,
              std::string_view reply_prefix);
 
 private:

@@ -28,6 +28,11 @@ bool came_by_leaf_connection(const routing::producer_ref& producer) {
   return producer.is_remote() && is_leaf_connection(link_kind_of(producer.id));
 }
 
+observe::link_counters& counters_of(observe::account_traffic& account, link_kind kind) {
+  if (kind == link_kind::route) return account.routes;
+  return is_leaf_connection(kind) ? account.leafs : account.gateways;
+}
+
 } // namespace
 
 link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
@@ -258,6 +263,9 @@ void link_shard::read_queues(const server_link& by, const peer_op& op, reach& ho
 }
 
 void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
+  observe::link_counters& counted = counters_of(local_.traffic(), from.kind);
+  counted.in_msgs.add(1);
+  counted.in_bytes.add(op.payload.size());
   passage p; // with braces g++ clears all of it first, by a slow string instruction
   p.how.receivers = receivers_behind(from.kind, op.subject);
   p.how.sender = &from;
@@ -416,7 +424,10 @@ void link_shard::send(const delivery_target& to, const passage& p) {
     prefix = reply_prefix_;
   // The other server has to keep it from its isolated leaf nodes, whatever the origin is called.
   const bool is_nameless = p.how.from_leaf && p.origin.empty() && to.server->link->role().is_troupe;
-  writer_.write(to, p.m, is_nameless ? no_leaf_origin : p.origin, prefix);
+  if (!writer_.write(to, p.m, is_nameless ? no_leaf_origin : p.origin, prefix)) return;
+  observe::link_counters& counted = counters_of(local_.traffic(), to.server->kind);
+  counted.out_msgs.add(1);
+  counted.out_bytes.add(p.m.payload.size());
 }
 
 void link_shard::publish_later() {

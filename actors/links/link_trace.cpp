@@ -20,22 +20,25 @@ routing::trace_peer trace_peer_of(const link_role& role) {
 
 } // namespace
 
-void send_traced(server_link& link, peer_message line, const routing::message& m) {
+bool send_traced(server_link& link, peer_message line, const routing::message& m) {
   const routing::trace_peer peer = trace_peer_of(link.role());
   const std::string hop = m.trace->next_hop();
   const bool is_told = link.role().traces;
   // One that is only to be traced would be delivered there.
-  if (!is_told && m.trace->only())
-    return m.trace->forwarded(peer, hop, routing::trace_text::only_unsupported);
+  if (!is_told && m.trace->only()) {
+    m.trace->forwarded(peer, hop, routing::trace_text::only_unsupported);
+    return false;
+  }
   std::string payload =
       link.role().headers ? set_header(m.headers(), routing::trace_hop_header, hop) : "";
   line.header_bytes = payload.size();
   line.total_bytes = payload.append(m.payload.substr(m.headers().size())).size();
-  const std::string_view failure = !link.send_message(line, payload, nullptr, m.producer)
-                                       ? routing::trace_text::closed
+  const bool is_sent = link.send_message(line, payload, nullptr, m.producer);
+  const std::string_view failure = !is_sent  ? routing::trace_text::closed
                                    : is_told ? std::string_view()
                                              : routing::trace_text::unsupported;
   m.trace->forwarded(peer, hop, failure);
+  return is_sent;
 }
 
 routed_trace begin_routed_trace(const peer_op& message, server_link& from,

@@ -19,6 +19,6 @@ struct routed_trace {
 routed_trace begin_routed_trace(const peer_op& message, server_link& from,
                                 const routing::account_ptr& account);
 /// Sends a traced message with the number of its hop.
-void send_traced(server_link& link, peer_message line, const routing::message& m);
+bool send_traced(server_link& link, peer_message line, const routing::message& m);
 
 } // namespace troupe::links

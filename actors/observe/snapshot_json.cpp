@@ -4,16 +4,22 @@ namespace troupe::observe {
 
 namespace {
 
-void write_traffic(json_writer& w, std::string_view name, int64_t msgs, int64_t bytes) {
+/// `msgs` and `bytes` are those of clients; the totals have those of links too.
+void write_traffic(json_writer& w, std::string_view name, int64_t msgs, int64_t bytes,
+                   const account_snapshot& a, uint64_t link_traffic::*link_msgs,
+                   uint64_t link_traffic::*link_bytes) {
+  const auto of_links = [&](uint64_t link_traffic::*count) {
+    return static_cast<int64_t>(a.gateways.*count + a.routes.*count + a.leafs.*count);
+  };
   w.key(name);
   w.begin_object();
-  w.member("msgs", msgs);
-  w.member("bytes", bytes);
-  for (auto link : {"gateways", "routes", "leafs"}) {
-    w.key(link);
+  w.member("msgs", msgs + of_links(link_msgs));
+  w.member("bytes", bytes + of_links(link_bytes));
+  for (const auto& [kind, link] : {std::pair{"gateways", a.gateways}, {"routes", a.routes}, {"leafs", a.leafs}}) {
+    w.key(kind);
     w.begin_object();
-    w.member("msgs", 0);
-    w.member("bytes", 0);
+    w.member("msgs", link.*link_msgs);
+    w.member("bytes", link.*link_bytes);
     w.end_object();
   }
   w.end_object();
@@ -28,8 +34,9 @@ void write_account_stat(json_writer& w, const account_snapshot& a) {
   w.member("leafnodes", a.leafnodes);
   w.member("total_conns", a.total_connections);
   w.member("num_subscriptions", a.subscriptions);
-  write_traffic(w, "sent", a.sent_msgs, a.sent_bytes);
-  write_traffic(w, "received", a.received_msgs, a.received_bytes);
+  write_traffic(w, "sent", a.sent_msgs, a.sent_bytes, a, &link_traffic::out_msgs, &link_traffic::out_bytes);
+  write_traffic(w, "received", a.received_msgs, a.received_bytes, a, &link_traffic::in_msgs,
+                &link_traffic::in_bytes);
   w.member("slow_consumers", a.slow_consumers);
 }
 

@@ -70,6 +70,9 @@ observe::account_snapshot account::snapshot() const {
   s.sent_bytes = static_cast<int64_t>(sum.out_bytes);
   s.received_msgs = static_cast<int64_t>(sum.in_msgs);
   s.received_bytes = static_cast<int64_t>(sum.in_bytes);
+  s.routes = sum.routes;
+  s.leafs = sum.leafs;
+  s.gateways = sum.gateways;
   s.slow_consumers = static_cast<int64_t>(sum.slow_consumers);
   return s;
 }
