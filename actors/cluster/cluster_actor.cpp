@@ -89,6 +89,7 @@ void cluster_actor::add_link(link_id id, links::open_socket socket,
 void cluster_actor::dial(link_id link, const route_address& to) {
   dialing_[link] = to;
   history_.dialed(link, to.address);
+  log::debug("Trying to connect to route on {}", to.address);
   parts_.links->workers().dial(caf::actor_cast<caf::actor>(this), link, to.address);
 }
 
@@ -111,7 +112,6 @@ void cluster_actor::on_dialed(links::dialed_route& route) {
     topology_.on_closed(route.link, home().now());
     return arm();
   }
-  log::info("Route connection created ({})", route.address);
   add_link(route.link, std::move(route.opened), std::move(wanted.mapped()));
 }
 

@@ -31,6 +31,8 @@ cluster_report report_cluster(const topology_core& topology, const links::link_h
       one.dialed = topology.has_dialed(holder.route);
       one.configured = topology.dials().is_configured(id);
       one.account = slot.account;
+      if (const auto& told = remote.info.import_subjects) one.imports = {told->allow, told->deny};
+      if (const auto& told = remote.info.export_subjects) one.exports = {told->allow, told->deny};
       add_history(one, history.of_link(holder.route));
       link->second.status->describe(one);
       report.numbers.push_back(link->second.number);

@@ -36,7 +36,6 @@ void route_core::begin(state first, const peer_info& self, nanos now) {
   limits_.max_connect_line = settings_.max_connect_line;
   limits_.max_payload = settings_.max_payload;
   handshake_ends_ = now + settings_.handshake_timeout;
-  heartbeat_.on_input(now);
   constexpr nanos spread = std::chrono::milliseconds(200);
   heartbeat_.begin(nanos(static_cast<int64_t>(port_.random(static_cast<uint64_t>(spread.count())))),
                    now);
@@ -73,7 +72,7 @@ size_t route_core::on_bytes(std::string_view in, nanos now) {
   size_t used = 0;
   needed_ = 0;
   stream_changed_ = false;
-  heartbeat_.on_input(now);
+  heartbeat_.on_input();
   if ((state_ == state::expects_connect || state_ == state::expects_info) && is_tls(in)) {
     port_.log_error("The other server begins with TLS, and this one has no cluster { tls }");
     end(closed_reason::tls_handshake_failure, {});

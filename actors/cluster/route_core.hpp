@@ -94,6 +94,7 @@ public:
 
   nanos deadline() const;
   void on_deadline(nanos now);
+  void on_life_sign() { heartbeat_.on_input(); }
 
   leaf_support understands() const { return understands_; }
   /// Whether the peer is a server of this kind.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/auth/certificate_map.hpp"
+#include "actors/auth/signature.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -34,6 +35,12 @@ private:
   route_permissions_ptr rules_;
 };
 
+/// Nobody signs it, but nats-server sends one.
+peer_info with_nonce(peer_info self) {
+  self.nonce = fresh_nonce();
+  return self;
+}
+
 peer_connect route_login_of(const peer_info& self, const route_address& to) {
   peer_connect who;
   who.user = to.user;
@@ -55,10 +62,16 @@ route_protocol::route_protocol(links::link_connection& connection, parts own)
     : connection_(connection), parts_(std::move(own)), settings_(parts_.rules->route),
       core_(*this, settings_) {}
 
+void route_protocol::start() {
+  log::info("{} - Route connection created{}", label(),
+            parts_.dialed ? " (" + parts_.dialed->address + ")" : "");
+  connection_.open(settings_);
+}
+
 void route_protocol::on_open() {
-  const std::shared_ptr<const peer_info> self = std::move(parts_.self);
-  if (parts_.dialed) core_.greet(route_login_of(*self, *parts_.dialed), *self, now());
-  else core_.greet(*self, now());
+  const peer_info self = with_nonce(*std::exchange(parts_.self, nullptr));
+  if (parts_.dialed) core_.greet(route_login_of(self, *parts_.dialed), self, now());
+  else core_.greet(self, now());
 }
 
 login_verdict route_protocol::authorize(const peer_connect& who) {
@@ -98,7 +111,10 @@ links::filter_maker route_protocol::filter() const {
 }
 
 void route_protocol::on(const route_admission_ptr& admission) {
-  core_.admit(admission->slot, admission->self);
+  core_.admit(admission->slot, with_nonce(admission->self));
+  log::debug("{} - Registering remote route {}{}", label(), go_quote(admission->role.server_id),
+             admission->slot.account.empty() ? ""
+                                             : " for account " + go_quote(admission->slot.account));
   links::link_role role = admission->role;
   role.name = core_.peer_name();
   role.understands = core_.understands();
@@ -121,18 +137,15 @@ void route_protocol::on(const cluster_rules_ptr& rules) {
   if (old && fresh ? *old != *fresh : old != fresh) connection_.restrict(filter());
 }
 
-std::string route_protocol::label() const {
-  const std::string& host = connection_.address().ip;
-  return host + " - rid:" + std::to_string(static_cast<uint64_t>(connection_.id()));
-}
-
 void route_protocol::log_error(std::string_view text) {
   log::error("{} - {}", label(), text);
   last_error_ = text;
 }
 
 void route_protocol::on_end(closed_reason why) {
-  log::info("{} - Router connection closed: {}", label(), to_text(why));
+  log::info(
+      "{} - Router connection closed: {}", label(),
+      links::closing_text(why, core_.peer_name(), parts_.dialed ? parts_.dialed->address : ""));
   parts_.supervisor = nullptr;
 }
 

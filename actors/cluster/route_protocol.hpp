@@ -71,7 +71,7 @@ public:
 
 private:
   // link_protocol
-  void start() override { connection_.open(settings_); }
+  void start() override;
   void on_open() override;
   void on_stage_failure(const std::string& why) override {
     log_error("TLS route handshake error: " + why);
@@ -81,6 +81,7 @@ private:
   bool is_waiting() const override { return core_.is_waiting(); }
   nanos deadline() const override { return core_.deadline(); }
   void on_deadline(nanos at) override { core_.on_deadline(at); }
+  void on_life_sign() override { core_.on_life_sign(); }
   nanos round_trip() const override { return core_.round_trip(); }
   void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
   void log_error(std::string_view text) override;
@@ -103,7 +104,7 @@ private:
   uint64_t random(uint64_t bound) override { return connection_.random_below(bound); }
 
   nanos now() const { return connection_.home().now(); }
-  std::string label() const;
+  std::string label() const override { return connection_.label("rid"); }
   links::filter_maker filter() const;
 
   links::link_connection& connection_;

@@ -105,8 +105,6 @@ void gateway_actor::on_dialed(links::dialed_route& outcome) {
     mesh_.on_closed(outcome.link, outcome.failure, home().now());
     return arm();
   }
-  log::info("Creating outbound gateway connection to {} ({})", go_quote(remote.name),
-            outcome.address);
   const tls_context_ptr& tls = parts_.rules->tls_towards(remote.name);
   target.with_tls = tls != nullptr;
   links::add_link_tls(outcome.opened, tls, links::names_of_server(remote.listed, outcome.address));

@@ -61,6 +61,7 @@ void gateway_core::admit(const peer_info& self) {
 size_t gateway_core::on_bytes(std::string_view in, nanos now) {
   const size_t size = in.size();
   needed_ = 0;
+  heartbeat_.on_input();
   for (peer_op op; state_ != state::closed && !is_waiting();) {
     next_peer_op(in, limits_, op);
     if (op.kind == peer_op_kind::need_more) {
@@ -218,7 +219,6 @@ void gateway_core::end(closed_reason why, std::string_view err) {
   port_.close(why);
 }
 
-/// The heartbeat is not told of input: a busy link needs a current round trip too.
 void gateway_core::on_deadline(nanos now) {
   using step = links::heartbeat_core::step;
   if (now < deadline()) return;

@@ -82,6 +82,7 @@ public:
 
   nanos deadline() const { return is_open() ? heartbeat_.deadline() : handshake_ends_; }
   void on_deadline(nanos now);
+  void on_life_sign() { heartbeat_.on_input(); }
 
   bool is_outbound() const { return target_.has_value(); }
   /// The first INFO of the other end.

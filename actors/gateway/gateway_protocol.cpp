@@ -16,6 +16,14 @@ gateway_protocol::gateway_protocol(links::link_connection& connection, parts own
   if (own_tls()) settings_.tls_timeout = own_tls()->options().timeout;
 }
 
+void gateway_protocol::start() {
+  if (const auto& target = parts_.target)
+    log::info("{} - Creating outbound gateway connection to {} ({})", label(),
+              go_quote(target->cluster), target->to.address);
+  else log::info("{} - Processing inbound gateway connection", label());
+  connection_.open(settings_);
+}
+
 const tls_context_ptr& gateway_protocol::own_tls() const {
   return parts_.target ? parts_.rules->tls_towards(parts_.target->cluster) : parts_.rules->tls;
 }
@@ -68,11 +76,13 @@ void gateway_protocol::on(const gateway_admission& admission) {
   });
   log::info("{} - {} {} ({}) registered", label(),
             outbound ? "Outbound gateway connection to" : "Inbound gateway connection from",
-            go_quote(remote.gateway), remote.server_id);
+            go_quote(remote.gateway), links::logged_name(remote.server_id));
 }
 
 void gateway_protocol::on(const gateway_rules_ptr& rules) {
   const gateway_rules_ptr before = std::exchange(parts_.rules, rules);
+  settings_.trace = rules->link.trace;
+  connection_.configure(settings_);
   // Also in the middle of its handshake: the login may have been checked already.
   if (!core_.is_outbound()
       && (before->mesh.user != rules->mesh.user || before->mesh.pass != rules->mesh.pass))
@@ -87,11 +97,6 @@ void gateway_protocol::on(const gateway_rules_ptr& rules) {
     core_.end(closed_reason::tls_handshake_failure, {});
 }
 
-std::string gateway_protocol::label() const {
-  const std::string& host = connection_.address().ip;
-  return host + " - gid:" + std::to_string(static_cast<uint64_t>(connection_.id()));
-}
-
 void gateway_protocol::log_error(std::string_view text) {
   last_error_ = text;
   // The connection's advice on TLS is worded for routes.
@@ -101,7 +106,9 @@ void gateway_protocol::log_error(std::string_view text) {
 }
 
 void gateway_protocol::on_end(closed_reason why) {
-  log::info("{} - Gateway connection closed: {}", label(), to_text(why));
+  log::info("{} - Gateway connection closed: {}", label(),
+            links::closing_text(why, core_.remote().server_name,
+                                parts_.target ? parts_.target->to.address : ""));
   parts_.supervisor = nullptr;
 }
 

@@ -75,7 +75,7 @@ public:
 
 private:
   // link_protocol
-  void start() override { connection_.open(settings_); }
+  void start() override;
   void on_open() override { core_.start(*parts_.self, now()); }
   void on_stage_failure(const std::string& why) override {
     log_error("TLS gateway handshake error: " + why);
@@ -85,6 +85,7 @@ private:
   bool is_waiting() const override { return core_.is_waiting(); }
   nanos deadline() const override { return core_.deadline(); }
   void on_deadline(nanos at) override { core_.on_deadline(at); }
+  void on_life_sign() override { core_.on_life_sign(); }
   nanos round_trip() const override { return core_.round_trip(); }
   void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
   void log_error(std::string_view text) override;
@@ -110,7 +111,7 @@ private:
 
   nanos now() const { return connection_.home().now(); }
   const tls_context_ptr& own_tls() const;
-  std::string label() const;
+  std::string label() const override { return connection_.label("gid"); }
 
   links::link_connection& connection_;
   parts parts_;

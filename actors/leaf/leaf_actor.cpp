@@ -4,6 +4,7 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "actors/leaf/leaf_report.hpp"
@@ -62,6 +63,7 @@ leaf_actor::behavior_type leaf_actor::make_behavior() {
       [this](const links::stop_links&) { stop(); },
       [this](const kick_leaf& order) { return kick(order.link); },
       [this](const leaf_query&) { return report(); },
+      [this](const leaf_connections_query& query) { return list(query.wanted); },
       [this](const describe_query&) { return describe(); },
   };
 }
@@ -182,6 +184,8 @@ void leaf_actor::on_down(const caf::down_msg& down) {
   const closed_reason why = links::closed_reason_of(down.reason);
   remotes_.on_end(*gone, why, home().now());
   registry_.on_end(*gone, why);
+  if (gone->peer) closed_.push_back(as_closed_connection(*gone, why));
+  if (closed_.size() > parts_.node->closed_kept) closed_.pop_front();
   arm();
 }
 
@@ -192,7 +196,13 @@ void leaf_actor::on_login(const leaf_login& login) {
   if (link == nullptr) return;
   link->peer = login.peer;
   link->proxy_key = login.request->proxy_key;
-  pursue_login(*link, check_login(*parts_.rules, *login.request), login.until);
+  const auth_decision decision = check_login(*parts_.rules, *login.request);
+  const auto& tls = parts_.rules->options.tls;
+  if (const std::string& user = login.request->who.user;
+      decision.what == auth_decision::outcome::accepted && tls && tls->verify_and_map
+      && login.request->certificate && !user.empty())
+    log::warn("User {} found in connect proto, but user required from cert", go_quote(user));
+  pursue_login(*link, decision, login.until);
 }
 
 void leaf_actor::pursue_login(leaf_member& link, const auth_decision& decision, nanos until) {
@@ -252,6 +262,28 @@ caf::result<leaf_report_ptr> leaf_actor::report() {
   auto answer = make_response_promise<leaf_report_ptr>();
   links_.gather(*this, [this, answer](const links::open_links& open) mutable {
     answer.deliver(std::make_shared<leaf_report>(report_of(open)));
+    arm();
+  });
+  return answer;
+}
+
+caf::result<leaf_connections_ptr> leaf_actor::list(const connections_query& wanted) {
+  auto answer = make_response_promise<leaf_connections_ptr>();
+  links_.gather(*this, [this, answer, wanted](const links::open_links& open) mutable {
+    const auto is_wanted = [&](const observe::connection_snapshot& row) {
+      return (wanted.cid == 0 || row.cid == wanted.cid)
+             && (wanted.account.empty() || row.account == wanted.account);
+    };
+    const auto all = std::make_shared<leaf_connections>();
+    for (const auto& [id, link] : open) {
+      observe::connection_snapshot row = as_connection(links_.all().at(id), *link.status);
+      if (!wanted.open || !is_wanted(row)) continue;
+      all->rows.open.push_back(std::move(row));
+      all->numbers.push_back(link.number);
+    }
+    if (wanted.closed)
+      std::ranges::copy_if(closed_, std::back_inserter(all->rows.closed), is_wanted);
+    answer.deliver(all);
     arm();
   });
   return answer;

@@ -7,6 +7,7 @@
 
 #include <caf/typed_actor.hpp>
 
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "actors/links/link_listener.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/client_hub.hpp"
+#include "actors/session/gather.hpp"
 
 namespace troupe::leaf {
 
@@ -51,6 +53,16 @@ struct leaf_report {
 };
 using leaf_report_ptr = std::shared_ptr<leaf_report>;
 
+/// For /connz.
+struct leaf_connections_query {
+  connections_query wanted;
+};
+struct leaf_connections {
+  connections_report rows;                 // without the lists of subscriptions
+  std::vector<links::link_number> numbers; // of the open ones
+};
+using leaf_connections_ptr = std::shared_ptr<leaf_connections>;
+
 using leaf_handle = leaf_events::extend<
     // From the WebSocket port after its upgrade, and from other threads.
     caf::reacts_to<links::open_socket_ptr>, caf::reacts_to<remote_dial_ptr>,
@@ -61,6 +73,7 @@ using leaf_handle = leaf_events::extend<
     caf::replies_to<kick_leaf>::with<bool>,
     // For the monitoring pages.
     caf::replies_to<leaf_query>::with<leaf_report_ptr>,
+    caf::replies_to<leaf_connections_query>::with<leaf_connections_ptr>,
     caf::replies_to<describe_query>::with<actor_report_ptr>>;
 
 class leaf_actor final : public pinned<leaf_handle::base> {
@@ -88,6 +101,7 @@ private:
   void on_down(const caf::down_msg& down);
   leaf_report report_of(const links::open_links& open) const;
   caf::result<leaf_report_ptr> report();
+  caf::result<leaf_connections_ptr> list(const connections_query& wanted);
   caf::result<actor_report_ptr> describe();
   /// No connection is accepted or dialed any more; those that are open stay.
   void stop_connecting();
@@ -102,6 +116,7 @@ private:
   leaf_registry registry_;
   leaf_remotes remotes_;
   leaf_cluster cluster_;
+  std::deque<observe::connection_snapshot> closed_; // the latest, oldest first
   timer timer_;
   link_id renew_below_{};                  // connections with lower ids are yet to be renewed
   nanos retry_listener_at_ = nanos::max(); // never: there is no listener
@@ -117,4 +132,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::renew_leafs)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_cluster)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::kick_leaf)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_query)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_connections_query)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_connections_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_report_ptr)

@@ -74,7 +74,7 @@ void leaf_core::begin(nanos round_trip, nanos now) {
 }
 
 size_t leaf_core::on_bytes(std::string_view in, nanos now) {
-  heartbeat_.on_input(now);
+  heartbeat_.on_input();
   stream_changed_ = false;
   needed_ = 0;
   peer_parser_limits limits;
@@ -84,6 +84,11 @@ size_t leaf_core::on_bytes(std::string_view in, nanos now) {
   limits.max_connect_line = settings_.max_connect_line;
   std::string_view rest = in;
   for (peer_op op; state_ != state::closed && !is_waiting() && !stream_changed_;) {
+    if (state_ == state::expects_connect && !may_precede_login(rest)) {
+      port_.log_error("authentication error - the first line is no CONNECT");
+      end(closed_reason::authentication_failure, err_text::authorization_violation);
+      break;
+    }
     limits.max_payload = bounds_.max_payload;
     next_peer_op(rest, limits, op);
     // Before the admission no payload is waited for.
@@ -97,6 +102,15 @@ size_t leaf_core::on_bytes(std::string_view in, nanos now) {
   return in.size() - rest.size();
 }
 
+/// CONNECT, or the one INFO that negotiates compression. As in nats-server the first letter
+/// decides.
+bool leaf_core::may_precede_login(std::string_view input) const {
+  const compression_mode own = settings_.compression.mode;
+  const bool negotiates =
+      !negotiated_ && own != compression_mode::off && own != compression_mode::not_supported;
+  return input.empty() || input.find_first_of(negotiates ? "CcIi" : "Cc") == 0;
+}
+
 void leaf_core::handle(const peer_op& op, nanos now) {
   if (op.kind == peer_op_kind::message && is_open()) [[likely]]
     return on_message(op, now);
@@ -105,10 +119,7 @@ void leaf_core::handle(const peer_op& op, nanos now) {
     return refuse(effect.reason, effect.err.empty() ? to_text(effect.reason) : effect.err);
   }
   if (op.kind == peer_op_kind::info) return on_info(op.argument, now);
-  if (state_ == state::expects_connect) {
-    if (op.kind == peer_op_kind::connect) return on_connect(op.argument);
-    return end(closed_reason::authentication_failure, err_text::authorization_violation);
-  }
+  if (state_ == state::expects_connect) return on_connect(op.argument);
   if (op.kind == peer_op_kind::ping) return port_.answer_ping();
   if (op.kind == peer_op_kind::err) return on_error(op.argument);
   if (op.kind == peer_op_kind::ok) return;
@@ -172,8 +183,7 @@ void leaf_core::on_info(std::string_view json, nanos now) {
   if (!info) return refuse(closed_reason::protocol_violation, "INFO: " + info.error().context);
   if (state_ == state::expects_info) return on_first_info(*info, now);
   if (state_ == state::expects_connect) {
-    if (negotiated_) refuse(closed_reason::protocol_violation, "a second INFO before CONNECT");
-    else negotiate(info->compression);
+    negotiate(info->compression);
     return;
   }
   if (!dialed_) return; // a leaf node with a listener of its own tells all its links of its URLs

@@ -140,6 +140,7 @@ public:
 
   nanos deadline() const;
   void on_deadline(nanos now);
+  void on_life_sign() { heartbeat_.on_input(); }
 
   const leaf_peer& peer() const { return peer_; }
   /// Empty before the admission.
@@ -165,6 +166,7 @@ private:
   };
 
   void handle(const peer_op& op, nanos now);
+  bool may_precede_login(std::string_view input) const;
   void on_error(std::string_view text);
   void on_connect(std::string_view json);
   void on_info(std::string_view json, nanos now);

@@ -6,6 +6,7 @@
 #include <array>
 #include <cerrno>
 
+#include "actors/reactor/reactor.hpp"
 #include "actors/reactor/tls_transport.hpp"
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/base64.hpp"
@@ -38,6 +39,13 @@ uint32_t leaf_opening::wants() const {
 io_result leaf_opening::fail(std::string why) {
   failure_ = std::move(why);
   return {io_status::failed, 0, EPROTO};
+}
+
+void leaf_opening::plan_limit(nanos time) {
+  steps_.emplace_back([this, time] {
+    step_ends_ = reactor::current()->now() + time;
+    return io_result{};
+  });
 }
 
 void leaf_opening::plan_text(std::string text) {
@@ -75,6 +83,7 @@ void leaf_opening::plan_answer(const char* doing, std::string_view end,
 }
 
 void leaf_opening::plan_tls(const tls_context_ptr& tls, const std::vector<std::string>& names) {
+  plan_limit(tls->options().timeout);
   steps_.emplace_back([this, tls, names, begun = false]() mutable {
     doing_ = "TLS leafnode handshake error";
     if (!std::exchange(begun, true))
@@ -123,6 +132,7 @@ nanos leaf_opening::plan_dialed(const remote_rules& remote, const leaf_url& url,
   nanos time = options.first_info_timeout + remote.tls->options().timeout;
   if (remote.proxy) {
     if (remote.proxy_tls) plan_tls(remote.proxy_tls, {host_of(remote.proxy->address)});
+    plan_limit(options.proxy.timeout);
     plan_text(websocket::tunnel_request(url.address, options.proxy.user, options.proxy.pass));
     plan_answer("Error connecting through the proxy", end_of_head, websocket::judge_tunnel_answer);
     time +=
@@ -130,6 +140,7 @@ nanos leaf_opening::plan_dialed(const remote_rules& remote, const leaf_url& url,
   }
   const bool tls_first = remote.tls->options().order != config::handshake_order::after_info;
   if (remote.needs_tls && (tls_first || url.is_websocket())) plan_tls(remote.tls, names);
+  plan_limit(options.first_info_timeout);
   if (url.is_websocket()) plan_upgrade(options, url, max_payload);
   else if (!tls_first) plan_info(remote, names);
   return time;

@@ -29,6 +29,8 @@ public:
   /// The delay of `handshake_first` is over. True: the peer has been silent, and `handshake` goes
   /// on with INFO.
   bool stop_waiting_for_tls() { return std::exchange(waits_for_tls_, false); }
+  /// When the step under way has had its time. Each kind of silence has a limit of its own.
+  nanos deadline() const { return steps_.empty() ? nanos::max() : step_ends_; }
   /// The step under way, for the log.
   const char* doing() const { return doing_; }
 
@@ -46,6 +48,8 @@ public:
   int fd() const override { return top_->fd(); }
 
 private:
+  /// The steps up to the next limit may take so long together.
+  void plan_limit(nanos time);
   void plan_text(std::string text);
   /// `judge` gets the input up to and with `end`; the rest is read again by the next stage.
   void plan_answer(const char* doing, std::string_view end,
@@ -63,6 +67,7 @@ private:
   std::string failure_;
   peer_verdict_ptr verdict_;
   const char* doing_ = "Error sending INFO";
+  nanos step_ends_ = nanos::max();
   bool waits_for_tls_ = false, writing_ = false;
 };
 

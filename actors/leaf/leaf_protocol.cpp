@@ -42,6 +42,7 @@ links::socket_settings leaf_protocol::socket_limits() const {
   const leaf_rules& rules = *parts_.rules;
   links::socket_settings out;
   out.max_control_line = rules.settings.max_control_line;
+  out.trace = links::trace_settings::of(*rules.server);
   out.write_deadline = rules.options.write_deadline;
   out.close_when_stuck = rules.options.write_timeout == "close";
   out.max_backlog =
@@ -53,6 +54,7 @@ void leaf_protocol::start() {
   const leaf_rules& rules = *parts_.rules;
   links::socket_settings settings = socket_limits();
   if (const leaf_dial* const dial = parts_.dial.get()) {
+    dialed_address_ = dial->url.address;
     settings.tls_timeout =
         parts_.stages->plan_dialed(*dial->remote, dial->url, dial->names, rules.self.max_payload);
   } else {
@@ -83,6 +85,7 @@ void leaf_protocol::compress(compression_mode how) {
 }
 
 void leaf_protocol::on_deadline(nanos at) {
+  if (at >= parts_.stages->deadline()) return connection_.fail_handshake("timeout");
   if (at < tls_delay_ends_) return core_.on_deadline(at);
   tls_delay_ends_ = nanos::max();
   if (parts_.stages->stop_waiting_for_tls()) connection_.continue_handshake();
@@ -233,12 +236,9 @@ void leaf_protocol::on_output(const links::output_facts& facts) {
 // -- the end --------------------------------------------------------------------------------------
 
 void leaf_protocol::on_end(closed_reason why) {
-  std::string peer = core_.peer().name;
-  std::ranges::replace_if(
-      peer, [](unsigned char c) { return c < ' '; }, '?');
-  const bool is_known = !core_.account().empty() && !peer.empty();
-  log::info("{} - Leafnode connection closed: {}{}", label(), to_text(why),
-            is_known ? " - Remote: " + peer : "");
+  const bool is_known = is_dialed_ || !core_.account().empty();
+  log::info("{} - Leafnode connection closed: {}", label(),
+            links::closing_text(why, is_known ? core_.peer().name : "", dialed_address_));
   parts_.supervisor = nullptr;
   core_.end(why, {});
 }

@@ -51,8 +51,11 @@ private:
   size_t on_bytes(std::string_view in) override { return core_.on_bytes(in, now()); }
   size_t needed() const override { return core_.needed(); }
   bool is_waiting() const override { return core_.is_waiting(); }
-  nanos deadline() const override { return std::min(core_.deadline(), tls_delay_ends_); }
+  nanos deadline() const override {
+    return std::min({core_.deadline(), tls_delay_ends_, parts_.stages->deadline()});
+  }
   void on_deadline(nanos at) override;
+  void on_life_sign() override { core_.on_life_sign(); }
   nanos round_trip() const override { return core_.round_trip(); }
   void on_output(const links::output_facts& facts) override;
   void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
@@ -77,7 +80,7 @@ private:
 
   nanos now() const { return connection_.home().now(); }
   bool is_websocket() const { return parts_.stages->websocket() != nullptr; }
-  std::string label() const {
+  std::string label() const override {
     return label_of(connection_.id(), connection_.address(), is_websocket());
   }
   links::socket_settings socket_limits() const;
@@ -92,7 +95,7 @@ private:
   leaf_core core_;
   nanos tls_delay_ends_ = nanos::max();
   s2_stage* s2_below_websocket_ = nullptr;
-  std::string nonce_, last_error_;
+  std::string dialed_address_, nonce_, last_error_;
   uint64_t errors_ = 0;
 };
 

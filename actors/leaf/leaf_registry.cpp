@@ -179,10 +179,7 @@ void leaf_registry::on_end(leaf_member& link, closed_reason why) {
   if (!link.account) return;
   leave(link);
   if (!node_.events || why == closed_reason::server_shutdown) return;
-  observe::connection_snapshot last = as_connection(link);
-  last.stop = observe::wall_now();
-  last.reason = to_text(why);
-  node_.events->disconnected(last);
+  node_.events->disconnected(as_closed_connection(link, why));
   node_.events->account_changed(*link.account);
 }
 

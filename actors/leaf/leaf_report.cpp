@@ -25,12 +25,29 @@ observe::connection_snapshot as_connection(const leaf_member& link) {
   links::link_status young;
   young.address = link.address;
   young.start = young.last_activity = link.start;
-  observe::connection_snapshot out = (link.last ? *link.last : young).as_connection();
+  return as_connection(link, link.last ? *link.last : young);
+}
+
+observe::connection_snapshot as_closed_connection(const leaf_member& link, closed_reason why) {
+  observe::connection_snapshot out = as_connection(link);
+  out.stop = observe::wall_now();
+  out.reason = to_text(why);
+  return out;
+}
+
+observe::connection_snapshot as_connection(const leaf_member& link,
+                                           const links::link_status& status) {
+  constexpr size_t longest_text = 256; // closed connections are kept, also those of strangers
+  observe::connection_snapshot out = status.as_connection();
+  out.tls_version = status.tls_version;
+  out.tls_cipher_suite = status.tls_cipher_suite;
+  out.subscriptions = static_cast<uint32_t>(link.gauges->subscriptions);
+  out.proxy_key = link.proxy_key;
   out.cid = static_cast<uint64_t>(link.id);
   out.kind = "Leafnode";
   out.start = link.start;
-  out.name = link.peer->name;
-  out.version = link.peer->version;
+  out.name = link.peer->name.substr(0, longest_text);
+  out.version = link.peer->version.substr(0, longest_text);
   out.account = link.account ? link.account->name() : routing::global_account;
   out.authorized_user = link.shown_user;
   if (const user_rules_ptr& user = link.user; user && !user->nkey.empty()) {

@@ -24,7 +24,7 @@ public:
     next_ = now + std::min<nanos>(interval_, std::chrono::seconds(1)) + jitter;
   }
   /// Bytes have arrived, or the other end has taken some of a backlog.
-  void on_input(nanos /*now*/) { heard_ = true; }
+  void on_input() { heard_ = true; }
   void on_pong(nanos now) {
     heard_ = true;
     round_trip_ = std::max(now - sent_, nanos(1));

@@ -3,11 +3,19 @@
 #include <sys/epoll.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include "actors/links/tls_advice.hpp"
+#include "actors/links/traced_lines.hpp"
+#include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
+#include "actors/reactor/socket_progress.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "actors/session/protocol_trace.hpp"
+#include "protocol/host_port.hpp"
+#include "protocol/rollback.hpp"
 #include "protocol/system_error.hpp"
 
 namespace troupe::links {
@@ -19,6 +27,17 @@ constexpr size_t most_written_thoroughly = size_t{256} * 1024;
 constexpr int reads_per_event = 4;
 /// The directories answer within a turn, unless the node is failing.
 constexpr nanos longest_drain = std::chrono::seconds(1);
+
+std::string text_of(outbox& bytes) {
+  std::vector<iovec> pieces(64);
+  size_t count = 0;
+  while ((count = bytes.gather(pieces.data(), pieces.size())) == pieces.size())
+    pieces.resize(2 * count);
+  std::string text;
+  for (const iovec& piece : std::span(pieces).first(count))
+    text.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
+  return text;
+}
 
 std::string advised(const std::string& failure) {
   const std::string_view advice = tls_advice(failure);
@@ -37,6 +56,22 @@ s2_writer::effort effort_of(compression_mode mode) {
   default:
     return s2_writer::effort::none;
   }
+}
+
+std::string logged_name(std::string_view name) {
+  constexpr size_t longest = 300;
+  std::string shown(name.substr(0, longest));
+  std::ranges::replace_if(
+      shown, [](unsigned char c) { return c < ' '; }, '?');
+  return shown;
+}
+
+std::string closing_text(closed_reason why, std::string_view remote, std::string_view host) {
+  std::string text(to_text(why));
+  if (!remote.empty()) text.append(" - Remote: ").append(logged_name(remote));
+  if (!host.empty())
+    text.append(remote.empty() ? " - " : ", ").append("Host: ").append(logged_name(host));
+  return text;
 }
 
 /// The connection as `connection_io` reads for it.
@@ -152,6 +187,8 @@ void link_connection::serve(uint32_t events) {
     if ((events & EPOLLOUT) != 0) flush();
     if (!is_over_) shake_hands();
   } else if (reads()) {
+    // A large message or a block of S2 may take many intervals to arrive.
+    if ((events & EPOLLIN) != 0) protocol_->on_life_sign();
     if (has_ended || (events & EPOLLIN) != 0) read();
     read_on();
   } else if (has_ended) {
@@ -182,7 +219,7 @@ void link_connection::read() {
 
 size_t link_connection::take_bytes(std::string_view in) {
   const bool was_compressed = s2_ != nullptr;
-  const size_t used = protocol_->on_bytes(in);
+  const size_t used = is_traced() ? take_traced(in) : protocol_->on_bytes(in);
   feed_.end_input();
   tell_traffic();
   has_waited_ = protocol_->is_waiting();
@@ -213,6 +250,8 @@ void link_connection::send(std::string_view bytes) {
   if (is_over_ || closing_) return;
   if (io_.out().pending() / 2 > settings_.max_backlog)
     return close(closed_reason::slow_consumer_pending_bytes);
+  if (answers_ != nullptr) answers_->append(bytes);
+  else if (is_traced()) trace(trace_out, bytes);
   io_.out().append(home_.buffers(), bytes);
   gauges_->backlog.fetch_add(static_cast<int64_t>(bytes.size()), std::memory_order_relaxed);
   home_.flush_later(*this);
@@ -235,6 +274,7 @@ void link_connection::queue(const output_facts& facts, outbox& bytes) {
   if (facts.dropped_msgs != 0 && std::exchange(dropped_, dropped_ + facts.dropped_msgs) == 0)
     protocol_->log_error("the server there lags behind, messages to it are dropped");
   if (bytes.empty()) return;
+  if (is_traced()) trace(trace_out, text_of(bytes));
   traffic_.out_msgs += facts.msgs;
   traffic_.out_bytes += facts.payload_bytes;
   io_.out().take_all(home_.buffers(), bytes);
@@ -297,6 +337,35 @@ void link_connection::flush() {
   feed_.report_progress();
 }
 
+// -- the log --------------------------------------------------------------------------------------
+
+std::string link_connection::label(std::string_view kind) const {
+  return fmt::format("{} - {}:{}", join_host_port(address_.ip, address_.port), kind,
+                     static_cast<uint64_t>(id_));
+}
+
+bool link_connection::is_traced() const {
+  constexpr log::subsystem links = log::subsystem_of(__FILE__);
+  return log::enabled(log::level::trace, links) && settings_.trace.is_allowed;
+}
+
+void link_connection::trace(std::string_view direction, std::string_view operations) const {
+  const std::string name = protocol_->label();
+  for (const std::string& line : traced_lines(direction, operations, settings_.trace))
+    log::trace("{} - {}", name, line);
+}
+
+/// Only afterwards is it known how much of the input was operations. The answers stand behind them.
+size_t link_connection::take_traced(std::string_view in) {
+  std::string answers;
+  answers_ = &answers;
+  const rollback forget([this] { answers_ = nullptr; });
+  const size_t used = protocol_->on_bytes(in);
+  trace(trace_in, in.substr(0, used));
+  trace(trace_out, answers);
+  return used;
+}
+
 // -- time and end ---------------------------------------------------------------------------------
 
 /// After each event: reads on where it may, and asks for the next events and for the timer.
@@ -333,8 +402,17 @@ void link_connection::on_timer(nanos now) {
     protocol_->counter_in(env_->counters(home_.index()).slow_consumers).add(1);
     if (settings_.close_when_stuck) return finish(closed_reason::slow_consumer_write_deadline);
   }
+  if (now >= protocol_->deadline()) look_for_life();
   protocol_->on_deadline(now);
   read_on();
+}
+
+/// A PONG cannot come while this server does not read, or while the PING waits in a backlog.
+void link_connection::look_for_life() {
+  const int fd = io_.socket().fd();
+  const int64_t waiting = unacknowledged_bytes(fd) + static_cast<int64_t>(io_.out().pending());
+  if (backlog_.is_moving(acknowledged_bytes(fd), waiting) || feed_.is_congested())
+    protocol_->on_life_sign();
 }
 
 void link_connection::drain(const close_link& order) {

@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/links/backlog_watch.hpp"
 #include "actors/links/link_feed.hpp"
 #include "actors/links/link_protocol.hpp"
 #include "actors/reactor/connection_io.hpp"
@@ -34,6 +35,11 @@ struct connection_parts {
 
 s2_writer::effort effort_of(compression_mode mode);
 
+/// A name or an address that a peer chose, bounded and on one line.
+std::string logged_name(std::string_view name);
+/// For the log. `remote`, the peer's name, and `host`, the address that was dialed, may be empty.
+std::string closing_text(closed_reason why, std::string_view remote, std::string_view host);
+
 class link_connection final : public output_port, private io_handler, private turn_hook {
 public:
   link_connection(caf::scheduled_actor& actor, reactor& home, connection_parts parts);
@@ -46,6 +52,7 @@ public:
   void open(const socket_settings& settings);
   /// Tries the handshake of the stages again, though the socket has no news.
   void continue_handshake();
+  void fail_handshake(const std::string& why);
   /// After a reload.
   void configure(const socket_settings& settings);
   void limit_subscriptions(int64_t most);
@@ -84,6 +91,9 @@ public:
   bool flush_now();
   /// Ends the connection at the end of the turn, after one more write.
   void close(closed_reason reason);
+
+  /// As the log lines of a link begin. `kind`: "rid".
+  std::string label(std::string_view kind) const;
 
   link_id id() const { return id_; }
   const peer_address& address() const { return address_; }
@@ -128,7 +138,6 @@ private:
   void at_turn_end() override;
 
   void shake_hands();
-  void fail_handshake(const std::string& why);
   void fail(const char* what);
   void serve(uint32_t events);
   bool reads() const;
@@ -137,6 +146,10 @@ private:
   void read_on();
   size_t take_bytes(std::string_view in);
   void queue(const output_facts& facts, outbox& bytes);
+  bool is_traced() const;
+  void trace(std::string_view direction, std::string_view operations) const;
+  size_t take_traced(std::string_view in);
+  void look_for_life();
   void send_pongs();
   void flush();
   void tell_traffic();
@@ -156,6 +169,8 @@ private:
   connection_io io_;
   link_feed feed_;
   timer timer_;
+  backlog_watch backlog_;
+  std::string* answers_ = nullptr;    // sent while traced input is read
   s2_stage* s2_ = nullptr;            // the stage on top, once compression was agreed on
   std::unique_ptr<close_link> drain_; // until the last outputs are in
   std::optional<closed_reason> closing_;

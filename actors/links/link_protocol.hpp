@@ -31,11 +31,15 @@ public:
   /// May come early.
   virtual void on_deadline(nanos now) = 0;
   virtual nanos round_trip() const = 0;
+  /// The other end is there, though no whole operation may have come.
+  virtual void on_life_sign() = 0;
   /// The bytes of a proxy's turn were queued, and have not left yet.
   virtual void on_output(const output_facts& /*facts*/) {}
 
   /// Sends `-ERR` unless the text is empty, and calls `link_connection::close`.
   virtual void end(closed_reason why, std::string_view err) = 0;
+  /// As the link's log lines begin.
+  virtual std::string label() const = 0;
   virtual void log_error(std::string_view text) = 0;
   /// The socket is closed.
   virtual void on_end(closed_reason why) = 0;

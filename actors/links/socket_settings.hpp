@@ -9,6 +9,18 @@
 
 namespace troupe::links {
 
+/// The options that shape the protocol's lines in the log.
+struct trace_settings {
+  bool is_allowed = true; // false: `trace_connections` selects some clients
+  bool headers_only = false;
+  int64_t max_payload_bytes = 0; // 0: all
+
+  template <class Options>
+  static trace_settings of(const Options& server) {
+    return {server.trace_connections.empty(), server.trace_headers, server.max_traced_msg_len};
+  }
+};
+
 struct socket_settings {
   std::chrono::nanoseconds tls_timeout = std::chrono::seconds(2);     // for each stage to come up
   std::chrono::nanoseconds write_deadline = std::chrono::seconds(10); // for a write's first byte
@@ -17,6 +29,7 @@ struct socket_settings {
   size_t max_backlog = size_t{256} * 1024 * 1024;
   /// Bounds outgoing lines too: a peer with the same setting closes the link at a longer one.
   uint32_t max_control_line = default_max_control_line_bytes;
+  trace_settings trace;
 };
 
 } // namespace troupe::links

@@ -65,6 +65,8 @@ void log_banner(const config::cli_result& cli, const node& n) {
   log::info("  Version:  {}", config::compatible_version);
   log::info("  Git:      [{}]", build_commit.empty() ? "not set" : build_commit);
   log::info("  Troupe:   {}, {} reactors", config::own_version, n.reactors());
+  if (const std::string& cluster = o.cluster.name.empty() ? o.gateway.name : o.cluster.name; !cluster.empty())
+    log::info("  Cluster:  {}", cluster);
   log::info("  Name:     {}", n.context().policy()->info.server_name);
   log::info("  ID:       {}", n.server_id());
   log_feature_flags(o.feature_flags);

@@ -178,6 +178,9 @@ result<observe::connections_snapshot> monitor_bridge::connections(
   // The rings of the reactors, merged into one by the time of the end.
   std::sort(s.closed.begin(), s.closed.end(),
             [](const auto& a, const auto& b) { return a.stop < b.stop; });
+  // Leaf connections have a ring of their own.
+  if (const size_t kept = node_.context().closed_kept; s.closed.size() > kept)
+    s.closed.erase(s.closed.begin(), s.closed.end() - static_cast<ptrdiff_t>(kept));
   return s;
 }
 

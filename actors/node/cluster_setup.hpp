@@ -31,6 +31,7 @@ void set_link_limits(links::link_settings& link, const Block& own,
   link.handshake_timeout = own.auth_timeout;
   link.ping_interval = own.ping_interval;
   link.ping_max = own.ping_max;
+  link.trace = links::trace_settings::of(options);
   link.write_deadline = own.write_deadline;
   link.close_when_stuck = own.write_timeout == "close";
   link.max_payload = std::max<int64_t>(link.max_payload, options.max_payload);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 #include <mutex>
 #include <utility>
 
@@ -130,6 +131,29 @@ result<observe::leaf_snapshot> leaf_service::report(caf::actor_system& system,
   for (links::interest_row& row : *rows)
     all.links[row.link].subs = std::move(row.filters);
   return std::move(all);
+}
+
+result<void> leaf_service::add_connections(caf::actor_system& system,
+                                           const link_directories& directories,
+                                           const connections_query& wanted,
+                                           connections_report& to) const {
+  caf::scoped_actor self{system};
+  const auto found = ask_one<leaf::leaf_connections_ptr>(self, inside_->handle,
+                                                         leaf::leaf_connections_query{wanted});
+  if (!found) return found.error();
+  auto& [leafs, numbers] = **found;
+  if (!wanted.subs) numbers.clear();
+  auto rows = directories.gather_interest(self, std::move(numbers), true);
+  if (!rows) return rows.error();
+  for (links::interest_row& row : *rows)
+    for (observe::sub_snapshot& sub : row.filters) {
+      sub.sid = sub.subject + (sub.queue.empty() ? "" : " ") + sub.queue;
+      sub.cid = leafs.open[row.link].cid;
+      leafs.open[row.link].subs.push_back(std::move(sub));
+    }
+  std::ranges::move(leafs.open, std::back_inserter(to.open));
+  std::ranges::move(leafs.closed, std::back_inserter(to.closed));
+  return {};
 }
 
 bool leaf_service::kick(caf::actor_system& system, uint64_t id) const {

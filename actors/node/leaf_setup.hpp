@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/observe/leaf_snapshot.hpp"
+#include "actors/session/gather.hpp"
 #include "actors/session/session_messages.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -53,6 +54,9 @@ public:
   result<observe::leaf_snapshot> report(caf::actor_system& system,
                                         const link_directories& directories,
                                         observe::routed_interest what) const;
+  /// Adds the leaf connections to those of clients. As `report`.
+  result<void> add_connections(caf::actor_system& system, const link_directories& directories,
+                               const connections_query& wanted, connections_report& to) const;
   /// Closes a connection; false: none has this id.
   bool kick(caf::actor_system& system, uint64_t id) const;
 

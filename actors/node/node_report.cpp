@@ -16,7 +16,11 @@ constexpr size_t described_connections = 1024;
 } // namespace
 
 result<connections_report> node::connections(const connections_query& q) {
-  return gather_connections(*p_->system, p_->hubs, q, p_->context->next_client_id.load());
+  auto all = gather_connections(*p_->system, p_->hubs, q, p_->context->next_client_id.load());
+  if (!all || q.lagging || !has_leafs(*options())) return all;
+  const auto added = p_->links.leafs->add_connections(*p_->system, p_->links.directories, q, *all);
+  if (!added) return added.error();
+  return all;
 }
 
 result<subs_report> node::subscriptions(const subs_query& q) {

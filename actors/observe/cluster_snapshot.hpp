@@ -31,6 +31,7 @@ struct route_snapshot {
   uint64_t dropped_msgs = 0; // because the other server lagged behind
   std::string account;       // a route for this one alone
   std::string compression;
+  std::optional<config::subject_permission> imports, exports; // as the other server has told
   uint64_t subscriptions = 0;     // of the other server; only when the query asks
   std::vector<sub_snapshot> subs; // likewise
   uint64_t losses = 0;            // how often the connection to this server was lost

@@ -9,5 +9,7 @@ namespace troupe {
 /// While the peer reads nothing it stays the same, apart from what its receive buffer still takes.
 /// Costs a system call.
 int64_t acknowledged_bytes(int fd);
+/// The bytes that the socket has taken and the peer's side has not acknowledged; as above.
+int64_t unacknowledged_bytes(int fd);
 
 } // namespace troupe

@@ -6,8 +6,8 @@
 namespace troupe::http {
 namespace {
 
-template <class Lists>
-void write_subjects(json_writer& w, std::string_view key, const std::optional<Lists>& lists) {
+void write_subjects(json_writer& w, std::string_view key,
+                    const std::optional<config::subject_permission>& lists) {
   if (!lists) return;
   w.key(key);
   write_json(w, subject_permission{lists->allow, lists->deny});
@@ -28,6 +28,8 @@ void write_route(json_writer& w, const observe::route_snapshot& route,
   w.member("rtt", format_rtt(route.rtt));
   w.member("uptime", format_uptime(now - route.start));
   w.member("idle", format_uptime(now - route.last_activity));
+  write_subjects(w, "import", route.imports);
+  write_subjects(w, "export", route.exports);
   w.member("pending_size", route.pending_bytes);
   w.member("in_msgs", route.in_msgs);
   w.member("out_msgs", route.out_msgs);

@@ -12,10 +12,10 @@ namespace {
 constexpr std::string_view hidden = "[REDACTED]";
 constexpr std::string_view json_blanks = " \t\r\n";
 
-constexpr std::array<std::string_view, 7> secret_names = {
-    "pass", "password", "auth_token", "jwt", "sig", "proxy_sig", "nkey"};
+constexpr std::array<std::string_view, 8> secret_names = {
+    "user", "pass", "password", "auth_token", "jwt", "sig", "proxy_sig", "nkey"};
 
-bool is_secret(std::string_view name) {
+bool is_secret(std::string_view name, user_field user) {
   if (name.find('\\') != name.npos) return true;
   // Go's JSON reader takes some letters beyond ASCII for plain ones (the long s, the Kelvin sign).
   if (std::any_of(name.begin(), name.end(), [](char c) { return (c & 0x80) != 0; })) return true;
@@ -24,13 +24,13 @@ bool is_secret(std::string_view name) {
       return std::tolower(static_cast<unsigned char>(a)) == b;
     });
   };
-  return std::any_of(secret_names.begin(), secret_names.end(), same);
+  return std::any_of(secret_names.begin() + (user == user_field::shown ? 1 : 0), secret_names.end(), same);
 }
 
 /// One pass over the document, copying what may be shown.
 class redactor {
 public:
-  explicit redactor(std::string_view in) : in_(in) {}
+  redactor(std::string_view in, user_field user) : in_(in), user_(user) {}
 
   std::string run() {
     while (at_ < in_.size()) {
@@ -43,7 +43,7 @@ public:
       auto name = in_.substr(at_ + 1, n - 2);
       copy(n);
       copy_blanks();
-      if (at_ == in_.size() || in_[at_] != ':' || !is_secret(name)) continue;
+      if (at_ == in_.size() || in_[at_] != ':' || !is_secret(name, user_)) continue;
       copy(1);
       copy_blanks();
       if (!hide_value()) return cut();
@@ -110,6 +110,7 @@ private:
   }
 
   std::string_view in_;
+  user_field user_;
   size_t at_ = 0;
   std::string out_;
 };
@@ -127,9 +128,10 @@ size_t seed_length(std::string_view text) {
 
 size_t jwt_length(std::string_view text) {
   constexpr size_t shortest = 12; // a word like "eyJack" is none
+  if (!text.starts_with("eyJ")) return 0;
   size_t end = 0;
   while (end < text.size() && (is_word(text[end]) || text[end] == '-' || text[end] == '_' || text[end] == '.')) ++end;
-  return text.starts_with("eyJ") && end >= shortest ? end : 0;
+  return end >= shortest ? end : 0;
 }
 
 size_t bcrypt_length(std::string_view text) {
@@ -150,7 +152,7 @@ size_t login_length(std::string_view text) {
 
 } // namespace
 
-std::string redact_connect(std::string_view json) { return redactor(json).run(); }
+std::string redact_connect(std::string_view json, user_field user) { return redactor(json, user).run(); }
 
 std::string redact_message(std::string_view text) {
   std::string out;

@@ -6,11 +6,13 @@
 
 namespace troupe {
 
+enum class user_field : bool { shown, hidden };
+
 /// CONNECT's argument with the values of pass, password, auth_token, jwt, sig, proxy_sig and nkey
 /// replaced; field names count in any case, and escaped ones are hidden too, as nobody honest
 /// escapes them. Everything else stays byte for byte. What is no JSON is cut off where it stops
 /// being any, since nobody can tell what the rest is.
-std::string redact_connect(std::string_view json);
+std::string redact_connect(std::string_view json, user_field user = user_field::shown);
 
 /// A message about something that a person wrote: what is a secret by its form is replaced, wherever
 /// it stands. These are seeds of nkeys, JWTs, bcrypt hashes, and what an URL says before its host.

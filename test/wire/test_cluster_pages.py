@@ -60,6 +60,8 @@ class Pages:
         seed = self.one(cluster='permissions { import: foo, export: { allow: "*", deny: bar } }')
         page = seed.json("/routez")
         self.assertEqual((page["import"], page["export"]), ({"allow": ["foo"]}, {"allow": ["*"], "deny": ["bar"]}))
+        route, = page_of(self.one(seed), "/routez", "routes", 1)["routes"]
+        self.assertEqual((route["import"], route["export"]), (page["import"], page["export"]))
 
     def test_traffic_is_counted_in_both_directions(self) -> None:
         server = self.one()

@@ -57,7 +57,7 @@ class AtTheHub(LeafCase):
 
     def test_attack_8_a_second_info(self) -> None:
         info = 'INFO {"connect_info":true,"remote_account":"B","import":{},"export":{}}\r\n'
-        self.assertIn(b"second INFO", self.stranger().send(info * 2).wait_closed())
+        self.assertIn(b"Authorization Violation", self.stranger().send(info * 2).wait_closed())
         self.assertIn(b"Permissions Violation", self.member().send(info + "LMSG secret.x 0\r\n\r\n").wait_closed())
 
     def test_attack_10_no_auth_user_does_not_stand_for_connect(self) -> None:

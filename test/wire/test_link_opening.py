@@ -1,12 +1,14 @@
-"""How links come about and stay: balancers, reloads that bring or rename them, and the INFO that clients get of them."""
+"""How links come about and stay: balancers, handshakes, slow lines, reloads that bring or rename them."""
 
 import json
+import os
+import time
 
-from harness import Server, wait_until
+from harness import Server, pub, wait_until
 from harness.balancer import Balancer
 from harness.cluster_case import cluster_url
 from harness.jetstream import Asker
-from harness.leaf_case import LeafCase, change, remote, troupe_only
+from harness.leaf_case import LeafCase, change, leaf_port, remote, troupe_only
 from harness.leaf_scenarios import answer_once
 
 ACCOUNTS = """accounts {
@@ -32,6 +34,14 @@ class Routes(LeafCase):
         wait_until(lambda: [server.json("/routez")["num_routes"] for server in servers] == [8, 8, 8], "four routes for each pair")
         self.joined(*servers)
 
+    def test_a_message_right_behind_the_first_info_is_delivered(self) -> None:
+        server = self.node()
+        client = self.client(server).send("SUB foo 1\r\n").fence()
+        peer = self.route_peer(server)
+        self.assertTrue(peer.wire.read_info()["nonce"])
+        peer.wire.send(f"CONNECT {json.dumps(peer.connect)}\r\nINFO {json.dumps(peer.introduction())}\r\nRMSG $G foo 2\r\nhi\r\n")
+        client.expect("MSG foo 1 2\r\nhi\r\n")
+
     def test_clients_get_no_info_that_says_nothing_new(self) -> None:
         seed = self.node(cluster="no_advertise: true", monitor=True)
         watcher = self.client(seed, protocol=1)
@@ -40,6 +50,69 @@ class Routes(LeafCase):
         other.stop()
         wait_until(lambda: seed.json("/routez")["num_routes"] == 0, "the server to leave")
         watcher.fence()
+
+
+class LeafHandshakes(LeafCase):
+    def test_a_silent_hub_has_its_first_info_timeout_and_no_more(self) -> None:
+        for scheme, tls in (("nats", ""), ("nats", "tls { timeout: 600 }"), ("ws", "")):
+            with self.subTest(scheme=scheme, tls=tls):
+                hub = self.listener()
+                self.spoke(remote(hub.getsockname()[1], f'first_info_timeout: "50ms"\n{tls}', scheme=scheme))
+                waits = []
+                while not waits or (min(waits) > 1 and len(waits) < 3):  # a busy machine may delay one
+                    peer, began = self.accept(hub), time.monotonic()
+                    peer.wait_closed()
+                    waits.append(time.monotonic() - began)
+                self.assertLess(min(waits), 1)
+
+    def test_only_the_info_that_negotiates_may_precede_connect(self) -> None:
+        plain, usual = self.hub("compression: off"), self.hub()
+        info = 'INFO {"compression":"off"}\r\n'
+        for hub, lines in ((plain, info), (usual, info * 2), (usual, "PING\r\n"), (usual, "what\r\n")):
+            with self.subTest(lines):
+                self.assertIn(b"-ERR 'Authorization Violation'", self.leaf_peer(hub).send(lines).wait_closed())
+        self.leaf_peer(usual).send(info).join()
+
+
+@troupe_only
+class SlowLines(LeafCase):
+    """The message takes eight ping intervals to cross, and any PING waits behind it."""
+
+    QUICK = 'ping_interval: "300ms"\nping_max: 2\n'
+
+    def crosses(self, sender: Server, receiver: Server, line: Balancer) -> None:
+        source, sink = self.client(sender), self.client(receiver)
+        self.listen(source, sink, "large")
+        dials, body = line.connections, os.urandom(240_000)
+        source.send(pub("large", body))
+        self.assertTrue(sink.read_op().endswith(body + b"\r\n"))
+        self.assertEqual(line.connections, dials)
+        self.assertNotIn("Stale Connection", sender.log() + receiver.log())
+
+    def line_to(self, port: int) -> Balancer:
+        return self.enterContext(Balancer(rate=100_000)).serve(port)
+
+    def test_the_receiving_leaf_node(self) -> None:
+        hub = self.hub()
+        line = self.line_to(leaf_port(hub))
+        self.crosses(hub, self.spoke(remote(line.port), block=self.QUICK), line)
+
+    def test_the_sending_hub_of_a_leaf_node_that_hardly_pings(self) -> None:
+        hub = self.hub(self.QUICK)
+        line = self.line_to(leaf_port(hub))
+        self.crosses(hub, self.spoke(remote(line.port)), line)
+
+    def test_a_route(self) -> None:
+        options = self.QUICK + "pool_size: -1"
+        seed = self.node(cluster=options)
+        line = self.line_to(route_port(seed))
+        self.crosses(seed, self.node([f"nats://127.0.0.1:{line.port}"], cluster=options), line)
+
+    def test_a_gateway(self) -> None:
+        east = self.start(config=f'gateway {{ name: east, listen: "127.0.0.1:-1"\n{self.QUICK} }}', monitor=True)
+        line = self.line_to(east.json("/varz")["gateway"]["port"])
+        remotes = f'gateways: [{{ name: east, url: "nats://127.0.0.1:{line.port}" }}]'
+        self.crosses(self.start(config=f'gateway {{ name: west, listen: "127.0.0.1:-1", {remotes}\n{self.QUICK} }}'), east, line)
 
 
 @troupe_only
@@ -76,12 +149,17 @@ class Reloads(LeafCase):
 
     def test_connections_elsewhere_count_after_the_first_link(self) -> None:
         hub, spoke = self.first_link()
-        self.user(hub, "few")
+        admins = self.user(hub, "sys"), self.user(spoke, "sys")
+        login = 'CONNECT {"user":"few","pass":"pw","verbose":false}\r\nPING\r\n'
 
         def is_full() -> bool:
-            with self.raw(spoke) as c:
-                c.read_info()
-                return b"maximum account active" in c.send('CONNECT {"user":"few","pass":"pw","verbose":false}\r\nPING\r\n').read_op()
+            """The hub closes its client if the other one was too early, so each try has a new one."""
+            with self.raw(hub) as first, self.raw(spoke) as second:
+                first.read_info()
+                first.send(login).read_op()
+                self.reaches(*admins, "behind.the.count")
+                second.read_info()
+                return b"maximum account active" in second.send(login).read_op()
 
         wait_until(is_full, "the limit of both servers together")
 
