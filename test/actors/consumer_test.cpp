@@ -137,9 +137,9 @@ TEST_CASE_METHOD(consumer_bench, "consumer: an ack for another domain's message 
   create();
   publish(), publish(), publish();
   pull("3");
-  const auto left_after = [&](uint64_t seq, int64_t stored_at, bool may_be_foreign = true) {
+  const auto left_after = [&](uint64_t seq, int64_t stored_at, ack_path path = ack_path::by_leaf) {
     c().on_ack("$JS.ACK.S.C.1." + std::to_string(seq) + ".1." + std::to_string(stored_at) + ".0",
-               {}, "", now, may_be_foreign);
+               {}, "", now, path);
     return c().info(now).num_ack_pending;
   };
   SECTION("while it runs") {}
@@ -147,7 +147,7 @@ TEST_CASE_METHOD(consumer_bench, "consumer: an ack for another domain's message 
   CHECK(left_after(1, now + 1) == 3);
   CHECK(left_after(1, now) == 2);
   CHECK(left_after(2, 0) == 1);
-  CHECK(left_after(3, now + 1, false) == 0);
+  CHECK(left_after(3, now + 1, ack_path::closed) == 0);
 }
 
 TEST_CASE_METHOD(consumer_bench, "consumer: uncommitted and untaken messages are not delivered") {

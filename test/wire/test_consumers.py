@@ -5,6 +5,7 @@ from typing import Any
 
 from harness import pub, wait_until
 from harness.consumers import LONG, MS, ConsumerCase, seqs
+from harness.server import is_troupe, server_binary
 
 
 class Pulls(ConsumerCase):
@@ -39,6 +40,16 @@ class Pulls(ConsumerCase):
         start = {"deliver_policy": "by_start_time", "opt_start_time": "2001-01-01T00:00:00Z"}
         self.assertEqual(self.consumer(filter_subjects=["s.b", "s.c"], **start)["delivered"]["stream_seq"], 1)
         self.assertEqual(seqs(self.reader().drain()), [2, 3, 4, 5])
+
+    def test_a_start_by_time_does_not_search_many_subjects(self) -> None:
+        if not is_troupe(server_binary()):
+            self.skipTest("nats-server searches them")
+        self.stream()
+        self.reader().c.send(b"".join(pub(f"s.{i}") for i in range(4097))).fence()
+        wait_until(lambda: self.a.api("STREAM.INFO.S")["state"]["messages"] == 4097, "all messages")
+        start = {"deliver_policy": "by_start_time", "opt_start_time": "2001-01-01T00:00:00Z"}
+        self.assertEqual(self.consumer(filter_subject="s.7", **start)["delivered"]["stream_seq"], 0)
+        self.assertEqual(seqs(self.reader().drain()), [8])
 
     def test_how_a_request_ends(self) -> None:
         self.stream()

@@ -6,6 +6,16 @@
 #include "protocol/jetstream/ack_subject.hpp"
 
 namespace troupe::jetstream {
+namespace {
+
+/// A route or a gateway does not tell whether a leaf connection lies behind it.
+ack_path path_of(const routing::producer_ref& sender, const consumer_tools& tools) {
+  const bool has_leafs = tools.bus.has_leaf_connections();
+  if (sender.is_remote()) return has_leafs ? ack_path::by_leaf : ack_path::near;
+  return has_leafs || !tools.settings.domain.empty() ? ack_path::near : ack_path::closed;
+}
+
+} // namespace
 
 consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* tools,
                                consumer_core* core, client_id id)
@@ -72,9 +82,8 @@ void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
   const std::int64_t now = observe::wall_nanoseconds();
   if (m.subject.starts_with("$JS.ACK.")) {
-    const bool may_be_foreign = m.producer.is_remote() || !tools_.settings.domain.empty()
-                                || tools_.bus.has_leaf_connections();
-    if (core_->on_ack(m.subject, m.reply, body, now, may_be_foreign)) tools_.confirm(m.reply);
+    const ack_path path = path_of(m.producer, tools_);
+    if (core_->on_ack(m.subject, m.reply, body, now, path)) tools_.confirm(m.reply);
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {

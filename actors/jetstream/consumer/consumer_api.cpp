@@ -27,9 +27,12 @@ api_error absence_of(std::string_view name, const consumer_set& consumers) {
 }
 
 /// As nats-server, a start by time skips to the first message that a filter matches, if that is
-/// neither behind `from` nor the last of the stream.
+/// neither behind `from` nor the last of the stream. Only a displayed number depends on it, which
+/// is not worth a long turn.
 stream_seq first_match(const consumer_config& config, const storage::stream_store& store,
                        stream_seq from) {
+  constexpr uint64_t most_subjects = 4096;
+  if (store.totals().subjects > most_subjects) return from;
   const stream_seq last = store.totals().last;
   stream_seq first = last;
   for (const std::string& filter : config.filters())

@@ -143,21 +143,26 @@ std::optional<status_line> consumer_core::refusal_of(const pull_request& request
 }
 
 /// The short ack subject names no domain, but it has the time at which its message was stored.
-bool consumer_core::is_foreign(stream_seq seq, std::int64_t stored_at) const {
-  if (stored_at < earliest_stored_time) return false;
-  if (const auto is_same = ledger_.pending().has_stamp(seq, stored_at)) return !*is_same;
-  if (seq > host_.store.totals().last) return true;
+consumer_core::ack_verdict consumer_core::judge_ack(stream_seq seq, std::int64_t stored_at) const {
+  if (stored_at < earliest_stored_time) return ack_verdict::own;
+  if (const auto is_same = ledger_.pending().has_stamp(seq, stored_at))
+    return *is_same ? ack_verdict::own : ack_verdict::foreign;
+  if (seq > host_.store.totals().last) return ack_verdict::foreign;
   const result<storage::message_view> stored = host_.store.read(seq);
-  // In doubt the message stays: it is delivered again, and then has its stamp.
-  return stored ? stored->time != stored_at : stored.error().code == errc::unavailable;
+  if (!stored) return ack_verdict::unknown; // it is gone, or not in memory
+  return stored->time == stored_at ? ack_verdict::own : ack_verdict::foreign;
 }
 
 bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-                           std::int64_t now, bool may_be_foreign) {
+                           std::int64_t now, ack_path path) {
   const std::optional<ack_subject> about = parse_ack_subject(subject);
   if (!about || about->stream_seq == 0 || about->consumer != name_) return false;
   const stream_seq seq{about->stream_seq};
-  if (may_be_foreign && is_foreign(seq, about->time_ns)) return false;
+  const ack_verdict verdict =
+      path == ack_path::closed ? ack_verdict::own : judge_ack(seq, about->time_ns);
+  if (verdict == ack_verdict::foreign) return false;
+  // It may be valid, so it counts for its message; it may be foreign, so it touches no other.
+  const bool is_doubtful = verdict == ack_verdict::unknown && path == ack_path::by_leaf;
   const ack_body said = parse_ack(body);
   const message* pending = ledger_.pending().find(seq);
   const message named{seq, storage::consumer_seq{about->consumer_seq},
@@ -172,10 +177,10 @@ bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std
       sample_credit_ -= all_percent;
       events(now).sampled(named);
     }
-    if (was_delivered) acknowledge(seq, now);
-    if (said.kind == ack_kind::next) on_pull(reply, said.argument, now);
+    if (was_delivered) acknowledge(seq, now, is_doubtful);
+    if (said.kind == ack_kind::next && !is_doubtful) on_pull(reply, said.argument, now);
   } else if (said.kind == ack_kind::term && was_delivered) {
-    acknowledge(seq, now);
+    acknowledge(seq, now, is_doubtful);
     events(now).terminated(named, said.argument);
   } else if (said.kind == ack_kind::progress && pending != nullptr) {
     ledger_.restart_wait(*pending, now);
@@ -191,10 +196,10 @@ bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std
   return !reply.empty() && was_delivered && said.kind != ack_kind::next;
 }
 
-void consumer_core::acknowledge(stream_seq seq, std::int64_t now) {
+void consumer_core::acknowledge(stream_seq seq, std::int64_t now, bool alone) {
   if (config_.ack == ack_policy::none) return;
   last_ack_ = now;
-  if (config_.ack == ack_policy::explicit_acks) {
+  if (alone || config_.ack == ack_policy::explicit_acks) {
     if (ledger_.ack(seq)) host_.release(seq);
     return;
   }
