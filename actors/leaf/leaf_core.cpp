@@ -27,6 +27,13 @@ std::optional<subject_permission> for_info(const std::optional<config::subject_p
   return lists ? std::optional(subject_permission{lists->allow, lists->deny}) : std::nullopt;
 }
 
+bool names_a_group(const std::optional<subject_permission>& lists) {
+  const auto has_group = [](const std::string& rule) { return !split_rule(rule).second.empty(); };
+  return lists
+         && (std::ranges::any_of(lists->allow, has_group)
+             || std::ranges::any_of(lists->deny, has_group));
+}
+
 /// nullptr: none.
 const char* flaw_of_cluster(const std::string& name) {
   if (std::ranges::any_of(name, [](unsigned char c) { return c <= ' '; }))
@@ -164,7 +171,8 @@ void leaf_core::on_connect(std::string_view json) {
            .traces = who->protocol >= trace_protocol,
            .is_troupe = who->go.starts_with(troupe_runtime),
            .is_hub = who->is_hub,
-           .isolated = settings_.isolate || who->isolate};
+           .isolated = settings_.isolate || who->isolate,
+           .takes_new_terms = who->takes_new_terms};
   denied_by_peer_ = who->deny_pub;
   state_ = state::waiting;
   // A service or a resolver that decides about the login has a time of its own.
@@ -222,6 +230,7 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
   login.domain = self.domain;
   login.protocol = self.proto;
   login.go = self.go;
+  login.takes_new_terms = self.go.starts_with(troupe_runtime);
   login.headers = peer_.headers;
   login.is_hub = settings_.hub;
   login.isolate = settings_.request_isolation;
@@ -239,6 +248,7 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
 
 void leaf_core::on_welcome(const leaf_info& info) {
   peer_.account = info.remote_account;
+  peer_.limits_groups = names_a_group(info.import_subjects);
   permissions_->restrict_self(info.import_subjects, info.export_subjects);
   state_ = state::waiting;
   port_.welcomed();
@@ -287,7 +297,7 @@ void leaf_core::widen(const std::optional<config::permissions>& user) {
   apply_denies(*next, permissions_->border());
   if (user) next->restrict_peer(*user, permissions_.get());
   permissions_ = std::move(next);
-  if (peer_.is_troupe) send_terms(user);
+  if (peer_.takes_new_terms) send_terms(user);
   port_.permissions_changed();
 }
 

@@ -51,7 +51,9 @@ struct leaf_peer {
   std::string id, name, version, cluster, domain, account;
   bool headers = false, traces = false, is_troupe = false;
   bool is_hub = false;
-  bool isolated = false; // it hears nothing of other leaf nodes
+  bool isolated = false;        // it hears nothing of other leaf nodes
+  bool takes_new_terms = false; // it has dialed, and applies the permissions of a later INFO
+  bool limits_groups = false;   // it was dialed, and its rules for what it sends name queue groups
 };
 
 struct leaf_refusal {

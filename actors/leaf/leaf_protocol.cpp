@@ -177,6 +177,7 @@ void leaf_protocol::on(const leaf_admission_ptr& terms) {
   settled.traces = peer.traces;
   settled.headers = peer.headers;
   settled.is_isolated = peer.isolated;
+  settled.limits_groups = peer.limits_groups;
   connection_.attach(settled, filter());
 }
 

@@ -74,7 +74,7 @@ private:
   void authorize(const leaf_connect& who) override;
   void welcomed() override;
   void news(const leaf_info& info) override;
-  void permissions_changed() override { connection_.feed().restrict(filter()); }
+  void permissions_changed() override { connection_.restrict(filter()); }
   bool change_interest(const peer_op& change) override;
   void deliver(const peer_op& message) override;
 

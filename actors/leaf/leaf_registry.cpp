@@ -143,7 +143,10 @@ void leaf_registry::renew_user(leaf_member& link) {
     return end(link, closed_reason::client_closed, {});
   const auto before = listed_permissions(*link.user), after = listed_permissions(*now);
   if (before != after) {
-    if (!takes_nothing_away(before, after)) return end(link, closed_reason::client_closed, {});
+    // An older Troupe learns of permissions only when it connects.
+    const bool must_dial_again = link.peer->is_troupe && !link.peer->takes_new_terms;
+    if (must_dial_again || !takes_nothing_away(before, after))
+      return end(link, closed_reason::client_closed, {});
     leaf_links::tell(link, leaf_widening{after});
     log::info("{} - Permissions widened{}", link.label(),
               link.peer->is_troupe ? "" : "; the leaf node learns of them when it connects again");

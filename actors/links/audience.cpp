@@ -17,8 +17,10 @@ source_kinds sources_heard_by(const member& listener, const wanted_filter& filte
   const bool detects_loops = filter.text.starts_with(loop_detection_prefix);
   if (detects_loops && listener.trial_ends) return kinds(kind::offer);
   const bool is_hub = listener.kind == link_kind::hub;
+  // Rules for groups may shut out the group of the offers, and the hub would not say so.
+  const bool takes_group = is_hub && !listener.link->role().limits_groups;
   source_kinds heard =
-      own | kinds(kind::offer, is_hub ? kind::offer_to_hubs : kind::offer_to_leafs);
+      own | kinds(kind::offer, takes_group ? kind::offer_to_hubs : kind::offer_to_leafs);
   // Each server of a spoke cluster has its own uplink, and speaks only for itself there.
   if (!is_hub || detects_loops)
     heard |= kinds(kind::peer, kind::peer_leaf, kind::hub, kind::gateway);

@@ -150,13 +150,13 @@ void link_shard::detach(const remote_server& server, const server_link& link, bo
 
 void link_shard::follow_account() {
   if (!local_.links()) return;
-  offer_core::subject_set offered;
+  offer_core::subject_set services, mapped;
   const routing::account_links& rules = *local_.links();
   for (const routing::service_import& import : rules.imports.services())
-    offered.insert(import.to);
+    services.insert(import.to);
   for (size_t i = 0; i < rules.mappings.size(); ++i)
-    offered.insert(rules.mappings.source(i));
-  offers_.set_subjects(std::move(offered), home().now());
+    mapped.insert(rules.mappings.source(i));
+  offers_.set_subjects(std::move(services), std::move(mapped), home().now());
   send_imported();
   imports_ = nullptr;
   interest_.watch_leaf_interest(nullptr);
@@ -311,26 +311,25 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
 }
 
 void link_shard::take_from_leaf(passage& p, server_link& by) {
-  const offer_scope scope = p.how.sender->kind == link_kind::hub
+  const offer_scope scope = p.how.sender->kind == link_kind::hub && !by.role().limits_groups
                                 ? offers_.scope_of(p.how.queues, home().now())
                                 : offer_scope::server;
-  const bool is_chosen = scope != offer_scope::none, is_for_cluster = scope == offer_scope::cluster;
-  if (p.how.hops > 0 && !is_for_cluster) {
+  const bool is_chosen = scope != offer_scope::none;
+  // It was passed on for a queue member that had left: all others have had it, mapped or not.
+  const bool is_passed_on = p.how.hops > 0;
+  if (is_passed_on) {
     route(p);
-    return;
+    if (scope != offer_scope::cluster) return;
   }
   const std::optional<std::string> mapped = local_.map(p.m.subject);
   if (mapped) {
-    if (!is_chosen) return; // a peer maps it for the whole cluster
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
     if (mapped->empty()) return;
     p.m.subject = *mapped;
     // The sender knew only the groups of the old subject.
-    p.how.all_queues = is_for_cluster || std::ranges::all_of(p.how.queues, is_offer_group);
-    p.how.hops = 0;
-    if (is_for_cluster) p.how.receivers = everybody;
+    p.how.all_queues = std::ranges::all_of(p.how.queues, is_offer_group);
   }
-  route(p);
+  if (!is_passed_on) route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);
   // A shard that has ended has no imports: the node stops, and links close last.

@@ -11,8 +11,10 @@ namespace troupe::links {
 offer_core::offer_core(interest_core& interest, std::string account, std::string_view server_id)
     : interest_(interest), account_(std::move(account)), server_hash_(gateway_hash(server_id)) {}
 
-void offer_core::set_subjects(subject_set subjects, nanos now) {
-  subjects_ = std::move(subjects);
+void offer_core::set_subjects(subject_set services, subject_set mapped, nanos now) {
+  subjects_ = std::move(services);
+  mapped_ = std::move(mapped);
+  subjects_.insert(mapped_.begin(), mapped_.end());
   announce(now);
 }
 
@@ -41,12 +43,14 @@ void offer_core::announce(nanos now) {
   for (const std::string& subject : subjects_) {
     interest_.set(to_leafs_, subject, {}, 1, now);
     interest_.set(to_hubs_, subject, group_, 1, now);
+    if (mapped_.contains(subject)) interest_.set(to_hubs_, subject, {}, 1, now);
   }
   const auto has_ended = [this](const wanted_filter& filter) {
     return !subjects_.contains(filter.subject());
   };
   interest_.erase_if(to_leafs_, has_ended);
   interest_.erase_if(to_hubs_, [&](const wanted_filter& filter) {
+    if (filter.queue().empty() && mapped_.contains(filter.subject())) return false;
     return has_ended(filter) || filter.queue() != group_;
   });
 }

@@ -1,10 +1,13 @@
 // The subjects of an account's service imports and mappings, which this server asks its leaf
 // connections for: the other end has no copy of these rules.
 //
-// Pure. Each server of a leaf cluster has its own uplink, and an import or a mapping reaches the
-// whole cluster. A server with peers therefore asks its hubs as a member of a queue group, and
-// applies the rules only to messages that name the group. The group is named after a server and
-// not after the cluster, since separate sites often share a cluster name.
+// Pure. Each server of a leaf cluster has its own uplink, and the call of an imported service
+// reaches the whole cluster. A server with peers therefore asks its hubs as a member of a queue
+// group, and calls services only for messages that name the group. The group is named after a
+// server and not after the cluster, since separate sites often share a cluster name.
+//
+// The source of a mapping is plain interest as well: each server maps for its own subscribers, or a
+// publisher's messages would take ways of different length. The group is for a service behind it.
 #pragma once
 
 #include <set>
@@ -16,7 +19,7 @@
 
 namespace troupe::links {
 
-/// For whom this server applies imports and mappings to a message from a hub.
+/// For whom this server calls imported services with a message from a hub.
 enum class offer_scope : uint8_t {
   none,    // the hub has picked a peer
   server,  // it asked alone, with plain interest
@@ -31,7 +34,7 @@ public:
 
   offer_core(interest_core& interest, std::string account, std::string_view server_id);
 
-  void set_subjects(subject_set subjects, nanos now);
+  void set_subjects(subject_set services, subject_set mapped, nanos now);
   /// Call after a peer has joined or left.
   void follow_peers(nanos now);
   /// `queues`: the groups that the message names.
@@ -47,8 +50,8 @@ private:
 
   interest_core& interest_;
   const std::string account_, server_hash_;
-  subject_set subjects_;
-  std::string group_; // empty without peers
+  subject_set subjects_, mapped_; // all, and the sources of mappings among them
+  std::string group_;             // empty without peers
   std::vector<former_group> former_;
   interest_source to_leafs_{.kind = source_kind::offer_to_leafs};
   interest_source to_hubs_{.kind = source_kind::offer_to_hubs};

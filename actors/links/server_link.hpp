@@ -46,6 +46,7 @@ struct link_role {
   bool headers = true;                           // false: they are cut off
   bool is_isolated = false;   // a leaf connection that hears no interest of other leaf nodes
   bool is_optimistic = false; // an outbound gateway that wants ">" in each account until RS- of it
+  bool limits_groups = false; // a hub whose permissions for this server name queue groups
 };
 
 /// The producer of a message that came by a link: bits 32 to 62 are the link's number in the

@@ -61,6 +61,7 @@ constexpr std::array leaf_connect_fields{
     json_member_if<&leaf_connect::jetstream>("jetstream"),
     json_member_if<&leaf_connect::deny_pub>("deny_pub"),
     json_member_if<&leaf_connect::isolate>("isolate"),
+    json_member_if<&leaf_connect::takes_new_terms>("troupe_new_terms"),
     json_member_if<&leaf_connect::compress_mode>("compress_mode"),
     json_member_if<&leaf_connect::gateway>("gateway"),
     json_member_if<&leaf_connect::remote_account>("remote_account"),

@@ -46,8 +46,9 @@ struct leaf_connect {
   std::string compress_mode;
   std::string remote_account; // the sender's local one
   int32_t protocol = 0;
-  std::string go;            // ours: the runtime, as in INFO
-  std::string gateway, lang; // of a gateway or a client that has dialed the wrong port
+  std::string go;               // ours: the runtime, as in INFO
+  std::string gateway, lang;    // of a gateway or a client that has dialed the wrong port
+  bool takes_new_terms = false; // ours: it applies the permissions of a later INFO
 
   bool operator==(const leaf_connect&) const = default;
 };

@@ -162,7 +162,7 @@ TEST_CASE_METHOD(routing_bench, "links: routes and leaf nodes count as subscript
 TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one of a group") {
   offer_core offers(interest, "A", "self");
   recording_link &hub = connect(link_kind::hub, "core"), &leaf = connect(link_kind::leaf, "below");
-  offers.set_subjects({"charge"}, now);
+  offers.set_subjects({"charge"}, {}, now);
   CHECK(hub.take() == lines{"LS+ charge"});
   CHECK(offers.scope_of({}, now) == offer_scope::server);
 
@@ -185,12 +185,22 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
       offer_core theirs(there.interest, account, self);
       there.connect(link_kind::route, other);
       theirs.follow_peers(there.now);
-      theirs.set_subjects({"charge"}, there.now);
+      theirs.set_subjects({"charge"}, {}, there.now);
       return group_in(there.connect(link_kind::hub, "core").take().at(0));
     };
     CHECK(group_of("A", "peer", "self") == group);
     CHECK(group_of("B", "peer", "self") != group);
     CHECK(group_of("A", "one", "two") != group);
+  }
+  SECTION("the source of a mapping is plain interest as well") {
+    offers.set_subjects({}, {"charge"}, now);
+    CHECK(hub.take() == lines{"LS+ charge"});
+    offers.set_subjects({"charge"}, {}, now);
+    CHECK(hub.take() == lines{"LS- charge"});
+  }
+  SECTION("a hub with rules for groups is asked plainly") {
+    CHECK(connect(link_kind::hub, "strict", [](link_role& r) { r.limits_groups = true; }).take()
+          == lines{"LS+ charge"});
   }
   SECTION("alone again, it asks plainly") {
     interest.leave(*peer.self);

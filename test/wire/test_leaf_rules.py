@@ -1,6 +1,9 @@
 """Who gets a message where leaf nodes meet imports, isolation, rings and JetStream; nats-server is the other end too."""
 
+import os
+import tempfile
 import unittest
+from pathlib import Path
 
 from harness import RawClient, peer, pub, wait_until
 from harness.jetstream import Asker
@@ -9,7 +12,8 @@ from harness.server import Server
 
 SHOP = """accounts {
   SHOP { users: [{user: shop, password: pw}], exports: [{service: charge}] }
-  LINK { users: [{user: link, password: pw}], imports: [{service: {account: SHOP, subject: charge}}], mappings: {old: new} }
+  LINK { users: [{user: link, password: pw}], imports: [{service: {account: SHOP, subject: charge}}],
+         mappings: {old: new, pay: charge} }
 }
 """
 with_go = unittest.skipUnless(peer.recent_go_server(), "no recent nats-server")
@@ -17,19 +21,19 @@ with_go = unittest.skipUnless(peer.recent_go_server(), "no recent nats-server")
 
 @troupe_only
 class LeafCluster(LeafCase):
-    def site(self, hub: Server, size: int) -> list[Server]:
+    def site(self, hub: Server, size: int, login: str = "") -> list[Server]:
         """The uplinks come after the routes, so no message is sent for an earlier set of servers."""
         servers: list[Server] = []
         for _ in range(size):
             more = SHOP + self.cluster("edge", servers[0] if servers else None)
-            servers.append(self.spoke(remote(hub, "account: LINK, disabled: true"), more=more))
+            servers.append(self.spoke(remote(hub, "account: LINK, disabled: true", login), more=more))
         clients = [self.user(server, "link") for server in servers]
         for i, sender in enumerate(clients):
             for receiver in clients[:i] + clients[i + 1:]:
                 self.reaches(sender, receiver, f"routed.{id(receiver)}")
         for server in servers:
             change(server, "disabled: true", "disabled: false")
-            self.reaches(self.client(hub), self.user(server, "link"), f"linked.{id(server)}")
+            self.reaches(self.user(hub, "a") if login else self.client(hub), self.user(server, "link"), f"linked.{id(server)}")
         return servers
 
     def received(self, sender: RawClient, subject: str, servers: list[Server], readers: list[RawClient]) -> list[int]:
@@ -45,16 +49,34 @@ class LeafCluster(LeafCase):
                     self.reaches(one, other, f"flushed.{id(other)}")
         return [len(reader.read_to_fence()) for reader in readers]
 
-    def test_imports_and_mappings_apply_once(self) -> None:
+    def test_an_imported_service_is_called_once(self) -> None:
         hub = self.hub()
         servers, sender = self.site(hub, 3), self.client(hub)
-        for user, asked, served in (("shop", "charge", "charge"), ("link", "old", "new")):
+        for asked in ("charge", "pay"):
             with self.subTest(asked):
-                plain = [self.user(server, user).send(f"SUB {served} 1\r\n").fence() for server in servers]
-                group = [self.user(server, user).send(f"SUB {served} q 1\r\n").fence() for server in servers]
+                plain = [self.user(server, "shop").send("SUB charge 1\r\n").fence() for server in servers]
+                group = [self.user(server, "shop").send(f"SUB charge {asked} 1\r\n").fence() for server in servers]
                 self.received(sender, "warm", servers, [])
                 counts = self.received(sender, asked, servers, plain + group)
                 self.assertEqual((counts[:3], sum(counts[3:])), ([30] * 3, 30))
+
+    def test_mapped_messages_keep_their_order(self) -> None:
+        hub = self.hub()
+        sender, readers = self.client(hub), [self.user(server, "link") for server in self.site(hub, 2)]
+        for reader in readers:
+            self.listen(sender, reader, "new", "direct")
+        for got in self.arrivals(sender, ["old", "direct"] * 200, *readers):
+            self.assertTrue(got == ["new", "direct"] * 200, got[:20])
+
+    def test_rules_for_groups_at_the_hub_shut_out_no_service(self) -> None:
+        for rules in ('deny: ["> >"]', 'allow: [charge, "charge tills", "linked.*"]'):
+            with self.subTest(rules):
+                leaf_user = f"{{user: l, password: pw, permissions: {{subscribe: {{{rules}}}}}}}"
+                hub = self.hub(more=f"authorization {{ users: [{{user: a, password: pw}}, {leaf_user}] }}")
+                service = self.user(self.site(hub, 2, "l:pw")[0], "shop").send("SUB charge 1\r\n").fence()
+                self.assertEqual(interest(hub).count("charge"), 2)
+                self.user(hub, "a").send(pub("charge", "?"))
+                self.assertEqual(service.read_op().split()[1], b"charge")
 
     def test_two_sites_with_one_cluster_name_are_both_asked(self) -> None:
         hub = self.hub()
@@ -152,6 +174,54 @@ class Acks(LeafCase):
         north.send(pub(acks[1], "+ACK"))
         self.assertEqual(left(), [0, 0])
 
+    def jobs(self, server: Server, subject: str, count: int, policy: str) -> list[str]:
+        """Fills the stream JOBS, and returns the ack subjects of the deliveries to its consumer."""
+        shop = Asker(self, server)
+        shop.create("JOBS", subjects=[subject], retention="interest")
+        shop.api("CONSUMER.CREATE.JOBS.w", {"stream_name": "JOBS", "config": {"durable_name": "w", "ack_policy": policy}})
+        for _ in range(count):
+            shop.publish(subject, "x" * 50_000)
+        puller = self.client(server).send(b"SUB job 1\r\n" + pub("$JS.API.CONSUMER.MSG.NEXT.JOBS.w", str(count), "job"))
+        return [puller.read_op().split()[3].decode() for _ in range(count)]
+
+    def test_a_doubtful_ack_from_a_leaf_connection_touches_no_other_message(self) -> None:
+        hub = self.hub(more="jetstream { domain: south }")
+        acks, shop = self.jobs(hub, "jobs", 3, "all"), Asker(self, hub)
+        shop.api("STREAM.MSG.DELETE.JOBS", {"seq": 3})
+        shop.publish("jobs", "fourth")
+        leaf = self.leaf_peer(hub).join().send("LS+ next\r\n")
+
+        def counts() -> tuple[int, int]:
+            info = shop.api("CONSUMER.INFO.JOBS.w")
+            return info["num_ack_pending"], info["num_pending"]
+
+        wait_until(lambda: counts() == (2, 1), "the end of the third delivery")
+        for body in ("+NXT", "+TERM", "+ACK"):
+            leaf.send(f"LMSG {acks[2]} next {len(body)}\r\n{body}\r\n")
+        for _ in range(2):
+            self.assertEqual(leaf.line_with("LMSG next"), b"LMSG next 0\r\n")
+        self.assertEqual(counts(), (2, 1))
+        shop.ask(acks[2], "+ACK")
+        self.assertEqual(counts(), (0, 1))
+
+    def test_an_ack_counts_when_its_message_is_not_in_memory(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        server = Server("-sd", folder, config="jetstream { domain: north }")
+        self.addCleanup(server.kill)
+        acks = self.jobs(server, "jobs", 20, "explicit")
+        server.stop()
+        server = Server("-sd", folder, config="jetstream { domain: north }")
+        self.addCleanup(server.kill)
+        shop = Asker(self, server)
+        self.assertEqual(shop.api("CONSUMER.INFO.JOBS.w")["num_ack_pending"], 20)
+        for path in filter(Path.is_file, Path(folder).rglob("*")):
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        for ack in acks:
+            shop.ask(ack, "+ACK")
+        self.assertEqual(shop.api("CONSUMER.INFO.JOBS.w")["num_ack_pending"], 0)
+
 
 @troupe_only
 class WiderPermissions(LeafCase):
@@ -172,6 +242,13 @@ class WiderPermissions(LeafCase):
         above, below = self.widened()
         self.reaches(below, above, "up.new")
         wait_until(lambda: self.arrivals(above, ["down.new"], below) == [["down.new"]], "the older subscription")
+
+    def test_an_older_troupe_has_to_dial_again(self) -> None:
+        hub = self.hub(more="authorization { users: [{user: l, password: pw, permissions: {subscribe: [old]}}] }")
+        self.leaf_peer(hub).join(go="troupe 0.1.0", user="l", **{"pass": "pw"})
+        self.linked(hub)
+        change(hub, "[old]", "[old, new]")
+        self.linked(hub, 0)
 
     @with_go
     def test_nats_server_stays_too(self) -> None:
