@@ -192,7 +192,7 @@ uint64_t cluster_actor::random(uint64_t bound) {
 void cluster_actor::on_login(const route_login& login) {
   if (links_.find(login.link) == nullptr) return;
   const peer_connect& who = *login.who;
-  topology_.settle_cluster(login.link, who.cluster, who.cluster_dynamic, who.name, true,
+  topology_.settle_cluster(login.link, who.cluster, who.cluster_dynamic, who.name, login.is_told,
                            home().now());
   arm();
 }

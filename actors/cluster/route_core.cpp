@@ -188,6 +188,8 @@ bool route_core::change_to_s2(const peer_info& other, nanos now) {
   const peer_info self = std::move(*self_);
   self_.reset();
   if (!is_s2(*agreed)) return false;
+  if (dialed_ && self.cluster_dynamic && !other.cluster.empty() && other.cluster != no_leaf_origin)
+    port_.on_cluster_name(other);
   if (dialed_) say_info(self);
   port_.compress(compression_);
   if (!dialed_) say_info(self);

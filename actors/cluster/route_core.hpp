@@ -47,6 +47,9 @@ public:
   virtual login_verdict authorize(const peer_connect& who) = 0;
   /// The login was right. The cluster's name is judged elsewhere.
   virtual void connected(const peer_connect& who) = 0;
+  /// A dialer with a made-up cluster name has read the INFO before the change to S2. The other
+  /// server may refuse that name before it introduces itself.
+  virtual void on_cluster_name(const peer_info& /*of*/) {}
   /// The first INFO. `admit` or the connection's end has to follow.
   virtual void introduce(const peer_info& who) = 0;
   virtual void news(const peer_info& info) = 0;

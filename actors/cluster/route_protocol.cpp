@@ -92,6 +92,11 @@ void route_protocol::connected(const peer_connect& who) {
                  route_login{connection_.id(), std::make_shared<const peer_connect>(who)});
 }
 
+void route_protocol::on_cluster_name(const peer_info& of) {
+  const auto who = std::make_shared<peer_connect>(route_login_of(of, {}));
+  caf::anon_send(parts_.supervisor, route_login{connection_.id(), who, false});
+}
+
 void route_protocol::introduce(const peer_info& who) {
   caf::anon_send(parts_.supervisor,
                  route_introduced{connection_.id(), std::make_shared<const peer_info>(who)});

@@ -18,6 +18,7 @@ namespace troupe::cluster {
 struct route_login {
   link_id link{};
   std::shared_ptr<const peer_connect> who;
+  bool is_told = true; // of a refusal; false: `who` is taken from an INFO
 };
 /// The first INFO. The route reads nothing until a `route_admission`.
 struct route_introduced {
@@ -96,6 +97,7 @@ private:
   void compress(compression_mode how) override { connection_.compress(how); }
   login_verdict authorize(const peer_connect& who) override;
   void connected(const peer_connect& who) override;
+  void on_cluster_name(const peer_info& of) override;
   void introduce(const peer_info& who) override;
   void news(const peer_info& info) override;
   void answered() override;

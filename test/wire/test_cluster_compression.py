@@ -7,7 +7,7 @@ import unittest
 
 from harness import Server, server_binary
 from harness.client import RawClient, msg, pub
-from harness.cluster_case import ClusterCase
+from harness.cluster_case import ClusterCase, cluster_url
 from harness.peer import recent_go_server
 from harness.route_peer import RoutePeer
 
@@ -51,6 +51,13 @@ class Own(CompressionCase):
             with self.subTest(mode):
                 seed = self.node(cluster=f"compression: {mode}")
                 self.pair(seed, self.node([seed]))
+
+    def test_a_server_without_a_cluster_name_takes_that_of_the_one_it_dials(self) -> None:
+        seed = self.node(cluster="compression: s2_fast")
+        nameless = Server(config=f'cluster {{ listen: "127.0.0.1:-1", routes: ["{cluster_url(seed)}"] }}')
+        self.addCleanup(nameless.stop)
+        self.joined(seed, nameless)
+        nameless.wait_log("Cluster name updated to west")
 
     def route(self, compression: str, theirs: str) -> tuple[RoutePeer, Server]:
         server = self.node(cluster=f"compression: {compression}")
