@@ -59,6 +59,8 @@ public:
   cluster_actor(caf::actor_config& cfg, cluster_parts parts);
 
   const char* name() const override { return "cluster"; }
+  /// On its reactor.
+  const topology_core& topology() const { return topology_; }
 
   // topology_port
   void dial(link_id link, const route_address& to) override;

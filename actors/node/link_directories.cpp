@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <iterator>
-#include <random>
 #include <tuple>
 #include <utility>
 
 #include "actors/links/directory_actor.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "actors/session/ask_slices.hpp"
 #include "actors/session/client_hub.hpp"
 
@@ -29,7 +29,7 @@ void link_directories::open(node_context& node, const std::vector<hub_handle>& h
     context.server_id = policy->info.server_id;
     context.gateway_name = policy->options->gateway.name;
     context.accounts_come_later = policy->options->operators.enabled();
-    context.seed = uint64_t{std::random_device{}()} << 32 | std::random_device{}();
+    context.seed = random_seed();
     const links::directory_handle& added = handles_.emplace_back(
         spawn_pinned<links::directory_actor>(hub->home(), std::move(context)));
     shards.watchers.push_back(caf::actor_cast<caf::weak_actor_ptr>(added));

@@ -56,7 +56,7 @@ void link_services::open(driver_pool& reactors, const std::shared_ptr<node_conte
   if (system && has_links(*policy->options))
     for (size_t r = 0; r < hubs.size(); ++r)
       node->accounts->exchange_of(static_cast<reactor_index>(r))->join_cluster(system);
-  workers = std::make_unique<links::link_workers>();
+  if (!workers) workers = std::make_unique<links::link_workers>();
   directories.open(*node, hubs, shards);
   const auto env = std::make_shared<links::link_environment>(
       reactors, directories.handles(), node->accounts, node->counters, *workers);

@@ -28,7 +28,7 @@ struct link_services {
 
   /// Binds the ports and reads the rules: all that can fail.
   result<void> bind(const node_policy& policy);
-  /// Spawns the actors, before the drivers run.
+  /// Spawns the actors, before the drivers run. Makes `workers` unless they are set.
   void open(driver_pool& reactors, const std::shared_ptr<node_context>& node,
             const std::vector<hub_handle>& hubs, routing::shard_environment& shards);
   /// With their names, for supervision. Each answers `describe_query`.

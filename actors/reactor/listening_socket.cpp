@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <memory>
 
+#include "actors/reactor/machine_port.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
 
@@ -75,6 +76,7 @@ result<listening_socket> listen_tcp(const std::string& host, int port, listening
   if (wanted < 0 || wanted > 65535)
     return error{errc::unavailable,
                  "listen tcp: address " + std::to_string(port) + ": invalid port"};
+  if (machine_port::current != nullptr) return listening_socket{-1, static_cast<uint16_t>(wanted)};
   listening_socket out;
   if (is_every_address(host)) {
     sockaddr_in6 any{};

@@ -13,6 +13,7 @@
 #include <exception>
 
 #include "actors/reactor/driver_pool.hpp"
+#include "actors/reactor/machine_port.hpp"
 
 namespace troupe {
 
@@ -28,6 +29,7 @@ constexpr nanos trim_every = std::chrono::milliseconds(500);
 } // namespace
 
 nanos steady_now() {
+  if (machine_port::current) [[unlikely]] return machine_port::current->now();
   timespec ts;
   clock_gettime(CLOCK_MONOTONIC, &ts);
   return nanos(int64_t{ts.tv_sec} * 1'000'000'000 + ts.tv_nsec);

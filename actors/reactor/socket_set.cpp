@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include "actors/reactor/machine_port.hpp"
+
 namespace troupe {
 
 namespace {
@@ -22,6 +24,12 @@ uint64_t pack(reactor_index owner, uint32_t generation, uint32_t slot) {
 }
 
 uint32_t slot_of(const epoll_event& event) { return static_cast<uint32_t>(event.data.u64); }
+
+int control(const socket_set& set, int epoll_fd, int op, int fd, epoll_event* event) {
+  if (!machine_port::current) [[likely]] return ::epoll_ctl(epoll_fd, op, fd, event);
+  machine_port::current->control(set, op, fd, event);
+  return 0;
+}
 
 } // namespace
 
@@ -67,7 +75,7 @@ uint32_t socket_set::watch(int fd, uint32_t events, io_handler* handler, caf::re
   s.fd = fd;
   s.events = events;
   epoll_event ev = event_of(index);
-  if (::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, fd, &ev) != 0)
+  if (control(*this, epoll_fd_, EPOLL_CTL_ADD, fd, &ev) != 0)
     throw std::system_error(errno, std::generic_category(), "cannot watch a socket");
   free_slot_ = s.next_free;
   s.handler = handler;
@@ -80,13 +88,13 @@ void socket_set::rewatch(uint32_t index, uint32_t events) {
   slot& s = slots_[index];
   s.events = events;
   epoll_event ev = event_of(index);
-  ::epoll_ctl(s.direct_at == none ? epoll_fd_ : driver_fd_, EPOLL_CTL_MOD, s.fd, &ev);
+  control(*this, s.direct_at == none ? epoll_fd_ : driver_fd_, EPOLL_CTL_MOD, s.fd, &ev);
 }
 
 caf::resumable* socket_set::unwatch(uint32_t index) {
   slot& s = slots_[index];
   if (s.direct_at != none) leave_direct(index);
-  ::epoll_ctl(epoll_fd_, EPOLL_CTL_DEL, s.fd, nullptr);
+  control(*this, epoll_fd_, EPOLL_CTL_DEL, s.fd, nullptr);
   s.handler = nullptr;
   ++s.generation;
   s.next_free = std::exchange(free_slot_, index);
@@ -100,6 +108,7 @@ caf::resumable* socket_set::take_owner() {
 }
 
 int socket_set::wait(epoll_event* events, int room, int timeout_ms) {
+  if (machine_port::current) [[unlikely]] return machine_port::current->ready(*this, events, room);
   const int n = ::epoll_wait(epoll_fd_, events, room, timeout_ms);
   if (n == 1 && driver_fd_ >= 0 && slot_of(events[0]) != none) came_alone(slot_of(events[0]));
   return n;

@@ -10,6 +10,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/observe/refused_lines.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
@@ -42,7 +43,7 @@ shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_i
     : pinned(cfg),
       core_(home().index(), shard_options{.cache = use_cache,
                                           .has_peers = has_peers,
-                                          .hash_seed = std::random_device{}()}),
+                                          .hash_seed = random_seed()}),
       account_(std::move(account)),
       counters_(std::move(counters)),
       outgoing_(home().pool().size()),

@@ -1,312 +1,178 @@
 #include "test/sim/cluster_simulation.hpp"
 
-#include <algorithm>
+#include <caf/actor_registry.hpp>
 
-#include "actors/cluster/route_role.hpp"
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
+
+#include "protocol/peer/gateway_reply.hpp"
 
 using namespace std::chrono_literals;
 
 namespace troupe::test {
-
-// -- one end of a connection ----------------------------------------------------------------------
-
 namespace {
 
-const cluster::route_settings simulated_route;
-
-peer_connect login_of(const peer_info& self, const links::route_address& to) {
-  peer_connect who;
-  who.user = to.user;
-  who.name = self.server_id;
-  who.cluster = self.cluster;
-  who.cluster_dynamic = self.cluster_dynamic;
-  who.lnoc = who.ln = true;
-  return who;
-}
+std::string number_of(link_port port) { return std::to_string(static_cast<unsigned>(port)); }
 
 } // namespace
 
-std::string bytes_of(const peer_message& line, std::string_view payload) {
-  std::string bytes(peer_message_bound(line), '\0');
-  bytes.resize(write_peer_message_line(bytes.data(), line));
-  bytes.append(payload).append("\r\n");
-  return bytes;
+std::string url_of(size_t node, link_port port, const std::string& user) {
+  return "\"nats://" + user + ":secret@" + host_of_node(node) + ':' + number_of(port) + '"';
 }
 
-simulated_end::simulated_end(simulated_server& s, link_id link)
-    : world(s.world), server(s), id_(link), core_(*this, simulated_route) {}
-
-uint64_t simulated_end::random(uint64_t bound) { return world.below(bound); }
-
-void simulated_end::send(std::string_view bytes) {
-  if (mute || !open) return;
-  last_arrival = std::max(last_arrival, world.now + world.up_to(5ms));
-  world.after(last_arrival - world.now, [to = other, text = std::string{bytes}] {
-    if (to->open) to->receive(text);
-  });
+std::string listening_at(size_t node, link_port port) {
+  return "host: " + host_of_node(node) + ", port: " + number_of(port) + '\n';
 }
 
-bool simulated_end::send_message(const peer_message& line, std::string_view payload, buffer*,
-                                 const routing::producer_ref&) {
-  const std::string bytes = bytes_of(line, payload);
-  const size_t split = world.below(bytes.size());
-  send(bytes.substr(0, split));
-  send(bytes.substr(split));
-  return open;
+std::string cluster_block(size_t node, const std::vector<size_t>& routes, const std::string& more) {
+  std::string text = "cluster { " + listening_at(node, link_port::route)
+                     + "authorization { user: route, password: secret }\nroutes: [\n";
+  for (const size_t to : routes)
+    text += url_of(to, link_port::route, "route") + '\n';
+  return text + "]\n" + more + "\n}\n";
 }
 
-void simulated_end::close(closed_reason) {
-  if (!std::exchange(open, false)) return;
-  closed_at = world.now;
-  server.ends.erase(id());
-  world.after({}, [this] {
-    server.reactors.on(0, [this] { server.reactors.directory().remove(*this); });
-    if (server.is_up()) server.core.on_closed(id(), world.now);
-  });
-  if (mute || !other->open) return;
-  world.after(std::max(last_arrival, world.now) - world.now + 1ms, [to = other] { to->close({}); });
+cluster_simulation::cluster_simulation(caf::actor_system& actors, uint64_t seed, unsigned reactors)
+    : simulated_machine(seed), system(actors), reactor_count(reactors),
+      compression(below(8) == 0 ? "s2_fast" : "off"), actors_before_(actors.registry().running()),
+      is_traced_(std::getenv("CLUSTER_TRACE") != nullptr) {}
+
+void cluster_simulation::fail(std::string violation) {
+  if (fault.empty()) fault = std::move(violation);
 }
 
-void simulated_end::cut(bool half_open) {
-  mute = other->mute = true;
-  end(closed_reason::read_error, {});
-  if (!half_open) other->end(closed_reason::read_error, {});
-}
+// -- servers --------------------------------------------------------------------------------------
 
-void simulated_end::connected(const peer_connect& who) {
-  server.core.settle_cluster(id(), who.cluster, who.cluster_dynamic, who.name, true, world.now);
-}
-
-void simulated_end::introduce(const peer_info& who) {
-  if (accepted && world.is_stubborn[server.node]) {
-    const auto remote = server.core.peers().all().find(who.server_id);
-    const route_slot slot{who.route_account, who.route_pool_index};
-    if (remote != server.core.peers().all().end() && remote->second.slots.contains(slot)) {
-      return end(closed_reason::duplicate_route, {});
-    }
-  }
-  // Outside of `on_bytes`, as in `route_link`: an admission must not let that call read on.
-  world.after({}, [this, who] {
-    if (open)
-      server.core.on_introduction(id(), who, "node" + std::to_string(other->server.node),
-                                  world.now);
-  });
-}
-
-void simulated_end::news(const peer_info& info) { server.core.on_news(id(), info, world.now); }
-void simulated_end::answered() { server.core.on_pong(id(), world.now); }
-
-void simulated_end::change_interest(const peer_op& change) {
-  server.reactors.on_input(0, [&] { server.reactors.directory().on_interest(*this, change); });
-}
-
-void simulated_end::deliver(const peer_op& message) {
-  server.reactors.on_input(0, [&] { server.reactors.directory().on_message(*this, message); });
-}
-
-void simulated_end::receive(std::string_view bytes) {
-  held += bytes;
-  read();
-}
-
-void simulated_end::read() {
-  if (open) held.erase(0, core().on_bytes(held, world.now));
-}
-
-// -- one server -----------------------------------------------------------------------------------
-
-simulated_server::simulated_server(cluster_simulation& w, size_t n, cluster::topology_settings s)
-    : world(w), node(n), core(*this, std::move(s)),
-      reactors(w, w.system, core.self().server_id, w.gateway_names[n]) {}
-
-bool simulated_server::is_up() const { return world.servers[node].get() == this; }
-
-uint64_t simulated_server::random(uint64_t bound) { return world.below(bound); }
-
-void simulated_server::dial(link_id link, const links::route_address& to) {
-  world.last_dial = world.now;
-  world.after(nanos(world.below(3'000'000)), [this, link, to = to.address] {
-    if (is_up()) world.connect(node, link, to);
-  });
-}
-
-void simulated_server::admit(link_id link, const route_slot& slot) {
-  if (!ends.contains(link)) return; // closed, which the topology is about to hear
-  simulated_end* const end = ends.at(link);
-  end->core().admit(slot, core.introduction(link, slot));
-  end->admitted = true;
-  reactors.on(0, [&] {
-    links::link_role role = cluster::role_of(link, slot, core, world.settings[node].accounts);
-    role.understands = end->core().understands();
-    role.is_troupe = end->core().is_troupe();
-    reactors.add_link(*end, role);
-  });
-  world.after({}, [end] { end->read(); });
-  world.on_admitted(node, end->other->server.node);
-}
-
-void simulated_server::close(link_id link, closed_reason why, std::string_view err) {
-  const auto it = ends.find(link);
-  if (it != ends.end()) it->second->core().end(why, err);
-}
-
-void simulated_server::probe(link_id link) {
-  if (ends.contains(link)) ends.at(link)->core().probe(world.now);
-}
-
-void simulated_server::tell(link_id link, const peer_info& info) {
-  const auto it = ends.find(link);
-  if (it != ends.end()) it->second->core().tell(info);
-}
-
-// -- the world ------------------------------------------------------------------------------------
-
-size_t cluster_simulation::add(cluster::topology_settings s, std::string gateway_name) {
-  gateway_names.push_back(std::move(gateway_name));
-  settings.push_back(std::move(s));
+size_t cluster_simulation::add(const std::string& config) {
+  configs.push_back(config + "accounts { " + simulated_accounts[1] + " {} }\n");
   servers.emplace_back();
-  is_stubborn.push_back(below(4) == 0);
-  return settings.size() - 1;
+  is_stubborn.push_back(below(4) == 0 && compression == "off");
+  return configs.size() - 1;
 }
 
 void cluster_simulation::start(size_t node) {
-  cluster::topology_settings s = settings[node];
-  s.self.server_name = "node" + std::to_string(node);
-  s.self.server_id = "N" + std::to_string(below(1'000'000)) + "." + std::to_string(++incarnations_);
-  s.self.host = "0.0.0.0";
-  s.self.go = std::string(troupe_runtime);
-  s.self.port = 6222;
-  s.self.auth_required = true;
-  s.self.lnoc = s.self.lnocu = s.self.ln = true;
-  s.user = "route";
-  for (links::route_address& to : s.routes)
-    to.user = "route";
-  servers[node] = std::make_unique<simulated_server>(*this, node, std::move(s));
-  servers[node]->core.start(now);
+  servers[node] = std::make_unique<simulated_server>(*this, node);
   on_started(*servers[node]);
 }
 
 void cluster_simulation::stop(size_t node) {
-  std::unique_ptr<simulated_server>& server = servers[node];
-  for (const auto& [link, end] : std::exchange(server->ends, {}))
-    end->core().end(closed_reason::server_shutdown, {});
-  gone.push_back(std::move(server));
+  gone_.push_back(std::move(servers[node]));
+  gone_.back()->stop();
+}
+
+void cluster_simulation::retire(size_t node, nanos duration) {
+  simulated_server* const duck = servers[node].get();
+  std::vector<const simulated_server*> peers;
+  for (const auto& peer : servers)
+    if (peer && peer->advertises(*duck) && duck->advertises(*peer)) peers.push_back(peer.get());
+  duck->enter_lame_duck();
+  after(duration, [this, duck, peers, since = time] {
+    if (!duck->is_up()) return;
+    for (const simulated_server* const peer : peers) {
+      if (!peer->is_up() || route_broke(*duck, *peer, since - 100ms)) continue;
+      if (!peer->advertises(*duck)) ++paths[rare_path::lame_duck];
+      else fail(host_of_node(peer->node) + " advertises the lame duck " + host_of_node(duck->node));
+    }
+    stop(duck->node);
+  });
 }
 
 void cluster_simulation::shut_down() {
   for (size_t node = 0; node < servers.size(); ++node)
     if (servers[node] != nullptr) stop(node);
-  run_until(now + 1min);
+  run_until(time + 1min);
+  for (const auto& server : gone_)
+    server->end();
+  run_until(time + 1min);
+  if (system.registry().running() != actors_before_) fail("an actor has outlived its server");
+  if (std::ranges::any_of(ends, &simulated_end::is_open)) fail("a socket has outlived its server");
+  paths[rare_path::full_window] = full_windows;
+  drop_events();
+  gone_.clear();
+}
+
+// -- connections ----------------------------------------------------------------------------------
+
+result<links::open_socket> cluster_simulation::dial(simulated_server& from,
+                                                    const std::string& address) {
+  last_dial = time;
+  const size_t to = std::stoul(address.substr(sizeof "node" - 1));
+  const auto port = static_cast<link_port>(std::stoul(address.substr(address.find(':') + 1)));
+  if (!from.is_up() || servers.at(to) == nullptr || parted_.contains(std::minmax(from.node, to)))
+    return error{errc::unavailable, "dial tcp " + address + ": connection refused"};
+  simulated_end& end = connect(from, *servers[to], port);
+  servers[to]->accept(*end.other);
+  return socket_of(end);
 }
 
 void cluster_simulation::part(size_t a, size_t b) {
   if (a == b) return;
-  parted.insert(std::minmax(a, b));
-  for (const auto& end : ends)
-    if (end->open && end->server.node == a && end->other->server.node == b) end->cut(below(2) == 0);
+  parted_.insert(std::minmax(a, b));
+  for (simulated_end& end : ends)
+    if (end.is_open() && end.server->node == a && end.other->server->node == b)
+      cut(end, below(2) == 0);
+}
+
+std::vector<simulated_end*> cluster_simulation::open_ends(const simulated_server& of) {
+  std::vector<simulated_end*> found;
+  for (simulated_end& end : ends)
+    if (end.is_open() && end.server == &of) found.push_back(&end);
+  return found;
 }
 
 bool cluster_simulation::route_broke(const simulated_server& a, const simulated_server& b,
                                      nanos since) const {
-  return std::ranges::any_of(ends, [&](const auto& end) {
-    const simulated_end& other = *end->other;
-    return &end->server == &a && &other.server == &b && (end->admitted || other.admitted)
-           && !(end->open && other.open) && std::max(end->closed_at, other.closed_at) >= since;
+  return std::ranges::any_of(ends, [&](const simulated_end& end) {
+    const simulated_end& other = *end.other;
+    return end.server == &a && other.server == &b && (end.has_introduced || other.has_introduced)
+           && !(end.is_open() && other.is_open())
+           && std::max(end.closed_at, other.closed_at) >= since;
   });
 }
 
-void cluster_simulation::connect(size_t from, link_id link, const std::string& address) {
-  const size_t to = std::stoul(address.substr(4));
-  simulated_server& dialer = *servers[from];
-  if (to >= servers.size() || servers[to] == nullptr || are_parted(from, to)) {
-    return after(1ms, [server = &dialer, link, this] { server->core.on_closed(link, now); });
-  }
-  ends.push_back(std::make_unique<simulated_end>(dialer, link));
-  ends.push_back(std::make_unique<simulated_end>(*servers[to], servers[to]->core.accept()));
-  simulated_end& a = **(ends.end() - 2);
-  simulated_end& b = *ends.back();
-  a.other = &b, b.other = &a;
-  b.accepted = true;
-  dialer.ends[a.id()] = &a;
-  servers[to]->ends[b.id()] = &b;
-  a.core().greet(login_of(dialer.core.self(), {address, "route", {}}), dialer.core.self(), now);
-  b.core().greet(servers[to]->core.self(), now);
+// -- lines ----------------------------------------------------------------------------------------
+
+void cluster_simulation::on_line(simulated_end& from, std::string_view line) {
+  if (is_traced_)
+    std::cerr << time / 1us << " us #" << from.number << ' ' << host_of_node(from.server->node)
+              << '>' << host_of_node(from.other->server->node) << ' ' << line.substr(0, 400)
+              << '\n';
+  if (from.kind == link_port::gateway) note_prefix(line);
+  if (from.kind == link_port::route && from.is_dialer && line.starts_with("INFO ")
+      && !std::exchange(from.has_introduced, true))
+    on_introduction(from, line.substr(sizeof "INFO"));
+  if (!line.starts_with("-ERR")) return;
+  if (line.find("Stale") != line.npos) ++paths[rare_path::stale_link];
+  else if (line.find("cluster name") == line.npos && line.find("Duplicate") == line.npos)
+    fail(host_of_node(from.server->node) + " sent " + std::string(line));
 }
 
-nanos cluster_simulation::next_deadline() const {
-  nanos first = nanos::max();
-  for (const auto& server : servers)
-    if (server != nullptr) first = std::min(first, server->core.deadline());
-  for (const auto& end : ends)
-    if (end->open) first = std::min(first, end->core().deadline());
-  return first;
+void cluster_simulation::on_introduction(simulated_end& from, std::string_view json) {
+  on_admitted(from.server->node, from.other->server->node);
+  if (from.is_mute) return;
+  after(from.last_arrival - time, [this, to = from.other, who = parse_peer_info(json)] {
+    const simulated_server& server = *to->server;
+    on_admitted(server.node, to->other->server->node);
+    if (!is_stubborn[server.node] || !who) return;
+    const auto& peers = server.topology().peers().all();
+    const auto peer = peers.find(who->server_id);
+    if (peer == peers.end()
+        || !peer->second.slots.contains({who->route_account, who->route_pool_index}))
+      return;
+    ++paths[rare_path::refused_duplicate];
+    to->input.clear();
+    to->has_ended = true;
+  });
 }
 
-void cluster_simulation::fire_deadlines() {
-  for (size_t i = 0; i < ends.size(); ++i)
-    if (ends[i]->open && ends[i]->core().deadline() <= now) ends[i]->core().on_deadline(now);
-  for (const auto& server : servers)
-    if (server != nullptr && server->core.deadline() <= now) server->core.on_deadline(now);
-}
-
-void cluster_simulation::run_until(nanos end) {
-  for (;;) {
-    const nanos timer = next_deadline();
-    const nanos next = std::min(timer, next_event());
-    if (next > end) break;
-    now = std::max(now, next);
-    if (timer <= now) {
-      fire_deadlines();
-      continue;
-    }
-    run_next_event();
-  }
-  now = end;
-}
-
-size_t cluster_simulation::open_connections() const {
-  return static_cast<size_t>(std::ranges::count_if(ends, [](const auto& end) { return end->open; }))
-         / 2;
-}
-
-std::string cluster_simulation::fault_between(const simulated_server& a,
-                                              const simulated_server& b) const {
-  const std::string pair = "node" + std::to_string(a.node) + " and node" + std::to_string(b.node);
-  if (a.core.self().cluster != b.core.self().cluster) return pair + " are of different clusters";
-  const auto remote = a.core.peers().all().find(b.core.self().server_id);
-  if (remote == a.core.peers().all().end()) return pair + " have no route";
-  const peer_info& ours = a.core.self();
-  const peer_info& theirs = b.core.self();
-  const bool pool = ours.route_pool_size > 0 && theirs.route_pool_size > 0;
-  const size_t places =
-      pool ? static_cast<size_t>(std::max(ours.route_pool_size, theirs.route_pool_size))
-                 + settings[a.node].accounts.size()
-           : 1;
-  if (remote->second.slots.size() != places) return pair + " have too few routes";
-  for (const auto& [slot, holder] : remote->second.slots) {
-    const simulated_end& end = *a.ends.at(holder.route);
-    const auto& back = b.core.peers().all().at(ours.server_id).slots;
-    if (!back.contains(slot) || back.at(slot).route != end.other->id() || !end.other->open) {
-      return pair + " disagree on a route";
-    }
-    if (holder.waiting) return pair + " have a connection that waits";
-  }
-  return {};
-}
-
-std::string cluster_simulation::find_fault() const {
-  size_t expected = 0;
-  for (const auto& a : servers) {
-    if (a->core.peers().all().size() != servers.size() - 1)
-      return "a server knows too few or too many";
-    for (const auto& b : servers) {
-      if (a == b) continue;
-      if (const std::string fault = fault_between(*a, *b); !fault.empty()) return fault;
-      expected += a->core.peers().all().at(b->core.self().server_id).slots.size();
-    }
-  }
-  if (open_connections() != expected / 2) return "connections are left over";
-  return now - last_dial < 30s ? "servers still dial" : std::string{};
+/// "RMSG account subject reply size": a reply has the prefix in its third word.
+void cluster_simulation::note_prefix(std::string_view line) {
+  const size_t at = line.find(routed_reply_start);
+  if (at == line.npos) return;
+  const auto way = read_routed_reply(line.substr(at, line.find(' ', at) - at));
+  const bool is_reply = std::ranges::count(line.substr(0, at), ' ') == 2;
+  if (way) (is_reply ? prefixed_replies : prefixed_requests).emplace(way->inbox);
 }
 
 } // namespace troupe::test

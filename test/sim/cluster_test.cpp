@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <cstdlib>
+#include <initializer_list>
+#include <set>
 
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/catch.hpp"
@@ -24,35 +26,70 @@ operations kept_operations(uint64_t seed) {
   return ops;
 }
 
-void try_seeds(decltype(run_scenario)& run) {
+/// The violation, the operations that it needs, and the command that repeats it.
+std::string shrunk_failure(decltype(run_scenario)& run, caf::actor_system& system, uint64_t seed) {
+  const operations fewest = shrink(kept_operations(seed), [&](const operations& ops) {
+    return !run(system, seed, ops).fault.empty();
+  });
+  std::string numbers, lines;
+  for (const operation& op : fewest) {
+    numbers += (numbers.empty() ? "" : ",") + std::to_string(op.number);
+    lines += describe(op) + '\n';
+  }
+  return run(system, seed, fewest).fault + '\n' + lines + "CLUSTER_SEED=" + std::to_string(seed)
+         + " CLUSTER_KEEP=" + numbers + " test_sim";
+}
+
+void try_seeds(decltype(run_scenario)& run, std::initializer_list<rare_path> to_reach) {
   actor_fixture actors;
   const uint64_t one = number_from_environment("CLUSTER_SEED", 0);
   const uint64_t last = one != 0 ? one : number_from_environment("CLUSTER_SEEDS", TROUPE_SIM_SEEDS);
-  for (uint64_t seed = std::max<uint64_t>(one, 1); seed <= last; ++seed) {
+  const uint64_t first = one != 0 ? one : number_from_environment("CLUSTER_FIRST", 1);
+  path_counts reached;
+  for (uint64_t seed = first; seed <= last; ++seed) {
     INFO("CLUSTER_SEED=" << seed);
-    const auto fails = [&](const operations& ops) { return !run(actors.sys, seed, ops).empty(); };
-    if (!fails(kept_operations(seed))) continue;
-    const operations fewest = shrink(kept_operations(seed), fails);
-    std::string numbers, lines;
-    for (const operation& op : fewest) {
-      numbers += (numbers.empty() ? "" : ",") + std::to_string(op.number);
-      lines += describe(op) + '\n';
-    }
-    FAIL(run(actors.sys, seed, fewest)
-         << '\n'
-         << lines << "CLUSTER_SEED=" << seed << " CLUSTER_KEEP=" << numbers << " test_sim");
+    const run_outcome outcome = run(actors.sys, seed, kept_operations(seed));
+    reached.add(outcome.paths);
+    if (outcome.fault.empty()) continue;
+    // A trace is to show one run.
+    FAIL((std::getenv("CLUSTER_TRACE") != nullptr ? outcome.fault
+                                                  : shrunk_failure(run, actors.sys, seed)));
   }
-  SUCCEED();
+  if (one != 0) return;
+  for (const rare_path path : to_reach) {
+    INFO("how often " << rare_path_names.at(static_cast<size_t>(path)));
+    CHECK(reached[path] > 0);
+  }
 }
 
 } // namespace
 
 TEST_CASE("simulated cluster: routes, interest and messages hold under any faults", "[cluster]") {
-  try_seeds(run_scenario);
+  using enum rare_path;
+  try_seeds(run_scenario, {route_handshake, compressed_link, stale_link, refused_duplicate,
+                           full_window, held_by_backlog, held_by_reader, lame_duck});
 }
 
 TEST_CASE("simulated cluster: the same holds in trees of gateways and leaf nodes", "[cluster]") {
-  try_seeds(run_tree_scenario);
+  using enum rare_path;
+  try_seeds(run_tree_scenario,
+            {leaf_handshake, gateway_handshake, stale_link, lame_duck, full_window, held_by_backlog,
+             held_by_reader, prefixed_reply, expired_prefix});
+}
+
+TEST_CASE("simulated cluster: a seed repeats each byte at the same time", "[cluster]") {
+  actor_fixture actors;
+  for (const auto run : {run_scenario, run_tree_scenario}) {
+    const auto digests = [&] {
+      std::set<uint64_t> all;
+      for (uint64_t seed = 1; seed <= 4; ++seed)
+        all.insert(run(actors.sys, seed, operations_of(seed)).digest);
+      return all;
+    };
+    const std::set<uint64_t> first = digests();
+    CHECK(first.size() == 4);
+    CHECK(digests() == first);
+  }
 }
 
 TEST_CASE("simulated cluster: shrinking keeps the operations that a failure needs", "[cluster]") {

@@ -20,14 +20,19 @@ public:
   nanos up_to(nanos bound) { return nanos(below(static_cast<uint64_t>(bound.count()))); }
   /// Events of the same time run in the order in which they were added.
   void after(nanos delay, std::function<void()> what) {
-    events_.emplace(now + delay, std::move(what));
+    events_.emplace(time + delay, std::move(what));
   }
+  void run_until(nanos end) {
+    while (!events_.empty() && events_.begin()->first <= end) {
+      const auto next = events_.extract(events_.begin());
+      time = next.key();
+      next.mapped()();
+    }
+    time = end;
+  }
+  void drop_events() { events_.clear(); }
 
-  nanos now{};
-
-protected:
-  nanos next_event() const { return events_.empty() ? nanos::max() : events_.begin()->first; }
-  void run_next_event() { events_.extract(events_.begin()).mapped()(); }
+  nanos time{};
 
 private:
   std::mt19937_64 random_;

@@ -9,12 +9,23 @@
 #include <vector>
 
 #include "test/sim/event_queue.hpp"
+#include "test/sim/rare_paths.hpp"
 
 namespace troupe::test {
 
 /// Valid whichever others are left out: it has its own time, and names no other operation.
 struct operation {
-  enum class kind : uint8_t { part, heal, stop_or_start, cut, subscribe, publish, request };
+  enum class kind : uint8_t {
+    part,
+    heal,
+    stop_or_start,
+    cut,
+    lame_duck,
+    subscribe,
+    publish,
+    request,
+    flood
+  };
 
   size_t number = 0; // in the seed's whole list
   nanos at{};
@@ -24,12 +35,18 @@ struct operation {
 };
 using operations = std::vector<operation>;
 
+struct run_outcome {
+  std::string fault; // the first violation; empty without one
+  path_counts paths;
+  uint64_t digest = 0; // of all bytes on all links, and their times
+};
+
 operations operations_of(uint64_t seed);
 std::string describe(const operation& op);
-/// Empty, or the first violation.
-std::string run_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
-/// The same in a tree of clusters, where each fault makes a server dial its links anew.
-std::string run_tree_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
+/// One cluster.
+run_outcome run_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
+/// The same in a tree of clusters, where a fault cuts the uplinks of a server or restarts it.
+run_outcome run_tree_scenario(caf::actor_system& system, uint64_t seed, const operations& ops);
 /// Leaves out operations for as long as `fails` holds, until each one that remains is needed.
 operations shrink(operations ops, const std::function<bool(const operations&)>& fails);
 

@@ -1,25 +1,22 @@
 #include "test/sim/simulated_clients.hpp"
 
+#include "protocol/peer/gateway_reply.hpp"
 #include "protocol/subject/subject.hpp"
 
 using namespace std::chrono_literals;
 
 namespace troupe::test {
-namespace {
 
 void on_shard(const client_place& at, const std::function<void(routing::shard_actor&)>& what) {
-  simulated_reactors& reactors = at.server->reactors;
-  reactors.on_input(at.reactor, [&] { what(reactors.shard(at.reactor, at.account)); });
+  at.server->reactors.on_input(at.reactor, [&] { what(at.server->shard(at.reactor, at.account)); });
 }
 
-} // namespace
-
 void simulated_clients::require(bool holds, size_t message, const char* violation) {
-  if (holds || !fault_.empty()) return;
+  if (holds) return;
   const published& m = messages_[message];
-  fault_ = std::string(violation) + ": " + simulated_accounts.at(m.at.account) + ' ' + m.subject
-           + " from node" + std::to_string(m.at.server->node) + " at "
-           + std::to_string(m.when / 1ms) + " ms";
+  world_.fail(std::string(violation) + ": " + simulated_accounts.at(m.at.account) + ' ' + m.subject
+              + " from " + host_of_node(m.at.server->node) + " at " + std::to_string(m.when / 1ms)
+              + " ms");
 }
 
 size_t simulated_clients::subscribe(const client_place& at, const std::string& filter,
@@ -47,7 +44,7 @@ void simulated_clients::unsubscribe_all() {
 size_t simulated_clients::publish(const client_place& at, const std::string& subject,
                                   const std::string& reply) {
   const size_t number = messages_.size();
-  messages_.push_back({at, subject, world_.now, {}, {}});
+  messages_.push_back({at, subject, world_.time, {}, {}});
   const std::string payload = std::to_string(number);
   routing::message m;
   m.subject = subject;
@@ -65,13 +62,19 @@ void simulated_clients::request(const client_place& at, const std::string& subje
   world_.after(10s, [this, subscription] { unsubscribe(subscription); });
 }
 
-void simulated_clients::respond(const client_place& at, size_t request, const std::string& inbox) {
+void simulated_clients::respond(const client_place& at, size_t request, const std::string& inbox,
+                                bool is_late) {
   const size_t reply = publish(at, inbox);
-  world_.after(5s, [this, at, request, reply] {
+  world_.after(5s, [this, at, request, reply, inbox, is_late] {
     const published& asked = messages_[request];
     require(!messages_[reply].receivers.empty()
                 || world_.route_broke(*at.server, *asked.at.server, asked.when - 10ms),
             reply, "a reply did not find its inbox");
+    if (!world_.prefixed_requests.contains(inbox)) return;
+    const bool took_prefix = world_.prefixed_replies.contains(inbox);
+    if (took_prefix) ++world_.paths[rare_path::prefixed_reply];
+    if (is_late) ++world_.paths[rare_path::expired_prefix];
+    require(!is_late || !took_prefix, reply, "a reply took a prefix that had expired");
   });
 }
 
@@ -90,10 +93,12 @@ bool simulated_clients::deliver(routing::subscription& sub, const routing::messa
   } else {
     require(message.groups.insert(s.queue).second, number, "a group got a message twice");
   }
-  if (!m.reply.empty())
-    world_.after({}, [this, at = s.at, number, inbox = std::string(m.reply)] {
-      respond(at, number, inbox);
-    });
+  if (m.reply.empty()) return true;
+  const bool is_late = world_.below(4) == 0;
+  world_.after(is_late ? routed_reply_time + 500ms : 0ms,
+               [this, at = s.at, number, inbox = std::string(m.reply), is_late] {
+                 respond(at, number, inbox, is_late);
+               });
   return true;
 }
 
@@ -119,7 +124,7 @@ void simulated_clients::expect_exact(const client_place& at, const std::string& 
       expect_in_group(message, s.queue);
     }
   }
-  const auto known = at.server->reactors.shard(at.reactor, at.account).core().num_interest(subject);
+  const auto known = at.server->shard(at.reactor, at.account).core().num_interest(subject);
   require(
       (known.first == 0) == receivers.empty()
           && (has_exact_weights_ ? known.second == members : (known.second == 0) == (members == 0)),

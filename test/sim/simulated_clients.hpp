@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -20,13 +21,18 @@ struct client_place {
   auto operator<=>(const client_place&) const = default;
 };
 
+/// Runs `what` as input of that client.
+void on_shard(const client_place& at, const std::function<void(routing::shard_actor&)>& what);
+
+/// Violations go to `cluster_simulation::fail`.
 class simulated_clients final : public routing::subscriber {
 public:
   /// `has_exact_weights`: false with gateways, which announce each queue group with a weight of 1.
   simulated_clients(cluster_simulation& world, bool has_exact_weights)
       : world_(world), has_exact_weights_(has_exact_weights) {}
 
-  /// Returns the subscription's number. Each subscription answers the requests that it gets.
+  /// Returns the subscription's number. Each subscription answers the requests that it gets, some
+  /// of them after a `_GR_` prefix has expired.
   size_t subscribe(const client_place& at, const std::string& filter, const std::string& queue);
   void unsubscribe(size_t number);
   void unsubscribe_all();
@@ -40,8 +46,6 @@ public:
   /// In a quiet cluster: the shard there knows exactly the subscriptions to the subject, and a
   /// message reaches them all.
   void expect_exact(const client_place& at, const std::string& subject);
-  /// The first violation; empty without one.
-  const std::string& fault() const { return fault_; }
 
   bool deliver(routing::subscription& sub, const routing::message& m) override;
   void expired(routing::subscription&) override {}
@@ -62,14 +66,13 @@ private:
     std::set<std::string> groups;
   };
 
-  void respond(const client_place& at, size_t request, const std::string& inbox);
+  void respond(const client_place& at, size_t request, const std::string& inbox, bool is_late);
   void require(bool holds, size_t message, const char* violation);
 
   cluster_simulation& world_;
   const bool has_exact_weights_;
   std::deque<subscribed> subscriptions_;
   std::deque<published> messages_;
-  std::string fault_;
 };
 
 } // namespace troupe::test

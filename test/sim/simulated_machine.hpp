@@ -1,0 +1,100 @@
+// The machine under all simulated servers: virtual time, seeded randomness, and TCP connections
+// with delays, partial reads and writes, a bounded window, cuts and half-open ends.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/links/link_messages.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "test/sim/event_queue.hpp"
+
+namespace troupe::test {
+
+class simulated_server;
+
+/// The kinds of links, by the port at which a server accepts them.
+enum class link_port : uint16_t { route = 6222, gateway = 7222, leaf = 7422 };
+
+/// One end of a connection, as the kernel has it. It outlives its `transport`.
+struct simulated_end {
+  bool is_open() const { return closed_at == nanos::max(); }
+  /// The epoll events that are both due and watched.
+  uint32_t ready_events() const;
+
+  simulated_server* server = nullptr;
+  simulated_end* other = nullptr;
+  link_port kind = link_port::route;
+  bool is_dialer = false;
+  uint16_t number = 0; // of the connection; each end sees it as the other's port
+  int fd = -1;
+
+  nanos longest_delay{}, last_arrival{};
+  size_t window = 0, unread = 0; // `unread`: written here, and not read by the other end
+  std::string input;
+  std::string line;               // the start of the line that is being written
+  nanos closed_at = nanos::max(); // by its server, or by a cut
+  bool has_ended = false;         // the end of the stream follows `input`
+  bool is_reset = false;          // reads and writes fail
+  bool is_mute = false;           // its writes are lost
+  bool throws = false;            // at the next read
+  bool has_introduced = false;    // the dialer of a route has sent its INFO
+
+  const socket_set* watcher = nullptr;
+  epoll_event watched{};
+};
+
+/// The thread's `machine_port` and the source of libsodium's random bytes, while it exists.
+class simulated_machine : public event_queue, private machine_port {
+public:
+  explicit simulated_machine(uint64_t seed);
+  virtual ~simulated_machine();
+  simulated_machine(const simulated_machine&) = delete;
+  simulated_machine& operator=(const simulated_machine&) = delete;
+
+  /// The reactors' clock at the simulation's time 0.
+  static constexpr nanos boot_time = std::chrono::hours(1);
+
+  /// Returns the dialer's end.
+  simulated_end& connect(simulated_server& from, simulated_server& to, link_port kind);
+  /// Once for each end. The socket's destructor closes it.
+  links::open_socket socket_of(simulated_end& end);
+  /// Resets both ends, or only this one: the other hears nothing more.
+  void cut(simulated_end& end, bool half_open);
+  bool has_ready(const socket_set& set);
+
+  std::deque<simulated_end> ends; // the dialer's, then the other one
+  /// Of all bytes written so far and their times; equal for two runs that are the same.
+  uint64_t digest = 0;
+  size_t full_windows = 0; // writes that found no room
+
+protected:
+  /// An end has written a line; a long one is cut short.
+  virtual void on_line(simulated_end& from, std::string_view line) = 0;
+  /// An end may have become ready.
+  virtual void on_change(simulated_end& end) = 0;
+
+private:
+  class socket;
+
+  nanos now() override { return boot_time + time; }
+  uint64_t seed() override { return below(UINT64_MAX); }
+  void control(const socket_set& set, int op, int fd, const epoll_event* event) override;
+  int ready(const socket_set& set, epoll_event* events, int room) override;
+
+  io_result read(simulated_end& end, const iovec* pieces, int count);
+  io_result write(simulated_end& end, const iovec* pieces, int count);
+  void close(simulated_end& end);
+  size_t maybe_less(size_t bytes);
+  void in_order(simulated_end& from, std::function<void()> arrive);
+  void split_lines(simulated_end& from, std::string_view bytes);
+
+  std::map<const socket_set*, std::vector<simulated_end*>> watched_;
+};
+
+} // namespace troupe::test

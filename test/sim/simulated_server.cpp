@@ -1,0 +1,208 @@
+#include "test/sim/simulated_server.hpp"
+
+#include <caf/actor_cast.hpp>
+#include <caf/after.hpp>
+#include <caf/send.hpp>
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "actors/leaf/leaf_actor.hpp"
+#include "actors/routing/exchange.hpp"
+#include "config/load.hpp"
+#include "config/version.hpp"
+#include "protocol/peer/pace_signal.hpp"
+#include "test/sim/cluster_simulation.hpp"
+
+using namespace std::chrono_literals;
+
+namespace troupe::test {
+namespace {
+
+constexpr uint16_t client_port = 4222;
+
+/// Each job is an event, and dials reach simulated servers only.
+class simulated_workers final : public links::link_workers {
+public:
+  simulated_workers(cluster_simulation& world, simulated_server& server)
+      : world_(world), server_(server) {}
+
+  bool run(work, std::function<void()> job) override {
+    world_.after(world_.up_to(3ms), [this, job = std::move(job)] {
+      job();
+      server_.reactors.wake();
+    });
+    return true;
+  }
+  result<links::open_socket> connect(const std::string& address, nanos) override {
+    return world_.dial(server_, address);
+  }
+  uint64_t random_below(uint64_t bound) override { return world_.below(bound); }
+
+private:
+  cluster_simulation& world_;
+  simulated_server& server_;
+};
+
+template <class Actor, class Handle>
+Actor& actor_behind(const Handle& handle) {
+  return static_cast<Actor&>(*caf::actor_cast<caf::abstract_actor*>(handle));
+}
+
+} // namespace
+
+// -- start and end --------------------------------------------------------------------------------
+
+simulated_server::simulated_server(cluster_simulation& world, size_t number)
+    : node(number), reactors(world, world.system, world.reactor_count), world_(world),
+      id_("N" + std::to_string(world.below(UINT64_MAX))),
+      shards_(std::make_shared<routing::shard_environment>()),
+      context_(std::make_shared<node_context>()) {
+  const node_policy_ptr policy = make_policy();
+  if (const result<void> bound = links_.bind(*policy); !bound)
+    throw std::runtime_error(bound.error().context);
+  context_->publish(policy);
+  context_->publish(
+      std::make_shared<const cluster_view>(cluster_view{policy->options->cluster.name, {}, {}}));
+  open_accounts();
+  for (reactor_index r = 0; r < world.reactor_count; ++r)
+    hubs_.push_back(spawn_pinned<client_hub>(reactors.drivers.at(r), context_));
+  for (reactor_index r = 0; r < world.reactor_count; ++r)
+    hub(r).introduce(hubs_);
+  links_.workers = std::make_unique<simulated_workers>(world, *this);
+  links_.open(reactors.drivers, context_, hubs_, *shards_);
+  for (size_t account = 0; account < simulated_accounts.size(); ++account)
+    for (reactor_index r = 0; r < world.reactor_count; ++r)
+      shard(r, account).seed(world.below(UINT64_MAX));
+  watch_for_failures();
+  reactors.wake();
+}
+
+node_policy_ptr simulated_server::make_policy() const {
+  const config::parse_outcome parsed = config::parse(world_.configs[node], "simulated.conf", {});
+  if (parsed.failure) throw std::runtime_error("no configuration: " + world_.configs[node]);
+  config::load_result loaded = config::load(parsed.root);
+  if (!loaded.ok()) throw std::runtime_error(loaded.to_string());
+  auto policy = std::make_shared<node_policy>();
+  policy->options = std::make_shared<const config::server_options>(std::move(loaded.options));
+  policy->auth = make_config_authenticator(*policy->options, {});
+  server_info& info = policy->info;
+  info.server_id = id_;
+  info.server_name = info.host = host_of_node(node);
+  info.port = client_port;
+  info.version = config::compatible_version;
+  info.go = troupe_runtime;
+  info.headers = true;
+  info.max_payload = policy->options->max_payload;
+  return policy;
+}
+
+void simulated_server::open_accounts() {
+  for (reactor_index r = 0; r < world_.reactor_count; ++r) {
+    context_->counters.push_back(std::make_shared<observe::reactor_counters>());
+    shards_->exchanges.push_back(std::make_shared<routing::exchange>(reactors.drivers.at(r)));
+  }
+  shards_->pool = &reactors.drivers;
+  shards_->counters = context_->counters;
+  shards_->has_routes = true;
+  context_->accounts = std::make_shared<routing::account_directory>(shards_);
+  context_->accounts->apply(*context_->policy()->options, {});
+}
+
+/// Each of these would stop a node.
+void simulated_server::watch_for_failures() {
+  reactors.drivers.hear_failures([this](reactor_index, const char* where, const char* what) {
+    world_.fail(host_of_node(node) + ", " + where + ": " + what);
+  });
+  auto supervised = links_.actors();
+  for (const routing::account_ptr& account : context_->accounts->all())
+    supervised.emplace_back(caf::actor_cast<caf::actor>(account->actor()), account->name());
+  for (const auto& [actor, name] : supervised)
+    actor->attach_functor([this, name = name](const caf::error& why) {
+      if (is_up()) world_.fail(host_of_node(node) + ", " + name + ": " + world_.system.render(why));
+    });
+}
+
+void simulated_server::enter_lame_duck() {
+  links_.enter_lame_duck();
+  reactors.wake();
+}
+
+void simulated_server::stop() {
+  links_.close();
+  reactors.wake();
+}
+
+void simulated_server::end() {
+  for (const hub_handle& handle : hubs_)
+    caf::anon_send_exit(handle, caf::exit_reason::user_shutdown);
+  context_->accounts->end();
+  reactors.wake();
+}
+
+simulated_server::~simulated_server() {
+  hubs_.clear();
+  reactors.drivers.stop();
+  context_->accounts->close();
+  links_ = {};
+  shards_->watchers.clear();
+}
+
+// -- while it runs --------------------------------------------------------------------------------
+
+bool simulated_server::is_up() const { return world_.servers[node].get() == this; }
+
+void simulated_server::accept(simulated_end& end) {
+  const auto socket = std::make_shared<links::open_socket>(world_.socket_of(end));
+  if (end.kind == link_port::route) caf::anon_send(links_.routes->handle(), socket);
+  else if (end.kind == link_port::gateway) caf::anon_send(links_.gateways->handle(), socket);
+  else caf::anon_send(links_.leafs->actor(), socket);
+  reactors.wake();
+}
+
+routing::shard_actor& simulated_server::shard(reactor_index r, size_t account) const {
+  return context_->accounts->get(simulated_accounts.at(account))->shard(r);
+}
+
+client_hub& simulated_server::hub(reactor_index r) const {
+  return actor_behind<client_hub>(hubs_[r]);
+}
+
+const cluster::topology_core& simulated_server::topology() const {
+  return actor_behind<cluster::cluster_actor>(links_.routes->handle()).topology();
+}
+
+bool simulated_server::advertises(const simulated_server& other) const {
+  const std::string url = host_of_node(other.node) + ':' + std::to_string(client_port);
+  return std::ranges::count(context_->cluster()->clients.others, url) != 0;
+}
+
+template <class Report, class Query>
+Report simulated_server::ask(const caf::actor& supervisor, Query query) {
+  const caf::scoped_actor self{world_.system};
+  self->send(supervisor, query);
+  reactors.wake();
+  world_.run_until(world_.time + 50ms);
+  Report report;
+  self->receive([&](const std::shared_ptr<Report>& answer) { report = *answer; },
+                caf::after(0s) >> [&] { world_.fail(host_of_node(node) + " gave no report"); });
+  return report;
+}
+
+observe::cluster_snapshot simulated_server::routes() {
+  const auto supervisor = caf::actor_cast<caf::actor>(links_.routes->handle());
+  return ask<cluster::cluster_report>(supervisor, cluster::cluster_query{}).cluster;
+}
+
+observe::gateway_snapshot simulated_server::gateways() {
+  if (!links_.gateways) return {};
+  const auto supervisor = caf::actor_cast<caf::actor>(links_.gateways->handle());
+  return ask<gateway::gateway_report>(supervisor, gateway::gateway_query{}).gateways;
+}
+
+observe::leaf_snapshot simulated_server::leafs() {
+  return ask<leaf::leaf_report>(links_.leafs->actor(), leaf::leaf_query{}).leafs;
+}
+
+} // namespace troupe::test
