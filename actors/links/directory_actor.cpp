@@ -53,8 +53,8 @@ link_proxy* directory_actor::proxy_of(link_number link) const {
   return it == proxies_.end() ? nullptr : it->second.get();
 }
 
-void directory_actor::pace(client_id producer, bool waits) {
-  if (directory_) directory_->pace(producer, waits);
+void directory_actor::pace(client_id producer, const pace_notice& notice) {
+  if (directory_) directory_->pace(producer, notice);
 }
 
 // -- the end of a turn ----------------------------------------------------------------------------

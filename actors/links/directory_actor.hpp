@@ -27,7 +27,7 @@ public:
   /// nullptr: the link is not attached. Valid until the turn ends.
   link_proxy* proxy_of(link_number link) const;
   /// A consumer makes a producer behind a link wait, or go on.
-  void pace(client_id producer, bool waits);
+  void pace(client_id producer, const pace_notice& notice);
 
 protected:
   behavior_type make_behavior() override;

@@ -33,7 +33,7 @@ struct output_facts {
   uint32_t refused_subscriptions = 0;
   bool is_congested = false; // the link is not to read until an output says otherwise
   bool has_loop = false;     // the link has brought this server's loop detection subject
-  bool has_overflow = false; // a line was left out that must not be lost
+  bool has_overflow = false; // the link is too slow for its backlog
   bool is_last = false;      // the link has left this directory
   std::string failure;       // an exception at the link's input
 };
@@ -57,6 +57,7 @@ protected:
 /// The limits of a link that its proxies apply.
 struct proxy_limits {
   size_t max_backlog = 0;
+  nanos write_deadline{};
   uint32_t max_control_line = 0;
   int64_t max_subscriptions = -1; // of a leaf connection; negative: no limit
   bool operator==(const proxy_limits&) const = default;

@@ -40,6 +40,7 @@ private:
     return true;
   }
   void expired(routing::subscription&) override {}
+  bool keeps_up(const routing::message&) const override { return false; } // its links say so
   client_id id() const override { return client_id{}; }
 
   bool copy(const routing::message& m) {
@@ -65,6 +66,7 @@ private:
     here.reply = m.reply;
     here.stream_subject = m.stream_subject;
     here.producer = m.producer;
+    here.hurry = m.hurry;
     all_.waiting_.push_back(std::move(here));
     position_ = all_.waiting_.size() - 1;
     match_ = shard_.core().matches();

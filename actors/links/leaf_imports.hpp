@@ -19,6 +19,7 @@ struct imported_message {
   std::string subject, reply, stream_subject, payload; // the subject of the importing account
   int32_t header_bytes = -1;
   routing::producer_ref producer;
+  haste hurry = haste::none;
   std::shared_ptr<routing::message_trace> trace; // joined
   bool plain = false;
   std::vector<std::string> queues;

@@ -38,7 +38,7 @@ bool line_writer::write(const delivery_target& to, const routing::message& m,
   if (role.headers) line.header_bytes = m.headers().size();
   else payload.remove_prefix(m.headers().size());
   line.total_bytes = payload.size();
-  return link.send_message(line, payload, m.owner, m.producer);
+  return link.send_message(line, payload, m.owner, m);
 }
 
 } // namespace troupe::links

@@ -139,7 +139,8 @@ void link_connection::fail_handshake(const std::string& why) {
 }
 
 proxy_limits link_connection::limits() const {
-  return {settings_.max_backlog, settings_.max_control_line, max_subscriptions_};
+  return {settings_.max_backlog, settings_.write_deadline, settings_.max_control_line,
+          max_subscriptions_};
 }
 
 void link_connection::configure(const socket_settings& settings) {
@@ -248,8 +249,7 @@ void link_connection::send_pongs() {
 
 void link_connection::send(std::string_view bytes) {
   if (is_over_ || closing_) return;
-  if (io_.out().pending() / 2 > settings_.max_backlog)
-    return close(closed_reason::slow_consumer_pending_bytes);
+  if (io_.out().pending() / 2 > settings_.max_backlog) return close_as_slow();
   if (answers_ != nullptr) answers_->append(bytes);
   else if (is_traced()) trace(trace_out, bytes);
   io_.out().append(home_.buffers(), bytes);
@@ -263,7 +263,7 @@ void link_connection::take_output(const output_facts& facts, outbox& bytes) {
     feed_.on_output(facts);
     queue(facts, bytes);
     if (!facts.failure.empty()) return fail(facts.failure.c_str());
-    if (facts.has_overflow) return close(closed_reason::slow_consumer_pending_bytes);
+    if (facts.has_overflow) return close_as_slow();
     protocol_->on_output(facts);
     is_attaching_ = is_attaching_ && (feed_.awaits_fence() || gauges_->is_revoked);
     send_pongs();
@@ -271,8 +271,7 @@ void link_connection::take_output(const output_facts& facts, outbox& bytes) {
 }
 
 void link_connection::queue(const output_facts& facts, outbox& bytes) {
-  if (facts.dropped_msgs != 0 && std::exchange(dropped_, dropped_ + facts.dropped_msgs) == 0)
-    protocol_->log_error("the server there lags behind, messages to it are dropped");
+  dropped_ += facts.dropped_msgs;
   if (bytes.empty()) return;
   if (is_traced()) trace(trace_out, text_of(bytes));
   traffic_.out_msgs += facts.msgs;
@@ -396,11 +395,15 @@ void link_connection::on_timer(nanos now) {
   armed_for_ = nanos::max();
   if (drain_) return;
   if (is_opening_) return now >= limit_ ? fail_handshake("timeout") : protocol_->on_deadline(now);
+  const bool holds_publishers = gauges_->backlog > link_pacing::waiting_backlog;
+  if (holds_publishers) flush(); // epoll tells of room only when much is free
+  if (is_over_) return;
   const bool is_stuck = io_.is_blocked() || io_.socket().wants() != 0;
   if (is_stuck && now >= std::max(written_, told_slow_) + settings_.write_deadline) {
     told_slow_ = now;
     protocol_->counter_in(env_->counters(home_.index()).slow_consumers).add(1);
-    if (settings_.close_when_stuck) return finish(closed_reason::slow_consumer_write_deadline);
+    if (settings_.close_when_stuck || holds_publishers)
+      return finish(closed_reason::slow_consumer_write_deadline);
   }
   if (now >= protocol_->deadline()) look_for_life();
   protocol_->on_deadline(now);
@@ -426,6 +429,13 @@ void link_connection::close(closed_reason reason) {
   if (is_over_ || closing_) return;
   closing_ = reason; // the queued bytes leave first
   home_.flush_later(*this);
+}
+
+void link_connection::close_as_slow() {
+  protocol_->counter_in(env_->counters(home_.index()).slow_consumers).add(1);
+  protocol_->log_error("the server there takes messages too slowly: the link is closed with "
+                       + std::to_string(gauges_->backlog) + " bytes unsent");
+  close(closed_reason::slow_consumer_pending_bytes);
 }
 
 void link_connection::fail(const char* what) {

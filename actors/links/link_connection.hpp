@@ -66,7 +66,8 @@ public:
   void take_message(const peer_op& message, bool is_in_block = true) {
     buffer* const block = is_in_block ? io_.reading_from() : nullptr;
     if (message.subject == pace_subject) [[unlikely]]
-      return feed_.take_everywhere(message, block);
+      return is_signal_of_account(message) ? feed_.take(*env_, message, block)
+                                           : feed_.take_everywhere(message, block);
     ++traffic_.in_msgs;
     traffic_.in_bytes += message.payload.size();
     feed_.take(*env_, message, block);
@@ -153,6 +154,7 @@ private:
   void send_pongs();
   void flush();
   void tell_traffic();
+  void close_as_slow();
   proxy_limits limits() const;
   void settle();
   void on_timer(nanos now);

@@ -62,10 +62,10 @@ void link_directory::add(server_link& link, link_role role) {
   link.role_ = std::move(role);
   const link_role& added = link.role_;
   do
-    last_number_ = (last_number_ + 1) & INT32_MAX;
+    last_number_ = (last_number_ + 1) & link_number_mask;
   while (links_.contains(last_number_));
-  link.producer_bits_ = routing::remote_producer | uint64_t{last_number_} << 32
-                        | static_cast<uint64_t>(added.kind) << 16;
+  link.producer_bits_ = routing::remote_producer | uint64_t{last_number_} << link_number_shift
+                        | static_cast<uint64_t>(added.kind) << link_kind_shift;
   const auto known = std::ranges::find_if(spanning_, [&](const auto& server) {
     return added.kind == link_kind::route && server->role().kind == link_kind::route
            && server->role().server_id == added.server_id;
@@ -203,9 +203,9 @@ void link_directory::on_message(server_link& link, const peer_op& message) {
              go_quote(message.subject));
 }
 
-void link_directory::pace(client_id producer, bool waits) {
+void link_directory::pace(client_id producer, const pace_notice& notice) {
   if (const auto it = links_.find(link_number_of(producer)); it != links_.end())
-    it->second->link->pace(link_flow_of(producer), waits);
+    it->second->link->notify_publisher(link_publisher_of(producer), notice);
 }
 
 // -- permissions ----------------------------------------------------------------------------------

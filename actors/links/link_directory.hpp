@@ -22,8 +22,10 @@ struct remote_server;
 struct link_context {
   reactor* home = nullptr;
   std::shared_ptr<routing::account_directory> accounts;
-  /// Makes a producer on any reactor wait for a link, or go on.
-  std::function<void(const routing::producer_ref&, bool waits)> pace;
+  /// Carries a notice to a producer on any reactor.
+  std::function<void(const routing::producer_ref&, const pace_notice&)> pace;
+  /// The server's `slow_consumer_policy`. May be empty.
+  std::function<config::slow_consumer_policy()> slow_policy;
   /// Called when `link_directory::is_settled` becomes true. May be empty.
   std::function<void()> on_settled;
   std::string server_id;
@@ -63,7 +65,7 @@ public:
   /// Between Troupe servers a gateway carries LMSG too, with the leaf cluster of its origin.
   void on_message(server_link& link, const peer_op& message);
   /// A consumer makes a producer behind a link wait, or go on.
-  void pace(client_id producer, bool waits);
+  void pace(client_id producer, const pace_notice& notice);
 
   /// Runs `change`, which alters what the link `may_announce`, and sends the difference. Of the
   /// interest that came by the link only that stays which `keeps` accepts.

@@ -41,7 +41,7 @@ public:
     if (proxy_ != nullptr) proxy_->take(op, block);
     else chosen_->input->append(op, block);
   }
-  /// For all directories: a pace signal names no account.
+  /// For all directories: a pace signal that concerns the whole link.
   void take_everywhere(const peer_op& op, buffer* block);
   /// Sends what `take` has gathered. Before the reader's turn goes on.
   void end_input();

@@ -1,83 +1,89 @@
 #include "actors/links/link_pacing.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "actors/session/publisher_pacing.hpp"
 
 namespace troupe::links {
-namespace {
 
-constexpr nanos longest_hold = std::chrono::seconds(1);
-
-} // namespace
-
-void link_pacing::hold(producers& list, const routing::producer_ref& who) {
-  if (std::ranges::find(list, who) != list.end()) return;
-  list.push_back(who);
-  port_.hold(who);
+reader_terms link_pacing::terms(bool is_full) const {
+  return {port_, 0, is_full ? config::slow_consumer_policy::pace : policy_, link_};
 }
 
-void link_pacing::release(producers& list, size_t count) {
-  for (size_t i = 0; i < count; ++i)
-    port_.release(list[i]);
-  list.erase(list.begin(), list.begin() + static_cast<ptrdiff_t>(count));
+bool link_pacing::is_full(const socket_state& socket) const {
+  return socket.pending > socket.max_backlog && socket_.gate().is_crowded();
 }
 
-void link_pacing::on_sent(const routing::producer_ref& from, std::string_view subject,
-                          int64_t pending, nanos now) {
-  if (!slow_.empty()) {
-    if (const auto it = slow_.find(flow_of(subject)); it != slow_.end()) {
-      if (it->second.held.empty()) it->second.until = now + longest_hold;
-      hold(it->second.held, from);
-    }
+void link_pacing::on_sent(const routing::message& m, int64_t bytes, const socket_state& socket,
+                          nanos now) {
+  if (!flows_.empty()) flows_.on_sent(m.producer, m.subject, now);
+  if (socket_.gate().holds(socket.pending)) {
+    socket_.count(terms(false), m, bytes, socket.pending);
+    socket_.hold(terms(is_full(socket)), m, bytes, now);
   }
-  if (!gate_.holds(pending) || now - moved_at_ > longest_hold) return;
-  if (held_.empty())
-    release_at_ = now + (gate_.lagging() ? flow_gate::look_every : flow_gate::soft_hold);
-  hold(held_, from);
+  // A server that has never sent a notice reports nothing, or has no slow reader.
+  if (is_watched(m.hurry) && !peer_knows_names_ && !socket_.gate().lagging()
+      && std::exchange(reported_, m.producer) != m.producer)
+    port_.pace(m.producer, {.what = pace_order::kept_up, .link = link_});
 }
 
-void link_pacing::on_signal(const pace_signal& signal, nanos now) {
-  if (signal == pace_renewal) {
-    for (auto& [number, flow] : slow_)
-      flow.until = now + longest_hold;
+void link_pacing::on_signal(const pace_signal& signal, std::string_view account, nanos now) {
+  using enum pace_signal::kind;
+  own_.on_heard(now);
+  switch (signal.what) {
+  case publisher:
+    return peers_.on_publisher(account, signal.number, signal.hurry);
+  case notice:
+    peer_knows_names_ = true;
+    return own_.on_notice(signal.number, signal.notice, socket_.gate().lagging(), now);
+  case ask_for_names:
+    peer_knows_names_ = true;
+    return own_.on_asked(now);
+  case renewal:
+    return flows_.renew(now);
+  case hold_flow:
+    if (!peer_knows_names_) flows_.hold(signal.number, now);
     return;
+  case release_flow:
+    return flows_.release(signal.number);
   }
-  if (signal.waits) {
-    slow_flow& flow = slow_[signal.flow];
-    ++flow.consumers;
-    flow.until = now + longest_hold;
-    return;
-  }
-  const auto it = slow_.find(signal.flow);
-  if (it == slow_.end()) return;
-  // Each time a consumer has room again all may send a little.
-  release(it->second.held, it->second.held.size());
-  if (--it->second.consumers == 0) slow_.erase(it);
 }
 
-void link_pacing::on_progress(int64_t pending, int64_t taken, nanos now) {
-  if (!held_.empty() && release_at_ <= now) {
-    gate_.on_hold_expired();
-    gate_.look(taken, false, now);
-    release_at_ = now + flow_gate::look_every;
+bool link_pacing::on_progress(const socket_state& socket, nanos now) {
+  reported_ = {};
+  own_.on_deadline(now);
+  peers_.on_deadline(now);
+  flows_.on_deadline(now);
+  if (!socket_.is_active()) return true;
+  if (socket_.deadline() <= now) {
+    policy_ = port_.policy();
+    socket_.look(socket.taken, false, now);
   }
-  if (now - moved_at_ > longest_hold) release(held_, held_.size());
-  if (!held_.empty() || gate_.lagging()) release(held_, gate_.release(held_.size(), pending));
-  for (auto& [subject, flow] : slow_)
-    if (!flow.held.empty() && flow.until <= now) release(flow.held, flow.held.size());
+  socket_.settle(terms(is_full(socket)), socket.pending);
+  return is_fast_enough(socket, now);
+}
+
+bool link_pacing::is_fast_enough(const socket_state& socket, nanos now) {
+  if (!socket_.gate().is_crowded()) full_.reset();
+  if (!is_full(socket)) return true;
+  if (!full_) full_ = {now, socket.taken};
+  const nanos lasted = now - full_->began;
+  if (socket.write_deadline < nanos{} || lasted < socket.write_deadline) return true;
+  const int64_t due = lasted / publisher_pacing::stall_per_read * publisher_pacing::read_bytes;
+  const int64_t taken = socket.taken - full_->taken;
+  full_.reset();
+  return taken >= due;
 }
 
 nanos link_pacing::deadline() const {
-  nanos next = held_.empty() ? nanos::max() : release_at_;
-  for (const auto& [subject, flow] : slow_)
-    if (!flow.held.empty()) next = std::min(next, flow.until);
-  return next;
+  return std::min({socket_.deadline(), own_.deadline(), peers_.deadline(), flows_.deadline()});
 }
 
 void link_pacing::release_all() {
-  release(held_, held_.size());
-  for (auto& [subject, flow] : slow_)
-    release(flow.held, flow.held.size());
-  slow_.clear();
+  socket_.release_all(terms(false));
+  own_.release_all();
+  flows_.release_all();
 }
 
 } // namespace troupe::links

@@ -1,66 +1,78 @@
-// Who has to wait because of a route: for its socket, or for consumers at the other server.
+// The publishers that wait because of a link: for its socket, or for readers at the other server.
 //
-// The socket is a consumer like a client's: its backlog holds producers by the same `flow_gate`,
-// but never closes the route. Consumers behind the route name the flow that is too fast for them;
-// only those who publish to it wait, and everything else on the route goes on.
+// The socket is a reader like a client, with a max_pending of 64 MiB, but hurried publishers cannot
+// outrun it: they wait as nats-server stalls them, and at the link's `max_backlog` they stop. So no
+// message is dropped. A link that stops them for `write_deadline`, and meanwhile takes less than a
+// stalled publisher sends, has to be closed.
 //
-// Pure: bytes, signals and the time come in, calls on the port go out.
+// Pure: messages, signals, the backlog and the time come in, calls on the port go out.
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <vector>
+#include <optional>
+#include <string_view>
 
-#include "actors/routing/message.hpp"
-#include "actors/session/flow_gate.hpp"
-#include "protocol/peer/pace_signal.hpp"
+#include "actors/links/flow_holds.hpp"
+#include "actors/links/named_publishers.hpp"
+#include "actors/links/peer_publishers.hpp"
 
 namespace troupe::links {
 
-class pacing_port {
-public:
-  virtual void hold(const routing::producer_ref& who) = 0;
-  virtual void release(const routing::producer_ref& who) = 0;
-
-protected:
-  ~pacing_port() = default;
-};
-
 class link_pacing {
 public:
-  link_pacing(pacing_port& port, int64_t max_pending) : port_(port), gate_(max_pending) {}
+  static constexpr int64_t max_pending = int64_t{64} * 1024 * 1024;
+  /// Publishers wait from this backlog on.
+  static constexpr int64_t waiting_backlog = max_pending / 4 * 3;
 
-  /// The hot path's question: nobody can have to wait.
-  bool is_idle(int64_t pending) const { return slow_.empty() && pending <= gate_.quick_limit(); }
-  /// `from` has just made the backlog `pending` by a message to this subject.
-  void on_sent(const routing::producer_ref& from, std::string_view subject, int64_t pending,
-               nanos now);
-  void on_signal(const pace_signal& signal, nanos now);
-  /// After writes, and when the deadline has come. `taken`: all bytes that the peer has taken so
-  /// far.
-  void on_progress(int64_t pending, int64_t taken, nanos now);
+  struct socket_state {
+    int64_t pending = 0;
+    int64_t taken = 0; // all bytes so far
+    int64_t max_backlog = max_pending;
+    nanos write_deadline{};
+  };
+
+  /// `link`: not 0, and no other link's.
+  link_pacing(pacing_port& port, uint32_t link)
+      : port_(port), link_(link), socket_(max_pending), own_(port, link), peers_(port),
+        flows_(port) {}
+
+  named_publishers& own() { return own_; }
+  peer_publishers& peers() { return peers_; }
+  const peer_publishers& peers() const { return peers_; }
+
+  /// The hot path's question: `on_sent` has nothing to do.
+  bool is_idle(haste hurry, int64_t pending) const {
+    return hurry == haste::none && flows_.empty() && pending <= socket_.gate().quick_limit();
+  }
+  /// `m` has added `bytes` to the backlog. Call `on_progress` by the end of the turn.
+  void on_sent(const routing::message& m, int64_t bytes, const socket_state& socket, nanos now);
+  void on_signal(const pace_signal& signal, std::string_view account, nanos now);
+  /// At the end of a turn, after writes, and at the deadline. False: the link is too slow.
+  bool on_progress(const socket_state& socket, nanos now);
   nanos deadline() const;
-  /// The socket took something.
-  void on_written(nanos now) { moved_at_ = now; }
+  bool waits_for_socket() const { return !socket_.held().empty(); }
   void release_all();
 
 private:
-  using producers = std::vector<routing::producer_ref>;
-  struct slow_flow {
-    uint32_t consumers = 0;
-    producers held;
-    nanos until{}; // unless the peer renews its holds: it may stand still
+  struct full_window {
+    nanos began{};
+    int64_t taken = 0;
   };
 
-  void hold(producers& list, const routing::producer_ref& who);
-  void release(producers& list, size_t count);
+  reader_terms terms(bool is_full) const;
+  bool is_full(const socket_state& socket) const;
+  bool is_fast_enough(const socket_state& socket, nanos now);
 
   pacing_port& port_;
-  flow_gate gate_;
-  producers held_; // by the socket
-  nanos release_at_{};
-  nanos moved_at_{}; // nobody waits for a peer that takes nothing: it may be dead
-  std::map<uint32_t, slow_flow> slow_;
+  const uint32_t link_;
+  reader_pacing socket_;
+  named_publishers own_;
+  peer_publishers peers_;
+  flow_holds flows_;
+  std::optional<full_window> full_;
+  config::slow_consumer_policy policy_{}; // as of the last look
+  routing::producer_ref reported_;        // in this turn
+  bool peer_knows_names_ = false;
 };
 
 } // namespace troupe::links

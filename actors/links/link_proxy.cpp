@@ -11,21 +11,20 @@
 namespace troupe::links {
 namespace {
 
-/// Its first mebibyte holds producers for a moment, three quarters of it until there is room.
-constexpr int64_t max_pacing_backlog = int64_t{64} * 1024 * 1024;
+static_assert(peer_publishers::number_bits == link_kind_shift);
+
 /// A smaller payload is written with its line, in one piece; a larger one travels by reference.
 constexpr size_t small_payload = 4096;
 /// Consumed input is worth an output of its own from this size on.
 constexpr int64_t least_reported_input = link_high_bytes / 4;
-constexpr nanos hold_renewal_interval = std::chrono::milliseconds(300);
 
 } // namespace
 
 link_proxy::link_proxy(proxy_owner& owner, link_directory& directory, link_attached& link)
     : owner_(owner), directory_(directory), home_(*directory.context().home),
       gauges_(std::move(link.gauges)), actor_(std::move(link.actor)), port_(link.port),
-      limits_(link.limits), pacing_(*this, max_pacing_backlog),
-      timer_([](void* self, nanos now) { static_cast<link_proxy*>(self)->on_timer(now); }, this) {
+      limits_(link.limits), pacing_(*this, static_cast<uint32_t>(gauges_->number) | 1U << 31),
+      timer_([](void* self, nanos) { static_cast<link_proxy*>(self)->on_progress(); }, this) {
   use(std::move(link.filter));
 }
 
@@ -45,6 +44,7 @@ void link_proxy::contained(Step&& step) {
 }
 
 void link_proxy::attach(link_role role) {
+  if (!role.is_troupe) haste_ = haste::unpaced;
   contained([&] { directory_.add(*this, std::move(role)); });
 }
 
@@ -142,30 +142,35 @@ void link_proxy::send_interest(const peer_interest& interest, std::string_view l
 }
 
 bool link_proxy::send_message(const peer_message& line, std::string_view payload, buffer* owner,
-                              const routing::producer_ref& from) {
+                              const routing::message& source) {
   if (tracks_replies_ && !line.reply.empty()) facts_.replies.emplace_back(line.reply);
-  if (line.header_bytes == 0) return write_message(line, payload, owner, from);
+  if (line.header_bytes == 0) return write_message(line, payload, owner, source);
   std::optional<std::string> rewritten =
       filter_->headers_for_peer(payload.substr(0, line.header_bytes));
-  if (!rewritten) return write_message(line, payload, owner, from);
+  if (!rewritten) return write_message(line, payload, owner, source);
   peer_message other = line;
   other.header_bytes = rewritten->size();
   other.total_bytes = rewritten->append(payload.substr(line.header_bytes)).size();
-  return write_message(other, *rewritten, nullptr, from);
+  return write_message(other, *rewritten, nullptr, source);
 }
 
 bool link_proxy::write_message(const peer_message& line, std::string_view payload, buffer* owner,
-                               const routing::producer_ref& from) {
+                               const routing::message& source) {
   if (const line_flaw flaw = flaw_of(line, peer_line_factor * limits_.max_control_line)) {
     observe::record_refused_line(line.account.empty() ? role().account : line.account, flaw);
     return false;
   }
   touch();
-  const int64_t pending = backlog() + static_cast<int64_t>(payload.size());
-  if (static_cast<size_t>(pending) > limits_.max_backlog) {
+  const int64_t before = backlog();
+  if (static_cast<size_t>(before) / 2 > limits_.max_backlog) {
+    facts_.has_overflow = true;
     ++facts_.dropped_msgs;
     return false;
   }
+  const auto bytes = static_cast<int64_t>(line.subject.size() + payload.size());
+  if (role().is_troupe)
+    pacing_.own().before_message(line.account, source.producer, source.hurry, bytes, home_.now());
+  const size_t queued = out_.pending();
   const bool is_small = payload.size() < small_payload;
   char* const at = out_.reserve(
       home_.buffers(), peer_message_bound(line) + (is_small ? payload.size() + crlf.size() : 0));
@@ -179,15 +184,17 @@ bool link_proxy::write_message(const peer_message& line, std::string_view payloa
   }
   ++facts_.msgs;
   facts_.payload_bytes += payload.size();
-  if (pacing_.is_idle(pending)) return true;
-  pacing_.on_written(gauges_->moved_at.load(std::memory_order_relaxed));
-  pacing_.on_sent(from, line.subject, pending, home_.now()); // `hand_over` arms the timer
+  if (!pacing_.is_idle(source.hurry, before))
+    pacing_.on_sent(source, static_cast<int64_t>(out_.pending() - queued), socket_state(),
+                    home_.now());
   return true;
 }
 
 void link_proxy::hand_over(bool is_settled) {
+  is_touched_ = true; // the signals of pacing leave with this output
+  pacing_.own().end_run();
+  on_progress();
   is_touched_ = false;
-  arm();
   facts_.from = home_.index();
   facts_.is_congested = full_targets_ != 0;
   if (is_settled) facts_.fences = std::exchange(open_fences_, 0);
@@ -203,7 +210,6 @@ void link_proxy::detach() {
   is_touched_ = true; // its owner is about to forget it
   directory_.remove(*this);
   pacing_.release_all();
-  holds_ = 0;
   facts_.is_last = true;
   hand_over(true);
 }
@@ -213,49 +219,47 @@ void link_proxy::detach() {
 void link_proxy::take_pace_signal(const peer_op& message) {
   const std::optional<pace_signal> signal = read_pace_signal(message);
   if (!signal || !role().is_troupe) return;
-  pacing_.on_signal(*signal, home_.now());
-  arm();
+  pacing_.on_signal(*signal, message.account, home_.now());
+  publisher_ = pacing_.peers().current_number();
+  haste_ = pacing_.peers().current_haste();
+  if (signal->what != pace_signal::kind::publisher) arm();
 }
 
-void link_proxy::pace(uint32_t flow, bool waits) {
+void link_proxy::notify_publisher(uint64_t number, const pace_notice& notice) {
   if (!role().is_troupe) return; // nats-server has no pace signal
-  send_pace_signal({flow, waits});
-  if (!waits) {
-    if (holds_ > 0) --holds_;
-  } else if (holds_++ == 0) {
-    renew_holds_at_ = home_.now() + hold_renewal_interval;
-  }
+  pacing_.peers().on_notice(number, notice, home_.now());
 }
 
-void link_proxy::send_pace_signal(const pace_signal& signal) {
-  std::string line = pace_line(signal);
-  if (!role().account.empty())
-    line.replace(0, sizeof "RMSG $SYS", is_leaf_connection(role().kind) ? "LMSG " : "RMSG ");
-  send(line);
+void link_proxy::send_signal(const pace_signal& signal, std::string_view account) {
+  if (!role().account.empty()) account = {};
+  else if (account.empty()) account = "$SYS";
+  send(pace_line(signal, account, is_leaf_connection(role().kind)));
+}
+
+config::slow_consumer_policy link_proxy::policy() const {
+  const link_context& context = directory_.context();
+  if (is_leaf_connection(role().kind))
+    if (const routing::account_ptr account = context.accounts->find(role().account))
+      if (const auto own = account->rules()->slow_consumer_policy) return *own;
+  return context.slow_policy ? context.slow_policy() : config::slow_consumer_policy::adaptive;
+}
+
+link_pacing::socket_state link_proxy::socket_state() const {
+  return {backlog(), gauges_->taken.load(std::memory_order_relaxed),
+          static_cast<int64_t>(limits_.max_backlog), limits_.write_deadline};
 }
 
 void link_proxy::on_progress() {
-  if (pacing_.deadline() != nanos::max()) {
-    pacing_.on_written(gauges_->moved_at.load(std::memory_order_relaxed));
-    pacing_.on_progress(backlog(), gauges_->taken.load(std::memory_order_relaxed), home_.now());
+  if (!pacing_.on_progress(socket_state(), home_.now())) {
+    facts_.has_overflow = true;
+    touch();
   }
   arm();
 }
 
 void link_proxy::arm() {
-  nanos next = pacing_.deadline();
-  if (next != nanos::max()) gauges_->waiting.fetch_or(uint64_t{1} << home_.index());
-  if (holds_ > 0) next = std::min(next, renew_holds_at_);
-  if (next == nanos::max()) timer_.cancel();
-  else home_.timers().arm(timer_, next);
-}
-
-void link_proxy::on_timer(nanos now) {
-  if (holds_ > 0 && now >= renew_holds_at_) {
-    renew_holds_at_ = now + hold_renewal_interval;
-    send_pace_signal(pace_renewal);
-  }
-  on_progress();
+  if (pacing_.waits_for_socket()) gauges_->waiting.fetch_or(uint64_t{1} << home_.index());
+  home_.timers().arm(timer_, pacing_.deadline());
 }
 
 } // namespace troupe::links

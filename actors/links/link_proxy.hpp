@@ -66,8 +66,8 @@ public:
   void send(std::string_view bytes) override;
   void send_interest(const peer_interest& interest, std::string_view line) override;
   bool send_message(const peer_message& line, std::string_view payload, buffer* owner,
-                    const routing::producer_ref& from) override;
-  void pace(uint32_t flow, bool waits) override;
+                    const routing::message& source) override;
+  void notify_publisher(uint64_t number, const pace_notice& notice) override;
   void pause_for_link(reactor_index target) override;
   nanos round_trip() const override;
   bool may_announce(std::string_view filter, std::string_view) const override {
@@ -81,8 +81,12 @@ public:
 
 private:
   void link_opened(reactor_index target) override;
-  void hold(const routing::producer_ref& who) override { directory_.context().pace(who, true); }
-  void release(const routing::producer_ref& who) override { directory_.context().pace(who, false); }
+  // pacing_port
+  void pace(const routing::producer_ref& who, const pace_notice& notice) override {
+    directory_.context().pace(who, notice);
+  }
+  void send_signal(const pace_signal& signal, std::string_view account) override;
+  config::slow_consumer_policy policy() const override;
 
   template <class Step>
   void contained(Step&& step);
@@ -90,14 +94,13 @@ private:
   void take_interest(peer_op change);
   void limit_subscriptions(const peer_op& change);
   void take_pace_signal(const peer_op& message);
-  void send_pace_signal(const pace_signal& signal);
+  link_pacing::socket_state socket_state() const;
   bool write_message(const peer_message& line, std::string_view payload, buffer* owner,
-                     const routing::producer_ref& from);
+                     const routing::message& source);
   int64_t backlog() const {
     return gauges_->backlog.load(std::memory_order_relaxed) + static_cast<int64_t>(out_.pending());
   }
   void arm();
-  void on_timer(nanos now);
 
   proxy_owner& owner_;
   link_directory& directory_;
@@ -112,8 +115,6 @@ private:
   link_pacing pacing_;
   timer timer_;
   uint64_t full_targets_ = 0; // reactors whose shards have to catch up first
-  size_t holds_ = 0;          // that consumers here have on producers at the other server
-  nanos renew_holds_at_{};
   uint32_t open_fences_ = 0;
   bool is_touched_ = false, tracks_replies_ = false;
 };

@@ -245,6 +245,7 @@ void link_shard::send_imported() {
     p.m.payload = one.payload;
     p.m.header_bytes = one.header_bytes;
     p.m.producer = one.producer;
+    p.m.hurry = one.hurry;
     p.m.trace = one.trace.get();
     route(p);
     if (one.trace) local_.end_trace(*one.trace);
@@ -275,6 +276,7 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
   p.m.header_bytes = op.header_bytes > 0 ? op.header_bytes : -1;
   p.m.owner = by.reading_from();
   p.m.producer = {home().index(), by.producer_of(op.subject)};
+  p.m.hurry = by.current_haste();
   if (!op.queues.text().empty()) read_queues(by, op, p.how);
   if (!op.reply.empty()) {
     const auto way_back = read_routed_reply(op.reply);

@@ -33,7 +33,7 @@ bool send_traced(server_link& link, peer_message line, const routing::message& m
       link.role().headers ? set_header(m.headers(), routing::trace_hop_header, hop) : "";
   line.header_bytes = payload.size();
   line.total_bytes = payload.append(m.payload.substr(m.headers().size())).size();
-  const bool is_sent = link.send_message(line, payload, nullptr, m.producer);
+  const bool is_sent = link.send_message(line, payload, nullptr, m);
   const std::string_view failure = !is_sent  ? routing::trace_text::closed
                                    : is_told ? std::string_view()
                                              : routing::trace_text::unsupported;

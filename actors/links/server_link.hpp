@@ -49,11 +49,19 @@ struct link_role {
   bool limits_groups = false; // a hub whose permissions for this server name queue groups
 };
 
-/// The producer of a message that came by a link: bits 32 to 62 are the link's number in the
-/// directory, 16 to 31 its kind, 0 to 15 the flow of the subject.
-constexpr uint32_t link_number_of(client_id id) { return value(id) >> 32 & INT32_MAX; }
-constexpr link_kind link_kind_of(client_id id) { return link_kind(value(id) >> 16 & UINT8_MAX); }
-constexpr uint32_t link_flow_of(client_id id) { return value(id) & UINT16_MAX; }
+/// The producer of a message that came by a link: bits 39 to 62 are the link's number in the
+/// directory, 36 to 38 its kind, the rest the publisher's number there (`peer_publishers.hpp`).
+inline constexpr int link_kind_shift = 36, link_number_shift = 39;
+inline constexpr uint32_t link_number_mask = (1U << 24) - 1;
+constexpr uint32_t link_number_of(client_id id) {
+  return value(id) >> link_number_shift & link_number_mask;
+}
+constexpr link_kind link_kind_of(client_id id) {
+  return link_kind(value(id) >> link_kind_shift & 7);
+}
+constexpr uint64_t link_publisher_of(client_id id) {
+  return value(id) & ((uint64_t{1} << link_kind_shift) - 1);
+}
 
 struct directory_entry;
 
@@ -64,12 +72,12 @@ public:
   virtual void send_interest(const peer_interest& /*interest*/, std::string_view line) {
     send(line);
   }
-  /// False: the message is dropped, because its line has a flaw or too much waits for the other
-  /// server. `owner` holds the payload; nullptr: it has to be copied. `from` may be paced.
+  /// False: the message is dropped, because its line has a flaw or the link is closing. `owner`
+  /// holds the payload; nullptr: it is copied. The publisher of `source` may be paced.
   virtual bool send_message(const peer_message& line, std::string_view payload, buffer* owner,
-                            const routing::producer_ref& from) = 0;
-  /// A consumer here wants less of a flow that comes by this link, or takes it again.
-  virtual void pace(uint32_t flow, bool waits) = 0;
+                            const routing::message& source) = 0;
+  /// From a reader here, for a publisher behind this link.
+  virtual void notify_publisher(uint64_t number, const pace_notice& notice) = 0;
   /// Queue groups prefer the gateway with the shortest.
   virtual nanos round_trip() const { return {}; }
 
@@ -96,13 +104,16 @@ public:
   /// Holds the payload of the message that is being read; nullptr: it has to be copied.
   buffer* reading_from() const { return reading_from_; }
   client_id producer_of(std::string_view subject) const {
-    return client_id{producer_bits_ | flow_of(subject)};
+    return client_id{producer_bits_ | (publisher_ != 0 ? publisher_ : flow_of(subject))};
   }
+  haste current_haste() const { return haste_; }
 
 protected:
   ~server_link() = default;
 
   buffer* reading_from_ = nullptr;
+  uint64_t publisher_ = 0; // of the message that is being read, if the other server has named it
+  haste haste_ = haste::none;
   bool is_restricted_ = false;
 
 private:

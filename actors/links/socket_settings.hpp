@@ -25,7 +25,7 @@ struct socket_settings {
   std::chrono::nanoseconds tls_timeout = std::chrono::seconds(2);     // for each stage to come up
   std::chrono::nanoseconds write_deadline = std::chrono::seconds(10); // for a write's first byte
   bool close_when_stuck = false; // after that deadline; otherwise the heartbeat decides
-  /// Beyond it messages are dropped. Interest and PONGs are not: twice as much closes the link.
+  /// Beyond it all publishers wait. Twice as much, from those that cannot, closes the link.
   size_t max_backlog = size_t{256} * 1024 * 1024;
   /// Bounds outgoing lines too: a peer with the same setting closes the link at a longer one.
   uint32_t max_control_line = default_max_control_line_bytes;

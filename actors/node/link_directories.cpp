@@ -22,10 +22,10 @@ void link_directories::open(node_context& node, const std::vector<hub_handle>& h
     links::link_context context;
     context.home = &hub->home();
     context.accounts = node.accounts;
-    context.pace = [hub, keeps_hub = handle](const routing::producer_ref& who, bool waits) {
-      if (waits) hub->hold_producer_of(who);
-      else hub->release_producer_of(who);
+    context.pace = [hub, keeps_hub = handle](const auto& who, const auto& notice) {
+      hub->pace(who, notice);
     };
+    context.slow_policy = [hub] { return hub->policy().options->slow_consumer_policy; };
     context.server_id = policy->info.server_id;
     context.gateway_name = policy->options->gateway.name;
     context.accounts_come_later = policy->options->operators.enabled();
@@ -33,9 +33,9 @@ void link_directories::open(node_context& node, const std::vector<hub_handle>& h
     const links::directory_handle& added = handles_.emplace_back(
         spawn_pinned<links::directory_actor>(hub->home(), std::move(context)));
     shards.watchers.push_back(caf::actor_cast<caf::weak_actor_ptr>(added));
-    hub->pace_remote_producers([directory = static_cast<links::directory_actor*>(
-                                    caf::actor_cast<caf::abstract_actor*>(added))](
-                                   client_id who, bool waits) { directory->pace(who, waits); });
+    hub->pace_remote_producers(
+        [directory = static_cast<links::directory_actor*>(caf::actor_cast<caf::abstract_actor*>(
+             added))](client_id who, const pace_notice& notice) { directory->pace(who, notice); });
   }
 }
 

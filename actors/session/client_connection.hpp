@@ -19,6 +19,7 @@
 #include "actors/routing/account.hpp"
 #include "actors/session/client_core.hpp"
 #include "actors/session/opening_core.hpp"
+#include "actors/session/owed_reports.hpp"
 #include "actors/session/publisher_pacing.hpp"
 #include "actors/session/reader_pacing.hpp"
 #include "actors/session/session_messages.hpp"
@@ -213,6 +214,7 @@ private:
   void on_write_deadline(nanos now);
   bool drops_instead(const routing::message& m);
   const flow_gate& gate() const { return as_reader_.gate(); }
+  bool is_caught_up() const { return !io_.is_blocked() && !gate().lagging(); }
   reader_terms terms() const;
   void choose_slow_policy();
   void on_congested(const routing::message& m, size_t bytes);
@@ -266,6 +268,7 @@ private:
   client_core core_;
   reader_pacing as_reader_;
   publisher_pacing as_publisher_;
+  mutable owed_reports owed_reports_;  // to those whom `keeps_up` has denied
   timer core_timer_;
   timer flow_timer_;  // write deadline, hold of producers, own hold, linger, opening
 

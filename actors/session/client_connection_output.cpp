@@ -102,8 +102,9 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
 }
 
 bool client_connection::keeps_up(const routing::message& m) const {
-  if (state_ != state::open || io_.is_blocked() || gate().lagging()) return false;
-  return m.origin != this || core_.echo();
+  if (state_ != state::open || (m.origin == this && !core_.echo())) return false;
+  if (!is_caught_up()) owed_reports_.add(m.producer);
+  return is_caught_up();
 }
 
 bool client_connection::drops_instead(const routing::message&) {
@@ -137,6 +138,7 @@ void client_connection::flush() {
     counted_out_bytes_ = out_bytes_;
   }
   if (as_reader_.is_active()) release_producers();
+  if (!owed_reports_.empty() && is_caught_up()) owed_reports_.send(terms());
   update_interest();
 }
 

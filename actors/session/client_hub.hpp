@@ -102,11 +102,11 @@ public:
   void pace(const routing::producer_ref& who, const pace_notice& notice) override;
   void hold_producer_of(const routing::producer_ref& p) { pace(p, {pace_order::hold}); }
   void release_producer_of(const routing::producer_ref& p) { pace(p, {pace_order::release}); }
-  /// Told of producers on this reactor that are no clients: whether they are to wait.
-  void pace_remote_producers(std::function<void(client_id who, bool waits)> carry) {
+  /// Takes the notices for producers behind the links of this reactor.
+  void pace_remote_producers(std::function<void(client_id who, const pace_notice&)> carry) {
     pace_remote_ = std::move(carry);
   }
-  /// The same for one producer inside the node, a consumer, until it is removed.
+  /// Tells one producer inside the node, a consumer, whether it is to wait, until it is removed.
   void add_internal_producer(client_id who, std::function<void(bool waits)> carry) {
     internal_producers_.insert_or_assign(value(who), std::move(carry));
   }
@@ -180,7 +180,7 @@ private:
   timer unasked_timer_;
   std::vector<hub_handle> hubs_;
   leaf_hooks leafs_;
-  std::function<void(client_id, bool)> pace_remote_;
+  std::function<void(client_id, const pace_notice&)> pace_remote_;
   std::unordered_map<uint64_t, std::function<void(bool)>> internal_producers_;
   std::map<uint64_t, client_connection*> clients_;  // by number: a report goes on where it stopped
   std::unordered_map<uint64_t, told_login> logins_told_;  // by number; of those who named somebody

@@ -1,35 +1,49 @@
-// A word between servers of this kind: who publishes to a subject is to wait, or may go on.
+// The signals by which a reader on one Troupe server paces a publisher on another.
 //
-// It travels as an RMSG whose subject no client can name or receive, for it has an empty token.
-// Servers of other kinds are not sent any.
+// A signal travels as a message whose subject no client can name or receive, for it has an empty
+// token. nats-server is sent none, and a Troupe server ignores those that it does not know.
+//
+//   @NAME HASTE         the next messages are of this publisher; "@0 0" ends them
+//   !NAME ORDER READER  a `pace_notice` for that publisher, but no `stall`
+//   ?0                  a reader has to hold publishers without names: name all
+//   +256                all holds of the sender are still wanted
+//   +FLOW, -FLOW        hold and release, for servers that name no publishers
+//
+// The first two name their account. The others concern the whole link.
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "protocol/pacing.hpp"
 #include "protocol/peer/parser.hpp"
 
 namespace troupe {
 
-struct pace_signal {
-  uint32_t flow = 0; // `flow_of` the subject
-  bool waits = false;
-  bool operator==(const pace_signal&) const = default;
-};
-
-/// No subject has this flow: the signal says that all holds of the sender are still wanted.
-inline constexpr pace_signal pace_renewal{256, true};
-
 inline constexpr std::string_view pace_subject = "$SYS..PACE";
 inline constexpr std::string_view troupe_runtime = "troupe "; // how `go` in INFO begins
 
-/// What messages of one subject have in common on a route; one of 256 numbers, the same on both
-/// servers. Looks at both ends of the subject alone: it is worked out for each message.
+inline constexpr uint32_t flow_count = 256;
+/// Publishers' names are from `flow_count` up to this, so that one number stands for either.
+inline constexpr uint32_t publisher_name_bound = uint32_t{1} << 18;
+
+struct pace_signal {
+  enum class kind : uint8_t { publisher, notice, ask_for_names, renewal, hold_flow, release_flow };
+
+  kind what = kind::renewal;
+  uint32_t number = 0;       // a publisher's name, or a flow
+  haste hurry = haste::none; // of a `publisher`
+  pace_notice notice{};      // only `what` and `reader` travel
+
+  bool operator==(const pace_signal&) const = default;
+};
+
+/// One of `flow_count` numbers for a subject, the same on both servers. Looks at both ends of the
+/// subject alone: it is worked out for each message.
 inline uint32_t flow_of(std::string_view subject) {
   uint64_t front = 0, back = 0;
   const size_t n = std::min(subject.size(), sizeof front);
@@ -39,22 +53,13 @@ inline uint32_t flow_of(std::string_view subject) {
   return static_cast<uint32_t>(mixed >> 56);
 }
 
-inline std::string pace_line(const pace_signal& signal) {
-  const std::string text = (signal.waits ? "+" : "-") + std::to_string(signal.flow);
-  return "RMSG $SYS " + std::string(pace_subject) + ' ' + std::to_string(text.size()) + "\r\n"
-         + text + "\r\n";
-}
-
+/// `account` is empty on a link that carries only one.
+std::string pace_line(const pace_signal& signal, std::string_view account, bool is_leaf_line);
 /// Nothing: it is a message like any other, or no signal that this server understands.
-inline std::optional<pace_signal> read_pace_signal(const peer_op& message) {
-  const std::string_view text = message.payload;
-  if (message.subject != pace_subject || text.size() < 2 || (text[0] != '+' && text[0] != '-'))
-    return std::nullopt;
-  pace_signal out{0, text[0] == '+'};
-  const char* const end = text.data() + text.size();
-  const auto got = std::from_chars(text.data() + 1, end, out.flow);
-  if (got.ec != std::errc{} || got.ptr != end || out.flow > pace_renewal.flow) return std::nullopt;
-  return out;
+std::optional<pace_signal> read_pace_signal(const peer_op& message);
+/// Of a message to `pace_subject`: whether it has to stay in order with its account's messages.
+inline bool is_signal_of_account(const peer_op& message) {
+  return message.payload.starts_with('@') || message.payload.starts_with('!');
 }
 
 } // namespace troupe

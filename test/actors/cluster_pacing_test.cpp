@@ -1,9 +1,10 @@
-// Who waits because of a route, under invented times.
-#include <algorithm>
+// The publishers that wait because of a link, under invented times.
+#include <map>
 #include <string>
 #include <vector>
 
 #include "actors/links/link_pacing.hpp"
+#include "actors/session/publisher_pacing.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -12,98 +13,211 @@ using namespace std::chrono_literals;
 
 namespace {
 
-struct held_producers final : pacing_port {
-  std::vector<routing::producer_ref> list;
-  void hold(const routing::producer_ref& who) override { list.push_back(who); }
-  void release(const routing::producer_ref& who) override {
-    const auto it = std::ranges::find(list, who);
-    REQUIRE(it != list.end());
-    list.erase(it);
+constexpr int64_t mebibyte = int64_t{1024} * 1024;
+constexpr client_id ann{1}, bob{2};
+using signal_kind = pace_signal::kind;
+
+peer_op parsed_signal(const std::string& line) {
+  peer_op op;
+  next_peer_op(line, {}, op);
+  REQUIRE(op.kind == peer_op_kind::message);
+  return op;
+}
+
+/// One end of a link, with the publishers of its server.
+struct link_end final : pacing_port {
+  link_pacing pacing{*this, 5};
+  link_pacing::socket_state socket{.write_deadline = 10s};
+  std::map<client_id, publisher_pacing> publishers;
+  std::vector<std::string> lines;
+  nanos now = 1s;
+
+  void pace(const routing::producer_ref& who, const pace_notice& notice) override {
+    publishers[who.id].on_notice(notice, 64 * mebibyte, now);
+  }
+  void send_signal(const pace_signal& signal, std::string_view account) override {
+    lines.push_back(pace_line(signal, account.empty() ? "$SYS" : account, false));
+  }
+  config::slow_consumer_policy policy() const override { return {}; }
+
+  void publish(client_id who, int64_t bytes, std::string_view subject = "a") {
+    routing::message m;
+    m.subject = subject;
+    m.producer.id = who;
+    m.hurry = publishers[who].current();
+    pacing.own().before_message("SHOP", m.producer, m.hurry, bytes, now);
+    socket.pending += bytes;
+    if (!pacing.is_idle(m.hurry, socket.pending)) pacing.on_sent(m, bytes, socket, now);
+    if (m.hurry != haste::none) publishers[who].on_read(bytes, now);
+  }
+  bool end_turn() {
+    pacing.own().end_run();
+    return pacing.on_progress(socket, now);
+  }
+  void take_signals(link_end& from) {
+    for (const std::string& line : std::exchange(from.lines, {})) {
+      const peer_op op = parsed_signal(line);
+      pacing.on_signal(read_pace_signal(op).value(), op.account, now);
+    }
+  }
+  /// A message from `from`, whose socket takes it at once; returns its publisher's number here.
+  uint64_t take_message(link_end& from, client_id who, int64_t bytes) {
+    from.publish(who, bytes);
+    from.socket.pending = 0;
+    take_signals(from);
+    const uint64_t number = pacing.peers().current_number();
+    from.end_turn();
+    take_signals(from);
+    return number != 0 ? number : flow_of("a");
+  }
+  void notify(link_end& to, uint64_t number, const pace_notice& notice) {
+    pacing.peers().on_notice(number, notice, now);
+    to.take_signals(*this);
+  }
+
+  /// Ann sends 50 MB a second while she may, and the socket takes `pace` bytes in a millisecond.
+  /// False: the link is to be closed.
+  bool flood(nanos time, int64_t pace, bool is_hurried) {
+    publisher_pacing& publisher = publishers[ann];
+    for (const nanos end = now + time; now < end; now += 1ms) {
+      if (publisher.deadline() <= now) publisher.on_deadline(now);
+      for (int i = 0; i < 10 && !publisher.waits(); ++i)
+        publish(ann, 5000);
+      if (is_hurried) publisher.on_notice({pace_order::kept_up, 9}, 0, now);
+      const int64_t taken = std::min(pace, socket.pending);
+      socket.pending -= taken;
+      socket.taken += taken;
+      if (!end_turn()) return false;
+      REQUIRE(socket.pending < 65 * mebibyte);
+    }
+    return true;
   }
 };
 
-constexpr int64_t mebibyte = 1024 * 1024;
-const routing::producer_ref ann{0, client_id{1}}, bob{1, client_id{2}};
-
 } // namespace
 
-TEST_CASE("link pacing: a backlog holds producers for a moment, and while there is no room",
-          "[cluster]") {
-  held_producers held;
-  link_pacing pacing(held, 64 * mebibyte);
-  CHECK(pacing.is_idle(mebibyte / 2));
-  pacing.on_sent(ann, "a", mebibyte / 2, 0ms);
-  CHECK(held.list.empty());
-  pacing.on_sent(ann, "a", 2 * mebibyte, 0ms);
-  pacing.on_sent(ann, "a", 2 * mebibyte, 0ms);
-  CHECK(held.list == std::vector{ann});
-  REQUIRE(pacing.deadline() <= 2ms);
-  pacing.on_progress(2 * mebibyte, 0, 2ms); // the peer is slow: producers may fill the outbox
-  CHECK(held.list.empty());
-  pacing.on_written(3ms);
-  pacing.on_sent(ann, "a", 50 * mebibyte, 3ms);
-  CHECK(held.list == std::vector{ann});
-  pacing.on_progress(50 * mebibyte, mebibyte, 8ms);
-  CHECK(held.list == std::vector{ann});
-  pacing.on_progress(10 * mebibyte, 40 * mebibyte, 20ms);
-  CHECK(held.list.empty());
-  CHECK(pacing.deadline() == nanos::max());
-
-  // A peer that takes nothing holds nobody for longer than a second.
-  pacing.on_sent(ann, "a", 60 * mebibyte, 900ms);
-  CHECK(held.list == std::vector{ann});
-  pacing.on_progress(60 * mebibyte, 40 * mebibyte, 1010ms);
-  CHECK(held.list.empty());
-  pacing.on_sent(ann, "a", 60 * mebibyte, 1020ms);
-  CHECK(held.list.empty());
+TEST_CASE("link pacing: a pause within write_deadline stops publishers", "[cluster]") {
+  link_end near;
+  const bool is_hurried = GENERATE(false, true);
+  REQUIRE(near.flood(9500ms, 0, is_hurried));
+  CHECK(near.socket.pending > (is_hurried ? 64 : 48) * mebibyte);
+  REQUIRE(near.flood(20s, 200'000, is_hurried));
+  CHECK(near.socket.pending < mebibyte);
+  CHECK_FALSE(near.publishers[ann].waits());
 }
 
-TEST_CASE("link pacing: a consumer at the other server holds those who publish to it alone",
+TEST_CASE("link pacing: a slow link is closed only if it stops a hurried publisher", "[cluster]") {
+  CHECK(link_end{}.flood(60s, 300, false));
+  CHECK_FALSE(link_end{}.flood(30s, 300, true));
+  CHECK(link_end{}.flood(60s, 20'000, true));
+}
+
+TEST_CASE("link pacing: a reader holds its publisher, and no other of that subject", "[cluster]") {
+  link_end near, far;
+  const uint64_t unnamed = far.take_message(near, ann, 100);
+  CHECK(unnamed == flow_of("a"));
+  far.notify(near, unnamed, {pace_order::hold});
+  const uint64_t of_ann = far.take_message(near, ann, 100);
+  const uint64_t of_bob = far.take_message(near, bob, 100);
+  REQUIRE(of_ann != of_bob);
+  CHECK_FALSE(near.publishers[ann].waits());
+  far.pacing.peers().on_notice(of_ann, {pace_order::hold}, far.now);
+  CHECK(parsed_signal(far.lines.at(0)).account == "SHOP");
+  near.take_signals(far);
+  far.take_message(near, bob, 100);
+  CHECK(near.publishers[ann].waits());
+  CHECK_FALSE(near.publishers[bob].waits());
+  far.notify(near, of_ann, {pace_order::release});
+  CHECK_FALSE(near.publishers[ann].waits());
+  near.now += named_publishers::naming_time;
+  near.publish(ann, 100);
+  CHECK(near.lines.empty());
+}
+
+TEST_CASE("link pacing: a subscriber behind the link that keeps up hurries a publisher",
           "[cluster]") {
-  held_producers held;
-  link_pacing pacing(held, 64 * mebibyte);
-  const uint32_t flow = flow_of("slow.subject");
+  link_end near, far;
+  const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
+  far.notify(near, of_ann, {pace_order::lag, 7});
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  far.notify(near, of_ann, {pace_order::lag, 8});
+  far.take_message(near, ann, mebibyte / 2);
+  CHECK(near.publishers[ann].waits());
+  far.notify(near, of_ann, {pace_order::lag_over});
+  CHECK(near.publishers[ann].waits());
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  CHECK_FALSE(near.publishers[ann].waits());
+  near.publish(ann, 1);
+  far.take_signals(near);
+  CHECK(far.pacing.peers().current_haste() == haste::forced);
+  far.notify(near, of_ann, {pace_order::stall, 0, 1, 100});
+  CHECK_FALSE(near.publishers[ann].waits());
+}
+
+TEST_CASE("link pacing: a server that sends no notices counts as keeping up", "[cluster]") {
+  link_end near;
+  near.pace({0, ann}, {pace_order::lag, 7});
+  near.publish(ann, mebibyte / 2);
+  CHECK(near.publishers[ann].current() == haste::forced);
+}
+
+TEST_CASE("link pacing: holds lapse while the other server stands still", "[cluster]") {
+  link_end near, far;
+  const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
+  for (int i = 0; i < 3; ++i)
+    far.notify(near, of_ann, {pace_order::hold});
+  REQUIRE(near.pacing.deadline() == 2s);
+  near.now = far.now = 2s;
+  near.end_turn();
+  CHECK_FALSE(near.publishers[ann].waits());
+  far.end_turn();
+  CHECK(far.pacing.deadline() == 2300ms);
+  near.take_signals(far);
+  CHECK(near.publishers[ann].waits());
+  near.pacing.release_all();
+  CHECK_FALSE(near.publishers[ann].waits());
+}
+
+TEST_CASE("link pacing: a peer releases only its own holds, of names that it got", "[cluster]") {
+  link_end near, far;
+  const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
+  far.notify(near, of_ann + 1, {pace_order::hold});
+  CHECK_FALSE(near.publishers[ann].waits());
+  near.pace({0, ann}, {pace_order::hold});
+  far.notify(near, of_ann, {pace_order::release});
+  CHECK(near.publishers[ann].waits());
+}
+
+TEST_CASE("link pacing: a server without names holds flows", "[cluster]") {
+  link_end near;
+  const uint32_t flow = flow_of("slow");
   REQUIRE(flow != flow_of("other"));
-  pacing.on_signal({flow, true}, 0ms);
-  CHECK_FALSE(pacing.is_idle(0));
-  pacing.on_sent(bob, "other", 100, 1ms);
-  CHECK(held.list.empty());
-  pacing.on_sent(ann, "slow.subject", 100, 1ms);
-  CHECK(held.list == std::vector{ann});
-  pacing.on_signal({flow, false}, 2ms);
-  CHECK(held.list.empty());
-  CHECK(pacing.is_idle(0));
-
-  // No word lets it go: it goes on after a second, and waits again.
-  pacing.on_signal({flow, true}, 10ms);
-  pacing.on_sent(ann, "slow.subject", 100, 10ms);
-  REQUIRE(pacing.deadline() == 1010ms);
-  pacing.on_progress(0, 0, pacing.deadline());
-  CHECK(held.list.empty());
-  pacing.on_sent(ann, "slow.subject", 100, 1020ms);
-  CHECK(held.list == std::vector{ann});
-  pacing.on_signal(pace_renewal, 1900ms);
-  pacing.on_progress(0, 0, 2500ms);
-  CHECK(held.list == std::vector{ann});
-  CHECK(pacing.deadline() == 2900ms);
-  pacing.release_all();
-  CHECK(held.list.empty());
-  pacing.on_signal({flow, false}, 2530ms); // late, and of no meaning
-  CHECK(pacing.is_idle(0));
+  near.pacing.on_signal({signal_kind::hold_flow, flow}, {}, near.now);
+  near.publish(bob, 100, "other");
+  near.publish(ann, 100, "slow");
+  CHECK(near.publishers[ann].waits());
+  CHECK_FALSE(near.publishers[bob].waits());
+  near.pacing.on_signal({signal_kind::renewal}, {}, 1900ms);
+  REQUIRE(near.pacing.deadline() == 2900ms);
+  if (GENERATE(false, true)) near.pacing.on_progress({}, 2900ms);
+  else near.pacing.on_signal({signal_kind::release_flow, flow}, {}, 2s);
+  CHECK_FALSE(near.publishers[ann].waits());
 }
 
-TEST_CASE("pace signal: what one server writes the other reads, and nothing else is one",
-          "[cluster]") {
-  const auto read = [](const std::string& bytes) {
+TEST_CASE("pace signal: one server reads what the other writes, and nothing else", "[cluster]") {
+  for (const pace_signal signal :
+       {pace_signal{signal_kind::hold_flow, 0}, pace_signal{signal_kind::release_flow, 255},
+        pace_signal{signal_kind::renewal}, pace_signal{signal_kind::ask_for_names},
+        pace_signal{signal_kind::publisher},
+        pace_signal{signal_kind::publisher, 256, haste::forced},
+        pace_signal{signal_kind::notice, 300, {}, {pace_order::lag, UINT32_MAX}}})
+    CHECK(read_pace_signal(parsed_signal(pace_line(signal, "A", false))) == signal);
+  CHECK(pace_line({signal_kind::renewal}, {}, true) == "LMSG $SYS..PACE 4\r\n+256\r\n");
+  for (const char* text : {"", "+", "*1", "+1x", "+257", "-256", "+1 1", "@5 0", "@256 5", "@256",
+                           "@262144 0", "!256 6 0", "!0 0 0", "!256 0 0 0"}) {
     peer_op op;
-    next_peer_op(bytes, {}, op);
-    REQUIRE(op.kind == peer_op_kind::message);
-    return read_pace_signal(op);
-  };
-  for (const pace_signal signal : {pace_signal{0, true}, pace_signal{255, false}})
-    CHECK(read(pace_line(signal)) == signal);
-  for (const char* text : {"RMSG $SYS $SYS..PACE 1\r\n+\r\n", "RMSG $SYS $SYS..PACE 2\r\n*1\r\n",
-                           "RMSG $SYS $SYS..PACE 3\r\n+1x\r\n",
-                           "RMSG $SYS $SYS..PACE 4\r\n+257\r\n", "RMSG $SYS $SYS.PACE 2\r\n+1\r\n"})
-    CHECK_FALSE(read(text));
+    op.subject = pace_subject;
+    op.payload = text;
+    CHECK_FALSE(read_pace_signal(op));
+  }
 }

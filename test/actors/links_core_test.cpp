@@ -25,10 +25,10 @@ struct recording_link final : server_link {
     sent.emplace_back(bytes.substr(0, bytes.size() - crlf.size()));
   }
   bool send_message(const peer_message& /*line*/, std::string_view /*payload*/, buffer* /*owner*/,
-                    const routing::producer_ref& /*from*/) override {
+                    const routing::message& /*source*/) override {
     return true;
   }
-  void pace(uint32_t /*flow*/, bool /*waits*/) override {}
+  void notify_publisher(uint64_t /*number*/, const pace_notice& /*notice*/) override {}
   void pause_for_link(reactor_index /*target*/) override {}
   lines take() { return std::exchange(sent, {}); }
 };

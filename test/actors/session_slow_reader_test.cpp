@@ -118,6 +118,16 @@ TEST_CASE("slow reader: rare messages to a healthy subscriber end the long waits
   CHECK(crowd[2].overflowed);
 }
 
+TEST_CASE("slow reader: a subscriber that catches up during a long wait ends it", "[flow]") {
+  flow_crowd crowd = watched_feed({20});
+  crowd[0].message = 4 << 20;
+  crowd[0].rate = 0;
+  crowd[1].pace = 20'000;
+  crowd[1].pause_to = 1500ms;
+  crowd.run(5s);
+  CHECK(crowd[2].overflowed);
+}
+
 TEST_CASE("slow reader: stays alone with its publisher, also if it keeps up in between", "[flow]") {
   flow_crowd crowd = watched_feed({1000});
   crowd[0].to = {2};

@@ -58,13 +58,13 @@ bool simulated_flood::deliver(routing::subscription&, const routing::message& m)
   if (number < std::exchange(next_expected_, number + 1))
     world_.fail("a message of " + subject_ + " came twice, or was overtaken");
   ++received_;
-  if (!is_reader_slow_ || std::exchange(is_reader_holding_, true)) return true;
+  if (!is_reader_slow_ || !held_.insert(m.producer.id).second) return true;
   client_hub& hub = to_.server->hub(to_.reactor);
   hub.hold_producer_of(m.producer);
   // The longer holds have to be renewed.
   world_.after(world_.up_to(1200ms), [this, &hub, producer = m.producer] {
     to_.server->reactors.on_input(to_.reactor, [&] { hub.release_producer_of(producer); });
-    is_reader_holding_ = false;
+    held_.erase(producer.id);
   });
   return true;
 }

@@ -2,6 +2,7 @@
 // while it is held, as a session does.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "test/sim/simulated_clients.hpp"
@@ -33,8 +34,9 @@ private:
   const bool is_reader_slow_;
   routing::subscription* subscription_ = nullptr;
   size_t sent_ = 0, received_ = 0, next_expected_ = 0;
+  std::set<client_id> held_; // by the reader: the publisher, with its name and without
   int holds_ = 0;
-  bool is_waiting_ = false, is_reader_holding_ = false, was_held_ = false;
+  bool is_waiting_ = false, was_held_ = false;
 };
 
 } // namespace troupe::test

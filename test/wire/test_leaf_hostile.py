@@ -117,10 +117,10 @@ class AtTheHub(LeafCase):
         hub.wait_log("Slow Consumer (Write Deadline)")
 
     def test_a_leaf_node_that_reads_nothing_stops_no_publisher(self) -> None:
-        self.member().send("LS+ flood\r\n").read_to_fence()
-        for _ in range(100):
-            self.watcher.send(pub("flood", b"-" * 1_000_000))
-        self.target.wait_log("dropped")
+        hub = self.hub('write_deadline: "300ms"')
+        self.leaf_peer(hub).join().send("LS+ flood\r\n").read_to_fence()
+        self.client(hub).send(pub("flood", b"-" * 1_000_000) * 100).fence()
+        hub.wait_log("Slow Consumer (Write Deadline)")
 
     def test_a_stranger_that_says_nothing(self) -> None:
         self.assertIn(b"Authentication Timeout", self.leaf_peer(self.hub("authorization { timeout: 0.1 }")).wait_closed())
