@@ -6,6 +6,12 @@
 #include "actors/session/publisher_pacing.hpp"
 
 namespace troupe::links {
+namespace {
+
+/// Well above a backlog that is about to drain: the messages in its rest still get reported.
+bool is_slow_link(int64_t pending) { return pending > link_pacing::waiting_backlog / 2; }
+
+} // namespace
 
 reader_terms link_pacing::terms(bool is_full) const {
   return {port_, 0, is_full ? config::slow_consumer_policy::pace : policy_, link_};
@@ -23,12 +29,13 @@ void link_pacing::on_sent(const routing::message& m, int64_t bytes, const socket
     socket_.hold(terms(is_full(socket)), m, bytes, now);
   }
   // A server that has never sent a notice reports nothing, or has no slow reader.
-  if (is_watched(m.hurry) && !peer_knows_names_ && !socket_.gate().lagging()
+  if (is_watched(m.hurry) && !peer_knows_names_ && !is_slow_link(socket.pending)
       && std::exchange(reported_, m.producer) != m.producer)
     port_.pace(m.producer, {.what = pace_order::kept_up, .link = link_});
 }
 
-void link_pacing::on_signal(const pace_signal& signal, std::string_view account, nanos now) {
+void link_pacing::on_signal(const pace_signal& signal, std::string_view account, int64_t pending,
+                            nanos now) {
   using enum pace_signal::kind;
   own_.on_heard(now);
   switch (signal.what) {
@@ -36,7 +43,7 @@ void link_pacing::on_signal(const pace_signal& signal, std::string_view account,
     return peers_.on_publisher(account, signal.number, signal.hurry);
   case notice:
     peer_knows_names_ = true;
-    return own_.on_notice(signal.number, signal.notice, socket_.gate().lagging(), now);
+    return own_.on_notice(signal.number, signal.notice, is_slow_link(pending), now);
   case ask_for_names:
     peer_knows_names_ = true;
     return own_.on_asked(now);

@@ -46,7 +46,7 @@ public:
   }
   /// `m` has added `bytes` to the backlog. Call `on_progress` by the end of the turn.
   void on_sent(const routing::message& m, int64_t bytes, const socket_state& socket, nanos now);
-  void on_signal(const pace_signal& signal, std::string_view account, nanos now);
+  void on_signal(const pace_signal& signal, std::string_view account, int64_t pending, nanos now);
   /// At the end of a turn, after writes, and at the deadline. False: the link is too slow.
   bool on_progress(const socket_state& socket, nanos now);
   nanos deadline() const;

@@ -219,7 +219,7 @@ void link_proxy::detach() {
 void link_proxy::take_pace_signal(const peer_op& message) {
   const std::optional<pace_signal> signal = read_pace_signal(message);
   if (!signal || !role().is_troupe) return;
-  pacing_.on_signal(*signal, message.account, home_.now());
+  pacing_.on_signal(*signal, message.account, backlog(), home_.now());
   publisher_ = pacing_.peers().current_number();
   haste_ = pacing_.peers().current_haste();
   if (signal->what != pace_signal::kind::publisher) arm();

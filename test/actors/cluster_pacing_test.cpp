@@ -57,7 +57,7 @@ struct link_end final : pacing_port {
   void take_signals(link_end& from) {
     for (const std::string& line : std::exchange(from.lines, {})) {
       const peer_op op = parsed_signal(line);
-      pacing.on_signal(read_pace_signal(op).value(), op.account, now);
+      pacing.on_signal(read_pace_signal(op).value(), op.account, socket.pending, now);
     }
   }
   /// A message from `from`, whose socket takes it at once; returns its publisher's number here.
@@ -154,6 +154,19 @@ TEST_CASE("link pacing: a subscriber behind the link that keeps up hurries a pub
   CHECK_FALSE(near.publishers[ann].waits());
 }
 
+TEST_CASE("link pacing: reports count again as soon as the link's backlog drains", "[cluster]") {
+  link_end near, far;
+  const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
+  far.notify(near, of_ann, {pace_order::lag, 7});
+  near.publish(bob, 40 * mebibyte);
+  near.flood(10ms, 0, false);
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  CHECK(near.publishers[ann].current() == haste::watched);
+  near.socket.pending = 8 * mebibyte;
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  CHECK(near.publishers[ann].current() == haste::forced);
+}
+
 TEST_CASE("link pacing: a server that sends no notices counts as keeping up", "[cluster]") {
   link_end near;
   near.pace({0, ann}, {pace_order::lag, 7});
@@ -192,15 +205,15 @@ TEST_CASE("link pacing: a server without names holds flows", "[cluster]") {
   link_end near;
   const uint32_t flow = flow_of("slow");
   REQUIRE(flow != flow_of("other"));
-  near.pacing.on_signal({signal_kind::hold_flow, flow}, {}, near.now);
+  near.pacing.on_signal({signal_kind::hold_flow, flow}, {}, 0, near.now);
   near.publish(bob, 100, "other");
   near.publish(ann, 100, "slow");
   CHECK(near.publishers[ann].waits());
   CHECK_FALSE(near.publishers[bob].waits());
-  near.pacing.on_signal({signal_kind::renewal}, {}, 1900ms);
+  near.pacing.on_signal({signal_kind::renewal}, {}, 0, 1900ms);
   REQUIRE(near.pacing.deadline() == 2900ms);
   if (GENERATE(false, true)) near.pacing.on_progress({}, 2900ms);
-  else near.pacing.on_signal({signal_kind::release_flow, flow}, {}, 2s);
+  else near.pacing.on_signal({signal_kind::release_flow, flow}, {}, 0, 2s);
   CHECK_FALSE(near.publishers[ann].waits());
 }
 
