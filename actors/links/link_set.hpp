@@ -104,36 +104,50 @@ public:
   /// are open.
   template <class Supervisor>
   void gather(Supervisor& self, std::function<void(const open_links&)> done) {
-    struct progress {
-      open_links links;
-      size_t awaited = 1;
-      std::function<void(const open_links&)> done;
-    };
     ++gatherings_;
-    const auto at = std::make_shared<progress>(progress{{}, 1, std::move(done)});
-    const auto count_one = [this, at] {
-      if (--at->awaited != 0) return;
-      --gatherings_;
-      std::erase_if(at->links, [this](const auto& link) { return !entries_.contains(link.first); });
-      at->done(at->links);
-    };
-    for (const auto& [id, link] : entries_) {
-      if (link.is_closing) continue;
-      ++at->awaited;
-      self.request(caf::actor_cast<typename Actor::handle>(link.actor), caf::infinite,
-                   status_query{})
-          .then(
-              [at, count_one, id = id,
-               number = link.gauges->number](const link_status_ptr& status) {
-                if (status->is_open) at->links[id] = {number, status};
-                count_one();
-              },
-              [count_one](const caf::error&) { count_one(); });
-    }
-    count_one();
+    ask_next(self, std::make_shared<gathering>(gathering{
+                       .done = std::move(done),
+                       .newest = entries_.empty() ? link_id{} : entries_.rbegin()->first}));
   }
 
 private:
+  struct gathering {
+    std::function<void(const open_links&)> done;
+    open_links links{};
+    link_id last{}, newest{}; // of those asked, and of those to ask
+    size_t awaited = 0;
+  };
+
+  /// A few at a time, so that a hub with thousands of links has short turns.
+  template <class Supervisor>
+  void ask_next(Supervisor& self, const std::shared_ptr<gathering>& at) {
+    constexpr size_t most_awaited = 64;
+    for (auto it = entries_.upper_bound(at->last);
+         it != entries_.end() && it->first <= at->newest && at->awaited < most_awaited; ++it) {
+      const Entry& link = it->second;
+      at->last = link.id;
+      if (link.is_closing) continue;
+      ++at->awaited;
+      const auto go_on = [this, &self, at] {
+        --at->awaited;
+        ask_next(self, at);
+      };
+      self.request(caf::actor_cast<typename Actor::handle>(link.actor), caf::infinite,
+                   status_query{})
+          .then(
+              [at, go_on, id = link.id,
+               number = link.gauges->number](const link_status_ptr& status) {
+                if (status->is_open) at->links[id] = {number, status};
+                go_on();
+              },
+              [go_on](const caf::error&) { go_on(); });
+    }
+    if (at->awaited != 0) return;
+    --gatherings_;
+    std::erase_if(at->links, [this](const auto& link) { return !entries_.contains(link.first); });
+    at->done(at->links);
+  }
+
   std::map<link_id, Entry> entries_;
   std::map<caf::actor_id, link_id> ids_;
   size_t gatherings_ = 0;
