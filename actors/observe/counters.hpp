@@ -54,7 +54,6 @@ struct alignas(64) reactor_counters {
   relaxed_i64 connections;       // open now
   relaxed_u64 total_connections; // ever accepted
   relaxed_i64 subscriptions;     // live now
-  relaxed_i64 remote_subscriptions; // that other servers have announced
 
   void msg_in(uint64_t n) { in_msgs.add(1), in_bytes.add(n); }
   void msg_out(uint64_t n) { out_msgs.add(1), out_bytes.add(n); }

@@ -64,9 +64,9 @@ constexpr size_t peer_message_bound(const peer_message& m) {
 /// As for interest. Queue names were checked when they were subscribed.
 inline line_flaw flaw_of(const peer_message& m, size_t longest) {
   if (m.subject.empty() || !is_line_word(m.subject)) return {"subject", m.subject};
-  if (!is_line_word(m.reply)) return {"reply", m.reply};
+  if (!m.reply.empty() && !is_line_word(m.reply)) return {"reply", m.reply};
   if (!is_line_word(m.account)) return {"account", m.account};
-  if (!is_line_word(m.origin)) return {"origin", m.origin};
+  if (!m.origin.empty() && !is_line_word(m.origin)) return {"origin", m.origin};
   if (peer_message_bound(m) > longest) return {"length", m.subject};
   return {};
 }
