@@ -82,6 +82,7 @@ void gateway_protocol::on(const gateway_admission& admission) {
 void gateway_protocol::on(const gateway_rules_ptr& rules) {
   const gateway_rules_ptr before = std::exchange(parts_.rules, rules);
   settings_.trace = rules->link.trace;
+  settings_.holds_nobody = rules->link.holds_nobody;
   connection_.configure(settings_);
   // Also in the middle of its handshake: the login may have been checked already.
   if (!core_.is_outbound()

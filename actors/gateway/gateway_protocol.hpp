@@ -115,7 +115,7 @@ private:
 
   links::link_connection& connection_;
   parts parts_;
-  links::link_settings settings_; // as they were at its start; the core refers to them
+  links::link_settings settings_; // of its start, but for `holds_nobody`; the core refers to them
   gateway_core core_;
   std::string last_error_;
 };

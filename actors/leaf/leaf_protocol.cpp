@@ -45,6 +45,7 @@ links::socket_settings leaf_protocol::socket_limits() const {
   out.trace = links::trace_settings::of(*rules.server);
   out.write_deadline = rules.options.write_deadline;
   out.close_when_stuck = rules.options.write_timeout == "close";
+  out.holds_nobody = rules.server->no_fast_producer_stall;
   out.max_backlog =
       static_cast<size_t>(std::max<int64_t>(rules.server->max_pending, default_max_pending_bytes));
   return out;

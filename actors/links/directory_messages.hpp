@@ -60,6 +60,7 @@ struct proxy_limits {
   nanos write_deadline{};
   uint32_t max_control_line = 0;
   int64_t max_subscriptions = -1; // of a leaf connection; negative: no limit
+  bool holds_nobody = false;
   bool operator==(const proxy_limits&) const = default;
 };
 

@@ -140,7 +140,7 @@ void link_connection::fail_handshake(const std::string& why) {
 
 proxy_limits link_connection::limits() const {
   return {settings_.max_backlog, settings_.write_deadline, settings_.max_control_line,
-          max_subscriptions_};
+          max_subscriptions_, settings_.holds_nobody};
 }
 
 void link_connection::configure(const socket_settings& settings) {
@@ -395,7 +395,8 @@ void link_connection::on_timer(nanos now) {
   armed_for_ = nanos::max();
   if (drain_) return;
   if (is_opening_) return now >= limit_ ? fail_handshake("timeout") : protocol_->on_deadline(now);
-  const bool holds_publishers = gauges_->backlog > link_pacing::waiting_backlog;
+  const bool holds_publishers =
+      !settings_.holds_nobody && gauges_->backlog > link_pacing::waiting_backlog;
   if (holds_publishers) flush(); // epoll tells of room only when much is free
   if (is_over_) return;
   const bool is_stuck = io_.is_blocked() || io_.socket().wants() != 0;

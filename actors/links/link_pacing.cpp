@@ -24,7 +24,9 @@ bool link_pacing::is_full(const socket_state& socket) const {
 void link_pacing::on_sent(const routing::message& m, int64_t bytes, const socket_state& socket,
                           nanos now) {
   if (!flows_.empty()) flows_.on_sent(m.producer, m.subject, now);
-  if (socket_.gate().holds(socket.pending)) {
+  if (!socket.holds_nobody && socket_.gate().holds(socket.pending)) {
+    if (is_hurried(m.hurry) && socket.pending > waiting_backlog)
+      hurried_ = {hurried_.messages + 1, hurried_.bytes + bytes};
     socket_.count(terms(false), m, bytes, socket.pending);
     socket_.hold(terms(is_full(socket)), m, bytes, now);
   }
@@ -62,6 +64,13 @@ bool link_pacing::on_progress(const socket_state& socket, nanos now) {
   own_.on_deadline(now);
   peers_.on_deadline(now);
   flows_.on_deadline(now);
+  if (socket.pending <= waiting_backlog) hurried_ = {};
+  if (socket.holds_nobody) {
+    socket_.release_all(terms(false)); // those from before a reload
+    socket_.settle(terms(false), socket.pending);
+    full_.reset();
+    return socket.pending <= socket.max_backlog;
+  }
   if (!socket_.is_active()) return true;
   if (socket_.deadline() <= now) {
     policy_ = port_.policy();
@@ -71,16 +80,27 @@ bool link_pacing::on_progress(const socket_state& socket, nanos now) {
   return is_fast_enough(socket, now);
 }
 
+/// The bytes that a stalled publisher sends in `time`: a read for each longest stall, or a message
+/// for each shortest.
+int64_t link_pacing::stalled_bytes(nanos time) const {
+  constexpr int64_t messages =
+      publisher_pacing::stall_per_read / publisher_pacing::stall_per_message;
+  const int64_t mean_size = hurried_.bytes / std::max<int64_t>(hurried_.messages, 1);
+  return time / publisher_pacing::stall_per_read
+         * std::max(publisher_pacing::read_bytes, messages * mean_size);
+}
+
 bool link_pacing::is_fast_enough(const socket_state& socket, nanos now) {
   if (!socket_.gate().is_crowded()) full_.reset();
+  // A pause says nothing about the pace, so the time counts anew from its end.
+  if (full_ && !full_->has_moved && socket.taken != full_->taken) full_ = {now, socket.taken, true};
   if (!is_full(socket)) return true;
   if (!full_) full_ = {now, socket.taken};
   const nanos lasted = now - full_->began;
   if (socket.write_deadline < nanos{} || lasted < socket.write_deadline) return true;
-  const int64_t due = lasted / publisher_pacing::stall_per_read * publisher_pacing::read_bytes;
   const int64_t taken = socket.taken - full_->taken;
   full_.reset();
-  return taken >= due;
+  return taken >= stalled_bytes(lasted);
 }
 
 nanos link_pacing::deadline() const {

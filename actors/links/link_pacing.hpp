@@ -29,6 +29,7 @@ public:
     int64_t taken = 0; // all bytes so far
     int64_t max_backlog = max_pending;
     nanos write_deadline{};
+    bool holds_nobody = false; // it is too slow at `max_backlog` instead
   };
 
   /// `link`: not 0, and no other link's.
@@ -57,10 +58,15 @@ private:
   struct full_window {
     nanos began{};
     int64_t taken = 0;
+    bool has_moved = false;
+  };
+  struct traffic {
+    int64_t messages = 0, bytes = 0;
   };
 
   reader_terms terms(bool is_full) const;
   bool is_full(const socket_state& socket) const;
+  int64_t stalled_bytes(nanos time) const;
   bool is_fast_enough(const socket_state& socket, nanos now);
 
   pacing_port& port_;
@@ -70,6 +76,7 @@ private:
   peer_publishers peers_;
   flow_holds flows_;
   std::optional<full_window> full_;
+  traffic hurried_;                       // since the backlog has passed the mark
   config::slow_consumer_policy policy_{}; // as of the last look
   routing::producer_ref reported_;        // in this turn
   bool peer_knows_names_ = false;

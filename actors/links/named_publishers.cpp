@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/session/publisher_pacing.hpp"
+
 namespace troupe::links {
 namespace {
 
@@ -67,7 +69,7 @@ void named_publishers::on_notice(uint32_t name, pace_notice notice, bool is_link
   if (known == by_name_.end()) return;
   publisher& one = known->second;
   looks_until_ = one.noticed_until = now + naming_time;
-  notice.link = link_;
+  if (!is_call_to_hurry(notice)) notice.link = link_;
   const bool was_held = one.is_held();
   switch (notice.what) {
   case pace_order::hold:
@@ -83,7 +85,9 @@ void named_publishers::on_notice(uint32_t name, pace_notice notice, bool is_link
   case pace_order::stall:
     break;
   case pace_order::kept_up:
-    if (!is_link_slow) port_.pace(one.who, notice);
+    if (is_link_slow && one.lags == 0) break;
+    if (is_link_slow) notice.link = 0; // or the link's next `lag` would cancel the report
+    port_.pace(one.who, notice);
     break;
   }
   if (one.is_held() != was_held) was_held ? --held_ : ++held_;

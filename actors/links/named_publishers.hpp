@@ -42,7 +42,8 @@ public:
   void end_run();
 
   void on_asked(nanos now);
-  /// `is_link_slow`: the link's own backlog holds publishers, so nobody behind it keeps up.
+  /// `is_link_slow`: the link's own backlog holds publishers. A subscriber behind it then gains
+  /// from a hurry only if a reader there holds the publisher too.
   void on_notice(uint32_t name, pace_notice notice, bool is_link_slow, nanos now);
   /// Any signal shows that the other server still runs.
   void on_heard(nanos now);

@@ -27,6 +27,7 @@ struct socket_settings {
   bool close_when_stuck = false; // after that deadline; otherwise the heartbeat decides
   /// Beyond it all publishers wait. Twice as much, from those that cannot, closes the link.
   size_t max_backlog = size_t{256} * 1024 * 1024;
+  bool holds_nobody = false; // no_fast_producer_stall: the link is closed at `max_backlog` instead
   /// Bounds outgoing lines too: a peer with the same setting closes the link at a longer one.
   uint32_t max_control_line = default_max_control_line_bytes;
   trace_settings trace;

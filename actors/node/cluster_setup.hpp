@@ -34,6 +34,7 @@ void set_link_limits(links::link_settings& link, const Block& own,
   link.trace = links::trace_settings::of(options);
   link.write_deadline = own.write_deadline;
   link.close_when_stuck = own.write_timeout == "close";
+  link.holds_nobody = options.no_fast_producer_stall;
   link.max_payload = std::max<int64_t>(link.max_payload, options.max_payload);
   link.max_control_line = static_cast<uint32_t>(options.max_control_line);
   link.max_connect_line = static_cast<uint32_t>(config::connect_line_bound(options));

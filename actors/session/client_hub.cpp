@@ -423,10 +423,7 @@ void client_hub::pace(const routing::producer_ref& who, const pace_notice& notic
 void client_hub::pace_here(client_id producer, const pace_notice& notice) {
   if (client_connection* c = find(producer)) return c->pace(notice);
   if (routing::producer_ref{0, producer}.is_remote()) return pace_remote_ ? pace_remote_(producer, notice) : void();
-  // A consumer's messages wait in its stream, so it waits for any reader.
-  if (notice.what == pace_order::stall || notice.what == pace_order::kept_up) return;
-  const bool waits = notice.what == pace_order::hold || notice.what == pace_order::lag;
-  if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end()) it->second(waits);
+  if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end()) it->second(notice);
 }
 
 void client_hub::tell_untaken(const routing::untaken_request& what) const {

@@ -106,8 +106,8 @@ public:
   void pace_remote_producers(std::function<void(client_id who, const pace_notice&)> carry) {
     pace_remote_ = std::move(carry);
   }
-  /// Tells one producer inside the node, a consumer, whether it is to wait, until it is removed.
-  void add_internal_producer(client_id who, std::function<void(bool waits)> carry) {
+  /// Carries the notices for one producer inside the node, a consumer, until it is removed.
+  void add_internal_producer(client_id who, std::function<void(const pace_notice&)> carry) {
     internal_producers_.insert_or_assign(value(who), std::move(carry));
   }
   void remove_internal_producer(client_id who) { internal_producers_.erase(value(who)); }
@@ -181,7 +181,7 @@ private:
   std::vector<hub_handle> hubs_;
   leaf_hooks leafs_;
   std::function<void(client_id, const pace_notice&)> pace_remote_;
-  std::unordered_map<uint64_t, std::function<void(bool)>> internal_producers_;
+  std::unordered_map<uint64_t, std::function<void(const pace_notice&)>> internal_producers_;
   std::map<uint64_t, client_connection*> clients_;  // by number: a report goes on where it stopped
   std::unordered_map<uint64_t, told_login> logins_told_;  // by number; of those who named somebody
   std::unordered_set<client_connection*> upgrading_;  // WebSocket, no clients yet

@@ -24,6 +24,11 @@ namespace troupe {
 
 using nanos = std::chrono::nanoseconds;
 
+/// The `kept_up` that a slow reader sends itself: under `evict`, or once it is crowded.
+constexpr bool is_call_to_hurry(const pace_notice& notice) {
+  return notice.what == pace_order::kept_up && notice.reader == 0 && notice.link == 0;
+}
+
 class publisher_pacing {
 public:
   static constexpr nanos stall_per_message = std::chrono::milliseconds(2);

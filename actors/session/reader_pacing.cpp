@@ -20,6 +20,7 @@ bool reader_pacing::hold(const reader_terms& terms, const routing::message& m, i
                          [&](const held_producer& one) { return one.who == m.producer; });
   const bool is_new = it == held_.rend();
   if (is_new) {
+    if (m.producer.is_remote() && held_.size() >= longest_remote_line) return false;
     if (held_.empty())
       look_at_ = now + (gate_.lagging() ? flow_gate::look_every : flow_gate::soft_hold);
     choose_order(terms);

@@ -48,6 +48,10 @@ public:
     bool is_consumer = false; // of JetStream
   };
 
+  /// A peer can invent publishers, and the line is searched. Further ones of other servers are not
+  /// held; the gate bounds what they add.
+  static constexpr size_t longest_remote_line = 4096;
+
   explicit reader_pacing(int64_t max_pending) : gate_(max_pending) {}
 
   const flow_gate& gate() const { return gate_; }
@@ -57,7 +61,7 @@ public:
 
   /// A message of `bytes` has made the backlog `pending`, which the gate `holds`.
   void count(const reader_terms& terms, const routing::message& m, int64_t bytes, int64_t pending);
-  /// Puts its publisher in line; false: it is there. Call `settle` by the end of the turn.
+  /// True: its publisher has just been put in line. Call `settle` by the end of the turn.
   bool hold(const reader_terms& terms, const routing::message& m, int64_t bytes, nanos now);
 
   /// When `look` is due; never while nobody is in line.

@@ -31,6 +31,7 @@ struct link_end final : pacing_port {
   std::map<client_id, publisher_pacing> publishers;
   std::vector<std::string> lines;
   nanos now = 1s;
+  int64_t flood_size = 5000;
 
   void pace(const routing::producer_ref& who, const pace_notice& notice) override {
     publishers[who.id].on_notice(notice, 64 * mebibyte, now);
@@ -75,20 +76,20 @@ struct link_end final : pacing_port {
     to.take_signals(*this);
   }
 
-  /// Ann sends 50 MB a second while she may, and the socket takes `pace` bytes in a millisecond.
+  /// Ann sends 10 messages a millisecond if she may, and the socket takes `pace` bytes in one.
   /// False: the link is to be closed.
   bool flood(nanos time, int64_t pace, bool is_hurried) {
     publisher_pacing& publisher = publishers[ann];
     for (const nanos end = now + time; now < end; now += 1ms) {
       if (publisher.deadline() <= now) publisher.on_deadline(now);
       for (int i = 0; i < 10 && !publisher.waits(); ++i)
-        publish(ann, 5000);
+        publish(ann, flood_size);
       if (is_hurried) publisher.on_notice({pace_order::kept_up, 9}, 0, now);
       const int64_t taken = std::min(pace, socket.pending);
       socket.pending -= taken;
       socket.taken += taken;
       if (!end_turn()) return false;
-      REQUIRE(socket.pending < 65 * mebibyte);
+      REQUIRE(socket.pending < 65 * mebibyte + 10 * flood_size);
     }
     return true;
   }
@@ -110,6 +111,51 @@ TEST_CASE("link pacing: a slow link is closed only if it stops a hurried publish
   CHECK(link_end{}.flood(60s, 300, false));
   CHECK_FALSE(link_end{}.flood(30s, 300, true));
   CHECK(link_end{}.flood(60s, 20'000, true));
+}
+
+TEST_CASE("link pacing: large messages ask more of a link, but not of its pause", "[cluster]") {
+  link_end near;
+  near.flood_size = mebibyte / 4;
+  SECTION("slow") { CHECK_FALSE(near.flood(15s, 20'000, true)); }
+  SECTION("paused") {
+    REQUIRE(near.flood(9500ms, 0, true));
+    CHECK(near.flood(9s, 20'000, true));
+  }
+}
+
+TEST_CASE("link pacing: a socket that holds nobody is too slow at its bound", "[cluster]") {
+  link_end near;
+  REQUIRE(near.flood(2s, 0, false));
+  REQUIRE(near.publishers[ann].waits());
+  near.socket.holds_nobody = true;
+  REQUIRE(near.flood(200ms, 0, false));
+  CHECK_FALSE(near.publishers[ann].waits());
+  CHECK_FALSE(near.flood(200ms, 0, false));
+}
+
+TEST_CASE("link pacing: behind a busy link only a slow reader is a reason to hurry", "[cluster]") {
+  link_end near, far;
+  const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
+  REQUIRE(near.flood(2s, 0, false));
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  CHECK(near.publishers[ann].waits());
+  far.notify(near, of_ann, {pace_order::lag, 7});
+  far.notify(near, of_ann, {pace_order::kept_up, 8});
+  near.pace({0, ann}, {.what = pace_order::lag, .link = 5});
+  CHECK(near.publishers[ann].current() == haste::forced);
+}
+
+TEST_CASE("link pacing: a reader's line takes only so many publishers of a peer", "[cluster]") {
+  link_end near;
+  reader_pacing reader(mebibyte);
+  routing::message m;
+  for (uint64_t n = 0; n < 5000; ++n) {
+    m.producer.id = client_id{routing::remote_producer | n};
+    reader.hold({near, 7}, m, 1, near.now);
+  }
+  CHECK(reader.held().size() == 4096);
+  m.producer.id = ann;
+  CHECK(reader.hold({near, 7}, m, 1, near.now));
 }
 
 TEST_CASE("link pacing: a reader holds its publisher, and no other of that subject", "[cluster]") {

@@ -20,8 +20,9 @@ simulated_flood::simulated_flood(cluster_simulation& world, size_t number, const
   on_shard(to_, [&](routing::shard_actor& shard) {
     subscription_ = shard.subscribe(this, subject_, {}, "1");
   });
-  from_.server->hub(from_.reactor).add_internal_producer(id_, [this](bool waits) {
-    on_pace(waits);
+  from_.server->hub(from_.reactor).add_internal_producer(id_, [this](const pace_notice& notice) {
+    if (notice.what == pace_order::stall || notice.what == pace_order::kept_up) return;
+    on_pace(notice.what == pace_order::hold || notice.what == pace_order::lag);
   });
   world_.after(500ms, [this] { publish_some(); }); // the interest has to arrive first
 }

@@ -6,7 +6,7 @@ import unittest
 
 from harness import RawClient, Server, msg, pub, wait_until
 from harness.gateway_case import GatewayCase
-from harness.leaf_case import LeafCase, remote
+from harness.leaf_case import LeafCase, config_of, remote
 from harness.slow_case import BODY, LIMITS, SlowReaderCase
 
 REACTORS = "reactors: 2\n"
@@ -66,6 +66,17 @@ class OverLink(SlowReaderCase):
         far.signal(signal.SIGCONT)
         for _ in range(self.pause_megabytes):
             self.assertEqual(len(reader.read_op()), len(msg("feed", 1, body)))
+
+    def test_no_fast_producer_stall_closes_a_link_at_its_bound(self) -> None:
+        near, far = self.pair('write_deadline: "60s"\n')
+        self.subscribed(far, "feed")
+        publisher, message = self.publisher(near, far), pub("feed", b"x" * 1_000_000)
+        near.reload(config_of(near) + "\nno_fast_producer_stall: true\n")
+        near.wait_log("Reloaded server configuration")
+        far.signal(signal.SIGSTOP)
+        self.addCleanup(far.signal, signal.SIGCONT)
+        self.beside(publisher, lambda _: [publisher.sock.sendall(message) for _ in range(self.pause_megabytes)])
+        wait_until(lambda: any(near.json("/varz")["slow_consumer_stats"].values()), "the link to be closed")
 
 
 class Route(OverLink):

@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from harness import msg, pub
+from harness import RawClient, Server, msg, pub
 from harness.slow_case import BODY, LIMITS, SlowReaderCase
 
 ACCOUNTS = """accounts {
@@ -85,6 +85,43 @@ class Adaptive(SlowReaderCase):
 
 class AdaptiveOnOneReactor(Adaptive):
     reactors = 1
+
+
+class Consumers(SlowReaderCase):
+    def with_stream(self, policy: str) -> Server:
+        config = f'{LIMITS}reactors: 2\nslow_consumer_policy: {policy}\njetstream {{ store_dir: "store" }}'
+        server = self.start(config=config, monitor=True)
+        client = self.subscribed(server, "done")
+        self.ask(client, "$JS.API.STREAM.CREATE.FEED", {"name": "FEED", "subjects": ["feed"], "storage": "memory"})
+        client.send(pub("feed", BODY) * self.count)
+        self.ask(client, "feed", {})
+        return server
+
+    def ask(self, client: RawClient, subject: str, request: object) -> None:
+        self.assertNotIn(b'"error"', client.send(pub(subject, json.dumps(request), "done")).read_op())
+
+    def push(self, server: Server) -> None:
+        config = {"name": "c", "ack_policy": "none", "deliver_subject": "inbox.a"}
+        self.ask(self.subscribed(server, "done"), "$JS.API.CONSUMER.CREATE.FEED.c", {"stream_name": "FEED", "config": config})
+
+    def test_a_slow_onlooker_does_not_set_the_pace(self) -> None:
+        for policy in ("adaptive", "evict"):
+            with self.subTest(policy):
+                server = self.with_stream(policy)
+                slow, healthy = self.slow_reader(server, "inbox.>"), self.subscribed(server, "inbox.a")
+                self.push(server)
+                self.is_served(healthy)
+                self.is_evicted(server, slow)
+
+    def is_served(self, reader: RawClient) -> None:
+        for _ in range(self.count):
+            self.assertIn(BODY, reader.read_op())
+
+    def test_its_only_reader_is_awaited_even_under_evict(self) -> None:
+        server = self.with_stream("evict")
+        slow = self.slow_reader(server, "inbox.a")
+        self.push(server)
+        self.assertIn("consumer", self.holds(server, slow))
 
 
 class Policies(SlowReaderCase):

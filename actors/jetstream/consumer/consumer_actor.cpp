@@ -41,7 +41,7 @@ void consumer_actor::start() {
   if (core_->config().flow_control)
     filters.insert({flow_control_prefix(short_acks) + "*", flow_control_prefix(long_acks) + "*"});
   subscriptions_.set(filters);
-  tools_.hub.add_internal_producer(id_, [this](bool waits) { waits ? hold() : release(); });
+  tools_.hub.add_internal_producer(id_, [this](const pace_notice& notice) { on_notice(notice); });
   core_->wake_by([this] { wake(); });
   watch_interest();
   wake();
@@ -74,6 +74,15 @@ void consumer_actor::release() {
   if (holds_ > 0 && --holds_ == 0) wake();
 }
 
+void consumer_actor::on_notice(const pace_notice& notice) {
+  // Its messages wait in the stream, so only a subscriber that keeps up is a reason to hurry.
+  if (is_call_to_hurry(notice)) return;
+  const bool waited = pacing_.waits();
+  pacing_.on_notice(notice, tools_.hub.policy().settings.max_pending, home().now());
+  alarm_.not_after(pacing_.deadline());
+  if (waited && !pacing_.waits()) wake();
+}
+
 void consumer_actor::wake() {
   if (core_ != nullptr && !is_scheduled) tools_.schedule(*this);
 }
@@ -95,12 +104,23 @@ void consumer_actor::on_message(const routing::message& m) {
 
 delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
   delivery_step step;
-  if (holds_ == 0 && full_links_ == 0 && !reading_) {
+  if (pacing_.deadline() <= home().now()) pacing_.on_deadline(home().now());
+  if (holds_ == 0 && !pacing_.waits() && full_links_ == 0 && !reading_) {
     step = core_->deliver(*this, budget, now);
     reading_ = step.what == delivery_step::outcome::needs_read;
+    pacing_.on_read(std::exchange(watched_bytes_, 0), home().now());
   }
+  alarm_.not_after(pacing_.deadline());
   alarm_.not_after(core_->next_deadline(now), now);
   return step;
+}
+
+bool consumer_actor::send(const delivery& what) {
+  const haste hurry = pacing_.current();
+  if (hurry != haste::none)
+    watched_bytes_ += static_cast<std::int64_t>(what.to.size() + what.reply.size()
+                                                + what.headers.size() + what.body.size());
+  return tools_.bus.deliver(what, id_, hurry, *this);
 }
 
 void consumer_actor::pause_for_link(reactor_index target) {

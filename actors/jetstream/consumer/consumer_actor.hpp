@@ -13,6 +13,7 @@
 #include "actors/jetstream/consumer/consumer_core.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/reactor/pinned_actor.hpp"
+#include "actors/session/publisher_pacing.hpp"
 
 namespace troupe {
 class client_hub;
@@ -67,9 +68,10 @@ protected:
 
 private:
   void on_message(const routing::message& m);
+  void on_notice(const pace_notice& notice);
   void wake();
 
-  bool send(const delivery& what) override { return tools_.bus.deliver(what, id_, *this); }
+  bool send(const delivery& what) override;
   routing::requester_text describe_requester(const routing::requester_view&) const override {
     return {};
   }
@@ -81,6 +83,8 @@ private:
   client_id id_;
   bus_subscriptions subscriptions_;
   alarm_timer alarm_;
+  publisher_pacing pacing_;
+  std::int64_t watched_bytes_ = 0; // delivered in this slice
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor
   unsigned holds_ = 0;

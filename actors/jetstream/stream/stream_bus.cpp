@@ -55,11 +55,13 @@ void stream_bus::answer(std::string_view to, std::string_view headers, std::stri
   send(compose(to, headers, body), nullptr);
 }
 
-bool stream_bus::deliver(const delivery& what, client_id consumer, routing::producer& held_back) {
+bool stream_bus::deliver(const delivery& what, client_id consumer, haste hurry,
+                         routing::producer& held_back) {
   routing::message m = compose(what.to, what.headers, what.body);
   m.reply = what.reply;
   m.stream_subject = what.subject;
   m.producer.id = consumer;
+  m.hurry = hurry;
   return send(m, &held_back);
 }
 

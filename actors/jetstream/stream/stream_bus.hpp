@@ -35,7 +35,7 @@ public:
   void flush_notices();
   void answer(std::string_view to, std::string_view headers, std::string_view body);
   /// False if nobody took it.
-  bool deliver(const delivery& what, client_id consumer, routing::producer& held_back);
+  bool deliver(const delivery& what, client_id consumer, haste hurry, routing::producer& held_back);
   /// An answer or a delivery is being published. It points into the store, and its subject is a
   /// client's choice, so this stream and its consumers must not take it.
   bool is_sending() const { return sending_; }
