@@ -105,9 +105,10 @@ public:
   template <class Supervisor>
   void gather(Supervisor& self, std::function<void(const open_links&)> done) {
     ++gatherings_;
-    ask_next(self, std::make_shared<gathering>(gathering{
-                       .done = std::move(done),
-                       .newest = entries_.empty() ? link_id{} : entries_.rbegin()->first}));
+    const auto at = std::make_shared<gathering>();
+    at->done = std::move(done);
+    if (!entries_.empty()) at->newest = entries_.rbegin()->first;
+    ask_next(self, at);
   }
 
 private:

@@ -42,7 +42,8 @@ class Banner(unittest.TestCase):
         got = lines(server)
         digest = r"\(sha256:[0-9a-f]{64}\)"
         want = [r"\[INF\] Starting nats-server", r"\[INF\]   Version:  \d+\.\d+\.\d+", r"\[INF\]   Git:      \[(not set|[0-9a-f]{7})\]",
-                r"\[INF\]   Troupe:   \S+, \d+ reactors", r"\[INF\]   Name:     n1", r"\[INF\]   ID:       N[A-Z2-7]{55}",
+                r"\[INF\]   Troupe:   \S+, \d+ reactors", r"\[INF\]   Cluster:  c", r"\[INF\]   Name:     n1",
+                r"\[INF\]   ID:       N[A-Z2-7]{55}",
                 r"\[INF\]   Feature flags:", r"\[INF\]     Configured:    js_ack_fc_v2 \(opt-in\), js_raft_delete_range \(opt-out\)",
                 r"\[INF\]     Unsupported:   x", r"\[WRN\] Plaintext passwords detected, use nkeys or bcrypt",
                 rf"\[INF\] Using configuration file: {server.config_path} {digest}",

@@ -121,7 +121,7 @@ class Consumers(SlowReaderCase):
         server = self.with_stream("evict")
         slow = self.slow_reader(server, "inbox.a")
         self.push(server)
-        self.assertIn("consumer", self.holds(server, slow))
+        self.assertIn("1 in this server's JetStream", self.holds(server, slow))
 
 
 class Policies(SlowReaderCase):

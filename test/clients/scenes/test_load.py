@@ -30,7 +30,10 @@ class Readers(WireCase):
             client.wait_for("counted", 3)
 
     def test_that_pause_again_and_again(self) -> None:
-        """One publisher for all of them. They stand still until it is held, and for most of the time from then on."""
+        """One publisher for all of them. They stand still until it is held, and for most of the time from then on.
+
+        One that has caught up would end the wait for the others, were the policy `adaptive`."""
+        self.server.reload(self.config + "slow_consumer_policy: pace\n")
         readers, publisher = [self.driven(library) for library in DRIVERS], self.driven(list(DRIVERS)[-1])
 
         def send_signal(number: int) -> None:
