@@ -203,7 +203,8 @@ TEST_CASE("link pacing: a subscriber behind the link that keeps up hurries a pub
 TEST_CASE("link pacing: reports count again as soon as the link's backlog drains", "[cluster]") {
   link_end near, far;
   const uint64_t of_ann = far.take_message(near, ann, mebibyte / 2);
-  far.notify(near, of_ann, {pace_order::lag, 7});
+  far.notify(near, of_ann, {pace_order::kept_up, 8}); // that server sends notices
+  near.pace({0, ann}, {pace_order::lag, 7});          // a slow reader here
   near.publish(bob, 40 * mebibyte);
   near.flood(10ms, 0, false);
   far.notify(near, of_ann, {pace_order::kept_up, 8});

@@ -69,18 +69,19 @@ class Hostile(ClusterCase):
                 self.assertIn(b"-ERR ", peer.wire.wait_closed())
 
     def test_a_line_without_an_end(self) -> None:
-        before = self.one.own_memory_kib()
         peer = self.route()
+        before = self.one.own_memory_kib()
         peer.wire.send_quietly("RS+ $G " + "a" * (1 << 20))
         self.sent_away(peer, b"", "Maximum Control Line Exceeded")
         self.assertLess(self.one.own_memory_kib() - before, 4096)
 
     def test_a_size_that_never_comes(self) -> None:
-        before = self.one.own_memory_kib()
         peers = [self.route() for _ in range(5)]
+        before = self.one.own_memory_kib()
         for peer in peers:
             peer.wire.send("RMSG $G here 60000000\r\nx")
         peers[0].wire.send("x")
+        self.bystander.fence()
         self.assertLess(self.one.own_memory_kib() - before, 4096)
 
     def test_too_large_a_payload(self) -> None:
