@@ -103,10 +103,10 @@ public:
   /// Calls `done` in the supervisor once each link has answered or ended, with those of `all` that
   /// are open.
   template <class Supervisor>
-  void gather(Supervisor& self, std::function<void(const open_links&)> done) {
+  void gather(Supervisor& self, const std::function<void(const open_links&)>& done) {
     ++gatherings_;
     const auto at = std::make_shared<gathering>();
-    at->done = std::move(done);
+    at->done = done;
     if (!entries_.empty()) at->newest = entries_.rbegin()->first;
     ask_next(self, at);
   }
