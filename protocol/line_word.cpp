@@ -10,6 +10,10 @@ std::string control_picture(char c) { return {'\xE2', '\x90', static_cast<char>(
 
 } // namespace
 
+bool has_word_separator(std::string_view text) {
+  return text.find_first_of(word_separators) != std::string_view::npos;
+}
+
 void append_within_line(std::string& line, std::string_view text) {
   line += text;
   if (is_line_word(text)) return;

@@ -13,11 +13,11 @@ namespace troupe {
 
 inline constexpr std::string_view word_separators = " \t\r\n";
 
+bool has_word_separator(std::string_view text);
+
 /// True for an empty text too: lines leave it out.
-inline bool is_line_word(std::string_view text) {
-  const char* const end = text.data() + text.size();
-  return find_token_end(text.data(), end) == end
-         || text.find_first_of(word_separators) == std::string_view::npos;
+[[gnu::always_inline]] inline bool is_line_word(std::string_view text) {
+  return !has_blank_or_control(text) || !has_word_separator(text);
 }
 
 /// For free text at the end of a line: its line ends become blanks.

@@ -16,15 +16,51 @@ inline constexpr size_t max_size_digits = 9; // sizes never overflow: 999 999 99
 
 constexpr bool is_blank(char c) { return c == ' ' || c == '\t'; }
 
+/// The high bit of each byte below 0x21; borrows only disturb bytes above the first hit.
+constexpr uint64_t blanks_and_controls_in(uint64_t word) {
+  constexpr uint64_t ones = 0x0101010101010101;
+  return (word - ones * 0x21) & ~word & (ones * 0x80);
+}
+
+template <class Word>
+[[gnu::always_inline]] inline Word load_word(const char* at) {
+  Word word;
+  std::memcpy(&word, at, sizeof word);
+  return word;
+}
+
+/// All bytes of a text of 1 to 8, some of them twice.
+[[gnu::always_inline]] inline uint64_t short_text_at(const char* at, size_t n) {
+  if (n >= 4) return uint64_t{load_word<uint32_t>(at)} << 32 | load_word<uint32_t>(at + n - 4);
+  const uint64_t last = load_word<uint8_t>(at + n - 1);
+  return (load_word<uint8_t>(at) | uint64_t{load_word<uint8_t>(at + n / 2)} << 8
+          | last * 0x01010000)
+         * 0x100000001;
+}
+
+/// For subjects and names, which are short: without a library call or a loop over single bytes.
+[[gnu::always_inline]] inline bool is_same_text(std::string_view a, std::string_view b) {
+  const size_t n = a.size();
+  if (n != b.size()) return false;
+  if (n <= 8) return n == 0 || short_text_at(a.data(), n) == short_text_at(b.data(), n);
+  for (size_t at = 0; at + 8 < n; at += 8)
+    if (load_word<uint64_t>(a.data() + at) != load_word<uint64_t>(b.data() + at)) return false;
+  return load_word<uint64_t>(a.data() + n - 8) == load_word<uint64_t>(b.data() + n - 8);
+}
+
+[[gnu::always_inline]] inline bool has_blank_or_control(std::string_view text) {
+  const size_t n = text.size();
+  if (n <= 8) return n != 0 && blanks_and_controls_in(short_text_at(text.data(), n)) != 0;
+  for (size_t at = 0; at + 8 < n; at += 8)
+    if (blanks_and_controls_in(load_word<uint64_t>(text.data() + at)) != 0) return true;
+  return blanks_and_controls_in(load_word<uint64_t>(text.data() + n - 8)) != 0;
+}
+
 /// First byte at or after `p` that is a blank or a control character; `end` if there is none.
 inline const char* find_token_end(const char* p, const char* end) {
   if constexpr (std::endian::native == std::endian::little) {
-    constexpr uint64_t ones = 0x0101010101010101;
     while (end - p >= 8) {
-      uint64_t word;
-      std::memcpy(&word, p, sizeof(word));
-      // The high bit of each byte below 0x21; borrows only disturb bytes above the first hit.
-      const uint64_t hits = (word - ones * 0x21) & ~word & (ones * 0x80);
+      const uint64_t hits = blanks_and_controls_in(load_word<uint64_t>(p));
       if (hits != 0) return p + std::countr_zero(hits) / 8;
       p += 8;
     }
@@ -47,6 +83,19 @@ inline const char* read_size(const char* p, const char* end, size_t& size) {
   }
   size = n;
   return p == first ? nullptr : p;
+}
+
+/// `[header_bytes ]total_bytes` and CRLF at `p`; returns where the CRLF is, nullptr if it is not
+/// so.
+template <bool with_headers>
+inline const char* read_sizes(const char* p, const char* end, size_t& header, size_t& total) {
+  if constexpr (with_headers) {
+    p = read_size(p, end, header);
+    if (p == nullptr || p == end || *p != ' ') return nullptr;
+    ++p;
+  }
+  p = read_size(p, end, total);
+  return p != nullptr && end - p >= 2 && p[0] == '\r' && p[1] == '\n' ? p : nullptr;
 }
 
 /// A size as Go reads it: 1 to 9 digits and nothing else, otherwise -1.

@@ -70,7 +70,9 @@ size_t gateway_core::on_bytes(std::string_view in, nanos now) {
     }
     if (op.kind != peer_op_kind::violation) {
       in.remove_prefix(op.consumed);
-      dispatch(op, now);
+      if (op.kind == peer_op_kind::message && is_open()) [[likely]]
+        on_message(op);
+      else dispatch(op, now);
     } else if (constexpr char tls_record = 0x16; !is_open() && in.starts_with(tls_record)) {
       port_.log_error("The other server begins with TLS, and this one has no gateway { tls }");
       end(closed_reason::tls_handshake_failure, {});
@@ -95,8 +97,6 @@ void gateway_core::dispatch(const peer_op& op, nanos now) {
   if (op.kind == info) return on_info(op.argument, now);
   if (!is_open()) return refuse(closed_reason::protocol_violation, "Expected INFO from gateway");
   switch (op.kind) {
-  case message:
-    return on_message(op);
   case subscribe:
   case unsubscribe:
   case account_subscribe:

@@ -5,6 +5,7 @@
 // it or takes a reference of `owner`.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -66,7 +67,7 @@ struct message {
   std::string_view shown_subject() const { return stream_subject.empty() ? subject : stream_subject; }
 
   std::string_view headers() const {
-    return payload.substr(0, header_bytes > 0 ? static_cast<size_t>(header_bytes) : 0);
+    return {payload.data(), header_bytes > 0 ? std::min(payload.size(), static_cast<size_t>(header_bytes)) : 0};
   }
 };
 

@@ -198,7 +198,7 @@ const match_result& shard_core::match_other(std::string_view subject) {
   const bool is_inbox = subject.starts_with("_INBOX.");
   if (is_inbox ? has_inbox_stand_in(subject, hash) : is_one_of_many(subject) && has_stand_in(subject, hash)) {
     subject = is_inbox ? inbox_stand_in_ : stand_in_;
-    if (last_epoch_ == epoch_ && same_subject(subject, last_subject_)) return *last_result_;
+    if (last_epoch_ == epoch_ && is_same_text(subject, last_subject_)) return *last_result_;
     hash = index_.hash(subject);
   }
   const cached_match* found = cache_.find(subject, hash);

@@ -56,19 +56,6 @@ inline void finish_pub(std::string_view in, size_t body, size_t size, op& out) {
   wait(end + crlf_bytes, out);
 }
 
-/// `[header_bytes ]total_bytes` and CRLF at `p`; returns where the CRLF is, nullptr if it is not
-/// so.
-template <bool with_headers>
-inline const char* read_sizes(const char* p, const char* end, size_t& header, size_t& total) {
-  if constexpr (with_headers) {
-    p = read_size(p, end, header);
-    if (p == nullptr || p == end || *p != ' ') return nullptr;
-    ++p;
-  }
-  p = read_size(p, end, total);
-  return p != nullptr && end - p >= 2 && p[0] == '\r' && p[1] == '\n' ? p : nullptr;
-}
-
 /// What follows the name of a PUB or HPUB with single blanks: `subject [reply] sizes CRLF`. False:
 /// it is not that, and nothing was decided.
 template <bool with_headers>

@@ -62,35 +62,42 @@ constexpr size_t peer_message_bound(const peer_message& m) {
 }
 
 /// As for interest. Queue names were checked when they were subscribed.
-inline line_flaw flaw_of(const peer_message& m, size_t longest) {
+[[gnu::always_inline]] inline line_flaw flaw_of(const peer_message& m, size_t longest) {
   if (m.subject.empty() || !is_line_word(m.subject)) return {"subject", m.subject};
-  if (!m.reply.empty() && !is_line_word(m.reply)) return {"reply", m.reply};
+  if (!is_line_word(m.reply)) return {"reply", m.reply};
   if (!is_line_word(m.account)) return {"account", m.account};
-  if (!m.origin.empty() && !is_line_word(m.origin)) return {"origin", m.origin};
+  if (!is_line_word(m.origin)) return {"origin", m.origin};
   if (peer_message_bound(m) > longest) return {"length", m.subject};
   return {};
 }
 
+namespace detail {
+
+/// With a blank behind it. Nothing for an empty text.
+[[gnu::always_inline]] inline char* write_word(char* p, std::string_view text) {
+  if (text.empty()) return p;
+  p = copy_short(p, text);
+  *p = ' ';
+  return p + 1;
+}
+
+} // namespace detail
+
 /// The line of an RMSG, HMSG or LMSG; payload and CRLF follow from the caller.
 inline size_t write_peer_message_line(char* out, const peer_message& m) {
-  const auto word = [](char* p, std::string_view text) {
-    if (text.empty()) return p;
-    p = detail::copy_short(p, text);
-    *p++ = ' ';
-    return p;
-  };
   const bool headers = !m.origin.empty() || m.header_bytes != 0;
-  char* p = detail::copy_short(out, m.origin.empty() ? headers ? "HMSG " : "RMSG " : "LMSG ");
-  if (m.leaf_line && !headers) *out = 'L';
-  p = word(p, m.origin);
-  p = word(p, m.account);
-  p = word(p, m.subject);
+  char* p = detail::copy_short(out, "RMSG ");
+  if (headers) *out = m.origin.empty() ? 'H' : 'L';
+  else if (m.leaf_line) *out = 'L';
+  p = detail::write_word(p, m.origin);
+  p = detail::write_word(p, m.account);
+  p = detail::write_word(p, m.subject);
   if (!m.queues.empty()) {
     *p++ = m.reply.empty() ? '|' : '+';
     *p++ = ' ';
   }
-  p = word(p, m.reply);
-  p = word(p, m.queues);
+  p = detail::write_word(p, m.reply);
+  p = detail::write_word(p, m.queues);
   if (headers) {
     p += write_decimal(p, m.header_bytes);
     *p++ = ' ';

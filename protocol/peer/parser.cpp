@@ -1,6 +1,7 @@
 #include "protocol/peer/parser.hpp"
 
 #include <algorithm>
+#include <cstring>
 
 #include "protocol/limits.hpp"
 #include "protocol/text_scan.hpp"
@@ -107,13 +108,51 @@ bool read_receivers(token_line& tokens, peer_op& out) {
   return true;
 }
 
-void read_payload(std::string_view in, size_t body, size_t size, peer_op& out) {
+[[gnu::always_inline]] inline void read_payload(std::string_view in, size_t body, size_t size,
+                                                peer_op& out) {
   const size_t end = body + size;
   if (in.size() > end && in[end] != '\r') return refuse_op(violation::unknown_op, out);
   if (in.size() < end + line_end_bytes) return await_more(end + line_end_bytes, out);
   if (in[end + 1] != '\n') return refuse_op(violation::unknown_op, out);
-  out.payload = in.substr(body, size);
+  out.payload = {in.data() + body, size};
   complete_op(peer_op_kind::message, end + line_end_bytes, out);
+}
+
+/// A word and the one blank behind it.
+[[gnu::always_inline]] inline bool read_word(const char*& p, const char* end,
+                                             std::string_view& word) {
+  const char* const stop = find_token_end(p, end);
+  if (stop == p || stop == end || *stop != ' ') return false;
+  word = {p, stop};
+  p = stop + 1;
+  return true;
+}
+
+/// The usual spelling of a message without an origin and queue groups, in one pass:
+/// `[account] subject [reply] sizes CRLF`. False: it is not that, and nothing was decided.
+template <bool with_headers>
+bool read_usual_message(std::string_view in, const peer_parser_limits& limits, peer_op& out) {
+  const char* const argument = in.data() + std::string_view("RMSG ").size();
+  const char* const end = in.data() + in.size();
+  const char* p = argument;
+  out.account = out.reply = {};
+  if ((limits.accounts && !read_word(p, end, out.account)) || !read_word(p, end, out.subject))
+    return false;
+  size_t header_bytes = 0, size = 0;
+  const char* line_end = read_sizes<with_headers>(p, end, header_bytes, size);
+  if (line_end == nullptr && read_word(p, end, out.reply))
+    line_end = read_sizes<with_headers>(p, end, header_bytes, size);
+  if (line_end == nullptr) return false;
+  out.argument = {argument, line_end};
+  if (out.argument.size() > peer_line_factor * limits.max_control_line || header_bytes > size
+      || (limits.max_payload >= 0 && static_cast<int64_t>(size) > limits.max_payload))
+    return false;
+  out.leaf = false;
+  out.origin = {};
+  out.queues = {};
+  out.header_bytes = with_headers ? static_cast<int32_t>(header_bytes) : -1;
+  read_payload(in, static_cast<size_t>(line_end - in.data()) + line_end_bytes, size, out);
+  return true;
 }
 
 void read_message(std::string_view in, size_t body, bool headers, const peer_parser_limits& limits,
@@ -230,6 +269,17 @@ void read_common_line(std::string_view in, const peer_parser_limits& limits, pee
   }
 }
 
+[[gnu::noinline]] void read_any_op(std::string_view in, const peer_parser_limits& limits,
+                                   peer_op& out) {
+  bool partial = in.empty();
+  for (const peer_rule& rule : peer_rules) {
+    const name_match match = match_op_name(in, rule.name);
+    if (match == name_match::whole) return read_peer_line(in, rule, limits, out);
+    partial = partial || match == name_match::partial;
+  }
+  return partial ? await_more(0, out) : read_common_line(in, limits, out);
+}
+
 } // namespace
 
 name_list::iterator& name_list::iterator::operator++() {
@@ -240,13 +290,12 @@ name_list::iterator& name_list::iterator::operator++() {
 }
 
 void next_peer_op(std::string_view in, const peer_parser_limits& limits, peer_op& out) {
-  bool partial = in.empty();
-  for (const peer_rule& rule : peer_rules) {
-    const name_match match = match_op_name(in, rule.name);
-    if (match == name_match::whole) return read_peer_line(in, rule, limits, out);
-    partial = partial || match == name_match::partial;
+  if (in.size() > 4 && std::memcmp(in.data() + 1, "MSG ", 4) == 0) {
+    if (in[0] == (limits.leaf_lines ? 'L' : 'R') && read_usual_message<false>(in, limits, out))
+      return;
+    if (in[0] == 'H' && read_usual_message<true>(in, limits, out)) return;
   }
-  return partial ? await_more(0, out) : read_common_line(in, limits, out);
+  read_any_op(in, limits, out);
 }
 
 } // namespace troupe

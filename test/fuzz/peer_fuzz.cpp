@@ -87,6 +87,16 @@ void check_rewritten(const peer_op& o, const peer_parser_limits& limits) {
   require(again.consumed == text.size() && meaning_of(again) == meaning_of(o));
 }
 
+/// A name in lower case takes the parser's general way.
+void check_general_way(std::string in, const peer_parser_limits& limits, const peer_op& o) {
+  if (in.empty() || in[0] < 'A' || in[0] > 'Z') return;
+  in[0] = static_cast<char>(in[0] - 'A' + 'a');
+  peer_op general;
+  next_peer_op(in, limits, general);
+  require(general.consumed == o.consumed && general.needed == o.needed);
+  require(meaning_of(general) == meaning_of(o));
+}
+
 void check_documents(const peer_op& o) {
   if (o.kind == peer_op_kind::info) {
     if (const auto info = parse_peer_info(o.argument)) {
@@ -116,6 +126,7 @@ std::vector<seen_op> drain_peer(std::string_view stream, const peer_parser_limit
       peer_op o;
       next_peer_op(exact, limits, o);
       check_op(exact, limits, o);
+      check_general_way(exact, limits, o);
       if (o.kind == peer_op_kind::need_more) break;
       all.push_back(meaning_of(o));
       check_rewritten(o, limits);

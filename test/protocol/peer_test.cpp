@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "protocol/peer/documents.hpp"
@@ -142,6 +143,33 @@ TEST_CASE("Peer: interest of leaf nodes names their cluster", "[protocol][peer]"
   CHECK(read_peer("LS- ACC foo\r\n", {.origin_in_unsubscribe = false}).subject == "foo");
 }
 
+TEST_CASE("Peer: a message is read alike with its name in either case", "[protocol][peer]") {
+  const std::vector<std::string> words{"",   " a",  " 2",  " 0",         " |",
+                                       " +", "  b", "\tc", " 1234567890"};
+  const auto fields = [](const peer_op& o) {
+    const peer_op m = o.kind == peer_op_kind::message ? o : peer_op{};
+    return std::tuple(o.kind, o.error, o.consumed, o.needed, m.leaf, m.origin, m.account, m.subject,
+                      m.reply, m.queues.text(), m.argument, m.payload, m.header_bytes);
+  };
+  const peer_parser_limits limits =
+      GENERATE(peer_parser_limits{}, peer_parser_limits{.max_payload = 1},
+               peer_parser_limits{.accounts = false}, peer_parser_limits{.max_control_line = 1},
+               peer_parser_limits{.accounts = false, .leaf_lines = true});
+  const std::string_view name = GENERATE("Rr", "Hh", "Ll");
+  size_t messages = 0;
+  for (size_t n = 0; n < 59049; ++n) {
+    std::string rest = "MSG";
+    for (size_t digits = n; digits != 0; digits /= words.size())
+      rest += words[digits % words.size()];
+    rest += "\r\nxy\r\n";
+    const std::string upper = name[0] + rest, lower = name[1] + rest;
+    const peer_op usual = read_peer(upper, limits);
+    if (fields(usual) != fields(read_peer(lower, limits))) FAIL(upper);
+    if (usual.kind == peer_op_kind::message) ++messages;
+  }
+  CHECK((messages == 0) == (limits.max_payload == 1 || (limits.leaf_lines && name == "Rr")));
+}
+
 TEST_CASE("Peer: bad lines are refused", "[protocol][peer]") {
   CHECK(peer_error("PUB foo 0\r\n") == violation::unknown_op);
   CHECK(peer_error("RMSX") == violation::unknown_op);
@@ -220,6 +248,23 @@ TEST_CASE("Peer: a conversation of nats-server is read and written as it was", "
         peer_op_kind::ping, peer_op_kind::pong, peer_op_kind::connect, peer_op_kind::info}) {
     INFO(static_cast<int>(kind));
     CHECK(count[kind] > 0);
+  }
+}
+
+TEST_CASE("Words: each byte counts, at each length", "[protocol][peer]") {
+  CHECK(is_same_text({}, ""));
+  for (size_t n = 1; n < 40; ++n) {
+    const std::string plain(n, '\xff');
+    CHECK(is_same_text(plain, std::string(plain)));
+    CHECK_FALSE(is_same_text(plain, plain + '\xff'));
+    CHECK_FALSE(has_blank_or_control(plain));
+    for (size_t at = 0; at < n; ++at)
+      for (const char c : {' ', '\t', '\r', '\n', '\0', '!'}) {
+        std::string other = plain;
+        other[at] = c;
+        CHECK_FALSE(is_same_text(plain, other));
+        CHECK(is_line_word(other) == (c == '\0' || c == '!'));
+      }
   }
 }
 
