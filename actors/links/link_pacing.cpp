@@ -92,13 +92,16 @@ int64_t link_pacing::stalled_bytes(nanos time) const {
 
 bool link_pacing::is_fast_enough(const socket_state& socket, nanos now) {
   if (!socket_.gate().is_crowded()) full_.reset();
-  // A pause says nothing about the pace, so the time counts anew from its end.
-  if (full_ && !full_->has_moved && socket.taken != full_->taken) full_ = {now, socket.taken, true};
-  if (!is_full(socket)) return true;
-  if (!full_) full_ = {now, socket.taken};
-  const nanos lasted = now - full_->began;
-  if (socket.write_deadline < nanos{} || lasted < socket.write_deadline) return true;
-  const int64_t taken = socket.taken - full_->taken;
+  if (!full_ && is_full(socket)) full_ = {now, now, {}, socket.taken, socket.taken};
+  if (!full_) return true;
+  // A pause says nothing about the pace. Only one is left out: a slow line moves in bursts.
+  full_->longest_pause = std::max(full_->longest_pause, now - full_->moved_at);
+  if (std::exchange(full_->taken, socket.taken) != socket.taken) full_->moved_at = now;
+  if (!is_full(socket) || socket.write_deadline < nanos{}) return true;
+  if (now - full_->moved_at >= socket.write_deadline) return false;
+  const nanos lasted = now - full_->began - full_->longest_pause;
+  if (lasted < socket.write_deadline) return true;
+  const int64_t taken = socket.taken - full_->taken_before;
   full_.reset();
   return taken >= stalled_bytes(lasted);
 }

@@ -56,9 +56,8 @@ public:
 
 private:
   struct full_window {
-    nanos began{};
-    int64_t taken = 0;
-    bool has_moved = false;
+    nanos began{}, moved_at{}, longest_pause{};
+    int64_t taken_before = 0, taken = 0;
   };
   struct traffic {
     int64_t messages = 0, bytes = 0;

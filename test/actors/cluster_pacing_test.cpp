@@ -123,6 +123,17 @@ TEST_CASE("link pacing: large messages ask more of a link, but not of its pause"
   }
 }
 
+TEST_CASE("link pacing: a second pause may take nearly write_deadline too", "[cluster]") {
+  link_end near;
+  near.flood_size = 13'000;
+  near.socket.max_backlog = 50 * mebibyte;
+  REQUIRE(near.flood(2s, 0, true));
+  REQUIRE(near.socket.pending > near.socket.max_backlog);
+  REQUIRE(near.flood(2s, 7000, true));
+  CHECK(near.flood(9s, 0, true));
+  CHECK_FALSE(near.flood(1100ms, 0, true));
+}
+
 TEST_CASE("link pacing: a socket that holds nobody is too slow at its bound", "[cluster]") {
   link_end near;
   REQUIRE(near.flood(2s, 0, false));
