@@ -48,8 +48,8 @@ client_connection::client_connection(caf::actor_config& cfg, client_hub& hub,
       flow_timer_(flow_timer_fired, this),
       start_time_(observe::wall_now()),
       ip_(socket.ip),
-      port_(socket.port),
       obeyed_(hub.policy_number()),
+      port_(socket.port),
       kind_(socket.kind),
       counted_(kind_ != listener_kind::websocket) {
   if (counted_) account_->enter();

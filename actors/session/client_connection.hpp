@@ -284,26 +284,26 @@ private:
   uint64_t counted_out_msgs_ = 0, counted_out_bytes_ = 0;
   observe::wall_time start_time_;
   std::string ip_;
-  uint16_t port_;
   uint32_t obeyed_;  // hub_'s policy_number()
+  uint16_t port_;
   closed_reason reason_ = closed_reason::unknown;
   state state_ = state::opening;
   listener_kind kind_;
   config::slow_consumer_policy slow_policy_{};  // its account's, or else the server's
   handshake_turn turn_ = handshake_turn::none;  // at TLS; awaited: the hub calls take_turn
-  bool half_closed_ = false;  // the client closed its side during its login
-  bool named_by_proxy_ = false;  // ip_ and port_ are those of a PROXY header
-  bool hides_trace_ = false;  // of the message at hand, from other servers
-  bool stages_up_ = false;  // those beyond TCP
   bool step_elsewhere_ = false;  // another thread works on a handshake, or looks at a login again
   bool step_ended_ = false;      // and is done
-  bool opened_ = false;     // has been told INFO
-  bool tls_first_ = false;  // TLS began before INFO
-  bool filters_ = false;    // a subscription overlaps what is denied
-  bool wide_reads_ = false;  // large payloads come faster than they are read
-  bool slow_ = false;     // was late once, and stayed (write_timeout: retry)
   bool counted_;          // among the connections of account_
-  bool has_verdict_ = false;  // a login was answered: what came behind it is still to be read
+  bool half_closed_ : 1 = false;  // the client closed its side during its login
+  bool named_by_proxy_ : 1 = false;  // ip_ and port_ are those of a PROXY header
+  bool hides_trace_ : 1 = false;  // of the message at hand, from other servers
+  bool stages_up_ : 1 = false;  // those beyond TCP
+  bool opened_ : 1 = false;     // has been told INFO
+  bool tls_first_ : 1 = false;  // TLS began before INFO
+  bool filters_ : 1 = false;    // a subscription overlaps what is denied
+  bool wide_reads_ : 1 = false;  // large payloads come faster than they are read
+  bool slow_ : 1 = false;     // was late once, and stayed (write_timeout: retry)
+  bool has_verdict_ : 1 = false;  // a login was answered: what came behind it is still to be read
 };
 
 } // namespace troupe

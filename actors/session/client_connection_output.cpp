@@ -175,7 +175,7 @@ void client_connection::release_producers() {
 void client_connection::list_held(observe::connection_snapshot& to) const {
   for (const reader_pacing::held_producer& one : as_reader_.held()) {
     // A hurried one is in line, but does not wait. A consumer ignores the call to hurry.
-    if (one.is_hurried && !one.is_consumer && !gate().is_crowded()) continue;
+    if ((one.is_consumer ? one.sends_hurried : one.is_hurried) && !gate().is_crowded()) continue;
     if (one.who.id == id_) continue;  // as the producer of its own PINGs, too
     if (one.who.is_remote()) ++to.held_elsewhere;
     else if (one.is_consumer) ++to.held_consumers;

@@ -28,7 +28,7 @@ bool reader_pacing::hold(const reader_terms& terms, const routing::message& m, i
     it = held_.rbegin();
     terms.port.pace(m.producer, terms.order(is_firm_));
   }
-  it->is_hurried = is_hurried(m.hurry);
+  it->is_hurried = it->sends_hurried = is_hurried(m.hurry);
   // Hurried publishers go first as long as the reader keeps up with them alone.
   if (!is_firm_ && (!it->is_hurried || gate_.is_crowded())) {
     ++it->messages;

@@ -44,8 +44,9 @@ public:
   struct held_producer {
     routing::producer_ref who;
     uint32_t messages = 0, bytes = 0; // that found no room since the last `settle`
-    bool is_hurried = false;
-    bool is_consumer = false; // of JetStream
+    bool is_hurried = false;          // by its last message, or by this reader's call
+    bool sends_hurried = false;       // by its last message
+    bool is_consumer = false;         // of JetStream
   };
 
   /// A peer can invent publishers, and the line is searched. Further ones of other servers are not
@@ -76,10 +77,10 @@ private:
   void choose_order(const reader_terms& terms);
   void release(const reader_terms& terms, size_t count);
 
-  flow_gate gate_;
+  [[no_unique_address]] flow_gate gate_; // each client has one: the flag fits into its padding
+  bool is_firm_ = true;                  // those in line got a `hold`, not a `lag`
   std::vector<held_producer> held_;
   nanos look_at_{};
-  bool is_firm_ = true; // those in line got a `hold`, not a `lag`
 };
 
 } // namespace troupe
