@@ -184,7 +184,7 @@ class Acks(LeafCase):
         puller = self.client(server).send(b"SUB job 1\r\n" + pub("$JS.API.CONSUMER.MSG.NEXT.JOBS.w", str(count), "job"))
         return [puller.read_op().split()[3].decode() for _ in range(count)]
 
-    def test_a_doubtful_ack_from_a_leaf_connection_touches_no_other_message(self) -> None:
+    def test_a_doubtful_ack_touches_no_other_message(self) -> None:
         hub = self.hub(more="jetstream { domain: south }")
         acks, shop = self.jobs(hub, "jobs", 3, "all"), Asker(self, hub)
         shop.api("STREAM.MSG.DELETE.JOBS", {"seq": 3})
@@ -201,10 +201,13 @@ class Acks(LeafCase):
         for _ in range(2):
             self.assertEqual(leaf.line_with("LMSG next"), b"LMSG next 0\r\n")
         self.assertEqual(counts(), (2, 1))
-        shop.ask(acks[2], "+ACK")
+        shop.ask(acks[2], "+ACK")  # a client here may work for the other domain too
+        self.assertEqual(counts(), (2, 1))
+        shop.ask(acks[1], "+ACK")
         self.assertEqual(counts(), (0, 1))
 
-    def test_an_ack_counts_when_its_message_is_not_in_memory(self) -> None:
+    def restarted_cold(self) -> tuple[Asker, list[str]]:
+        """A server with 20 delivered jobs that are not in memory, and their ack subjects."""
         folder = self.enterContext(tempfile.TemporaryDirectory())
         server = Server("-sd", folder, config="jetstream { domain: north }")
         self.addCleanup(server.kill)
@@ -218,9 +221,23 @@ class Acks(LeafCase):
             with path.open("rb") as file:
                 os.fsync(file.fileno())
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        return shop, acks
+
+    def test_answers_that_wait_for_their_message_keep_their_order(self) -> None:
+        shop, acks = self.restarted_cold()
         for ack in acks:
+            shop.c.send(pub(ack, '-NAK {"delay": 500000000000}')).fence()
+            shop.ask(ack, "-NAK")
+        shop.c.send(b"SUB job 2\r\n" + pub("$JS.API.CONSUMER.MSG.NEXT.JOBS.w", "20", "job"))
+        self.assertEqual({shop.c.read_op().split()[3].split(b".")[4] for _ in acks}, {b"2"})
+
+    def test_an_ack_is_judged_when_its_message_is_not_in_memory(self) -> None:
+        shop, acks = self.restarted_cold()
+        foreign = [ack.split(".") for ack in acks[10:]]
+        shop.c.send(b"".join(pub(".".join([*parts[:7], str(int(parts[7]) + 1), parts[8]]), "+ACK") for parts in foreign))
+        for ack in acks[:10]:
             shop.ask(ack, "+ACK")
-        self.assertEqual(shop.api("CONSUMER.INFO.JOBS.w")["num_ack_pending"], 0)
+        self.assertEqual(shop.api("CONSUMER.INFO.JOBS.w")["num_ack_pending"], 10)
 
 
 @troupe_only

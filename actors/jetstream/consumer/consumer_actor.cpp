@@ -1,18 +1,20 @@
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 
+#include <bit>
+
 #include "actors/jetstream/stream/imported_service.hpp"
+#include "actors/observe/logger.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
+#include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-/// A route or a gateway does not tell whether a leaf connection lies behind it.
 ack_path path_of(const routing::producer_ref& sender, const consumer_tools& tools) {
-  const bool has_leafs = tools.bus.has_leaf_connections();
-  if (sender.is_remote()) return has_leafs ? ack_path::by_leaf : ack_path::near;
-  return has_leafs || !tools.settings.domain.empty() ? ack_path::near : ack_path::closed;
+  if (tools.bus.has_leaf_connections()) return ack_path::by_leaf;
+  return sender.is_remote() || !tools.settings.domain.empty() ? ack_path::near : ack_path::closed;
 }
 
 } // namespace
@@ -61,6 +63,7 @@ void consumer_actor::watch_interest() {
 }
 
 void consumer_actor::stop() {
+  if (!waiting_acks_.empty()) report_dropped(waiting_acks_.size(), "at its end");
   tools_.bus.shard().core().clear_notification(interest_watch_);
   tools_.hub.remove_internal_producer(id_);
   subscriptions_.set({});
@@ -91,8 +94,7 @@ void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
   const std::int64_t now = observe::wall_nanoseconds();
   if (m.subject.starts_with("$JS.ACK.")) {
-    const ack_path path = path_of(m.producer, tools_);
-    if (core_->on_ack(m.subject, m.reply, body, now, path)) tools_.confirm(m.reply);
+    on_ack(m, body, now);
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
@@ -102,14 +104,58 @@ void consumer_actor::on_message(const routing::message& m) {
   }
 }
 
+void consumer_actor::on_ack(const routing::message& m, std::string_view body, std::int64_t now) {
+  const ack_path path = path_of(m.producer, tools_);
+  const auto about = [&] {
+    return stream_seq{parse_ack_subject(m.subject).value_or(ack_subject{}).stream_seq};
+  };
+  const bool is_behind = !waiting_acks_.empty() && waiting_acks_.has_one_for(about());
+  if (!is_behind && take_ack(m.subject, m.reply, body, path, now)) return;
+  if (waiting_acks_.add(
+          {std::string(m.subject), std::string(m.reply), std::string(body), about(), path}))
+    wake();
+  else if (std::has_single_bit(waiting_acks_.refused()))
+    report_dropped(waiting_acks_.refused(), "so far");
+}
+
+void consumer_actor::report_dropped(std::uint64_t acks, std::string_view when) const {
+  log::warn("Consumer {} of stream {} has dropped {} acks {}: their messages had to be read from "
+            "the disk first, and may be delivered again",
+            go_quote(core_->name()), go_quote(tools_.settings.stream), acks, when);
+}
+
+bool consumer_actor::take_ack(std::string_view subject, std::string_view reply,
+                              std::string_view body, ack_path path, std::int64_t now) {
+  const ack_outcome outcome = core_->on_ack(subject, reply, body, now, path);
+  if (outcome == ack_outcome::confirm) tools_.confirm(reply);
+  return outcome != ack_outcome::needs_read;
+}
+
+delivery_step consumer_actor::take_waiting_acks(std::int64_t& budget, std::int64_t now) {
+  for (; !waiting_acks_.empty(); waiting_acks_.pop()) {
+    if (budget <= 0) return {delivery_step::outcome::more};
+    budget -= consumer_core::cost_of_message;
+    const waiting_acks::ack& next = waiting_acks_.front();
+    if (take_ack(next.subject, next.reply, next.body, next.path, now)) continue;
+    return {delivery_step::outcome::needs_read, next.about};
+  }
+  return {};
+}
+
 delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
+  using enum delivery_step::outcome;
+  const delivery_step of_acks = reading_ ? delivery_step{} : take_waiting_acks(budget, now);
   delivery_step step;
   if (pacing_.deadline() <= home().now()) pacing_.on_deadline(home().now());
-  if (holds_ == 0 && !pacing_.waits() && full_links_ == 0 && !reading_) {
+  if (holds_ == 0 && !pacing_.waits() && full_links_ == 0 && !reading_ && of_acks.what != more) {
     step = core_->deliver(*this, budget, now);
-    reading_ = step.what == delivery_step::outcome::needs_read;
     pacing_.on_read(std::exchange(watched_bytes_, 0), home().now());
   }
+  if (of_acks.what != waits && step.what != damaged) {
+    reads_for_ack_ = step.what != needs_read || !reads_for_ack_;
+    if (reads_for_ack_) step = of_acks;
+  }
+  reading_ = reading_ || step.what == needs_read;
   alarm_.not_after(pacing_.deadline());
   alarm_.not_after(core_->next_deadline(now), now);
   return step;

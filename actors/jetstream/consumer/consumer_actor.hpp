@@ -11,6 +11,7 @@
 #include <string>
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
+#include "actors/jetstream/consumer/waiting_acks.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/publisher_pacing.hpp"
@@ -68,6 +69,12 @@ protected:
 
 private:
   void on_message(const routing::message& m);
+  void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
+  /// False: it has to wait for its message.
+  bool take_ack(std::string_view subject, std::string_view reply, std::string_view body,
+                ack_path path, std::int64_t now);
+  delivery_step take_waiting_acks(std::int64_t& budget, std::int64_t now);
+  void report_dropped(std::uint64_t acks, std::string_view when) const;
   void on_notice(const pace_notice& notice);
   void wake();
 
@@ -84,11 +91,13 @@ private:
   bus_subscriptions subscriptions_;
   alarm_timer alarm_;
   publisher_pacing pacing_;
+  waiting_acks waiting_acks_;
   std::int64_t watched_bytes_ = 0; // delivered in this slice
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor
   unsigned holds_ = 0;
   bool reading_ = false;
+  bool reads_for_ack_ = false; // the last time; acks and deliveries take turns
 };
 
 } // namespace troupe::jetstream

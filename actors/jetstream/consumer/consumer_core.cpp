@@ -149,21 +149,28 @@ consumer_core::ack_verdict consumer_core::judge_ack(stream_seq seq, std::int64_t
     return *is_same ? ack_verdict::own : ack_verdict::foreign;
   if (seq > host_.store.totals().last) return ack_verdict::foreign;
   const result<storage::message_view> stored = host_.store.read(seq);
-  if (!stored) return ack_verdict::unknown; // it is gone, or not in memory
+  if (!stored)
+    return stored.error().code == errc::unavailable ? ack_verdict::unread : ack_verdict::unknown;
   return stored->time == stored_at ? ack_verdict::own : ack_verdict::foreign;
 }
 
-bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-                           std::int64_t now, ack_path path) {
+ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view reply,
+                                  std::string_view body, std::int64_t now, ack_path path) {
   const std::optional<ack_subject> about = parse_ack_subject(subject);
-  if (!about || about->stream_seq == 0 || about->consumer != name_) return false;
+  if (!about || about->stream_seq == 0 || about->consumer != name_) return ack_outcome::done;
   const stream_seq seq{about->stream_seq};
   const ack_verdict verdict =
       path == ack_path::closed ? ack_verdict::own : judge_ack(seq, about->time_ns);
-  if (verdict == ack_verdict::foreign) return false;
+  if (verdict == ack_verdict::foreign) return ack_outcome::done;
+  const ack_body said = parse_ack(body);
+  if (verdict == ack_verdict::unread) {
+    const bool changes_nothing = config_.ack == ack_policy::explicit_acks
+                                 && !ledger_.is_unacked(seq) && said.kind == ack_kind::ack
+                                 && reply.empty();
+    return changes_nothing ? ack_outcome::done : ack_outcome::needs_read;
+  }
   // It may be valid, so it counts for its message; it may be foreign, so it touches no other.
   const bool is_doubtful = verdict == ack_verdict::unknown && path == ack_path::by_leaf;
-  const ack_body said = parse_ack(body);
   const message* pending = ledger_.pending().find(seq);
   const message named{seq, storage::consumer_seq{about->consumer_seq},
                       pending != nullptr ? pending->time : now,
@@ -193,7 +200,8 @@ bool consumer_core::on_ack(std::string_view subject, std::string_view reply, std
       redeliver(*pending, now);
     }
   }
-  return !reply.empty() && was_delivered && said.kind != ack_kind::next;
+  const bool confirms = !reply.empty() && was_delivered && said.kind != ack_kind::next;
+  return confirms ? ack_outcome::confirm : ack_outcome::done;
 }
 
 void consumer_core::acknowledge(stream_seq seq, std::int64_t now, bool alone) {

@@ -29,8 +29,14 @@ inline constexpr std::uint64_t highest_start = INT64_MAX;
 /// Whether an ack may be meant for a consumer of the same names in another JetStream.
 enum class ack_path : std::uint8_t {
   closed,  // there is no other JetStream
-  near,    // there may be one, but the ack has crossed no leaf connection
-  by_leaf, // it has crossed one, or may have
+  near,    // there may be one, but the account has no leaf connection here
+  by_leaf, // it has one: any client may work for the JetStream behind it
+};
+
+enum class ack_outcome : std::uint8_t {
+  done,
+  confirm,    // the client waits for an empty answer, once the change is committed
+  needs_read, // nothing has changed: repeat it once another thread has read its message
 };
 
 struct delivery {
@@ -88,9 +94,8 @@ public:
   // Clients.
 
   void on_pull(std::string_view reply, std::string_view body, std::int64_t now);
-  /// True if the client waits for an empty answer, once the change is committed.
-  bool on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-              std::int64_t now, ack_path path = ack_path::closed);
+  ack_outcome on_ack(std::string_view subject, std::string_view reply, std::string_view body,
+                     std::int64_t now, ack_path path = ack_path::closed);
   void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now);
   /// Whether a push consumer's subject has a subscriber.
   void set_bound(bool bound, std::int64_t now);
@@ -144,7 +149,7 @@ private:
   void request_flow_control();
   std::string heartbeat() const;
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
-  enum class ack_verdict : std::uint8_t { own, foreign, unknown };
+  enum class ack_verdict : std::uint8_t { own, foreign, unread, unknown };
   ack_verdict judge_ack(stream_seq seq, std::int64_t stored_at) const;
   /// `alone`: without the earlier messages, whatever the policy is.
   void acknowledge(stream_seq seq, std::int64_t now, bool alone = false);
