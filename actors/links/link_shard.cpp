@@ -317,7 +317,8 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
                                 ? offers_.scope_of(p.how.queues, home().now())
                                 : offer_scope::server;
   const bool is_chosen = scope != offer_scope::none;
-  // It was passed on for a queue member that had left: all others have had it, mapped or not.
+  // It was passed on for a queue member that had left: plain subscribers have had it, mapped or
+  // not.
   const bool is_passed_on = p.how.hops > 0;
   if (is_passed_on) {
     route(p);
@@ -328,10 +329,12 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
     if (mapped->empty()) return;
     p.m.subject = *mapped;
-    // The sender knew only the groups of the old subject.
-    p.how.all_queues = std::ranges::all_of(p.how.queues, is_offer_group);
+    // The sender knew only the groups of the old subject. One server draws for the cluster.
+    p.how.all_queues = scope == offer_scope::cluster
+                       || (is_chosen && std::ranges::all_of(p.how.queues, is_offer_group));
+    if (!is_chosen) p.how.queues = {};
   }
-  if (!is_passed_on) route(p);
+  if (!is_passed_on || mapped) route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);
   // A shard that has ended has no imports: the node stops, and links close last.

@@ -7,7 +7,8 @@
 // server and not after the cluster, since separate sites often share a cluster name.
 //
 // The source of a mapping is plain interest as well: each server maps for its own subscribers, or a
-// publisher's messages would take ways of different length. The group is for a service behind it.
+// publisher's messages would take ways of different length. The group is for services and queue
+// groups behind it.
 #pragma once
 
 #include <set>

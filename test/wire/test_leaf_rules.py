@@ -60,6 +60,15 @@ class LeafCluster(LeafCase):
                 counts = self.received(sender, asked, servers, plain + group)
                 self.assertEqual((counts[:3], sum(counts[3:])), ([30] * 3, 30))
 
+    def test_a_group_gets_a_mapped_message_once(self) -> None:
+        hub = self.hub()
+        servers, sender = self.site(hub, 3), self.client(hub)
+        for i, (members, filters) in enumerate(((servers, ["new"]), (servers[:1], ["new"]), (servers, ["new", "old"]))):
+            with self.subTest(i):
+                group = [self.user(server, "link").send(f"SUB {one} q{i} 1\r\n").fence() for server in members for one in filters]
+                self.received(sender, "warm", servers, [])
+                self.assertEqual(sum(self.received(sender, "old", servers, group)), 30)
+
     def test_mapped_messages_keep_their_order(self) -> None:
         hub = self.hub()
         sender, readers = self.client(hub), [self.user(server, "link") for server in self.site(hub, 2)]
