@@ -59,13 +59,13 @@ peer_connect route_login_of(const peer_info& self, const route_address& to) {
 } // namespace
 
 route_protocol::route_protocol(links::link_connection& connection, parts own)
-    : connection_(connection), parts_(std::move(own)), settings_(parts_.rules->route),
+    : core_protocol(connection), parts_(std::move(own)), settings_(parts_.rules->route),
       core_(*this, settings_) {}
 
 void route_protocol::start() {
   log::info("{} - Route connection created{}", label(),
             parts_.dialed ? " (" + parts_.dialed->address + ")" : "");
-  connection_.open(settings_);
+  connection().open(settings_);
 }
 
 void route_protocol::on_open() {
@@ -77,9 +77,9 @@ void route_protocol::on_open() {
 login_verdict route_protocol::authorize(const peer_connect& who) {
   const topology_settings& cluster = parts_.rules->topology;
   const tls_context* const tls = parts_.rules->tls.get();
-  const tls_session* const session = connection_.tls();
-  const login_verdict verdict = connection_.workers().check_login(
-      connection_.self(), {cluster.user, cluster.pass, cluster.routes}, tls, session, who);
+  const tls_session* const session = connection().tls();
+  const login_verdict verdict = connection().workers().check_login(
+      connection().self(), {cluster.user, cluster.pass, cluster.routes}, tls, session, who);
   if (verdict == login_verdict::refused && tls != nullptr && tls->options().verify_and_map
       && session != nullptr && session->identity)
     log_error("The certificate is of " + certificate_map::names_in(*session->identity)
@@ -89,26 +89,26 @@ login_verdict route_protocol::authorize(const peer_connect& who) {
 
 void route_protocol::connected(const peer_connect& who) {
   caf::anon_send(parts_.supervisor,
-                 route_login{connection_.id(), std::make_shared<const peer_connect>(who)});
+                 route_login{connection().id(), std::make_shared<const peer_connect>(who)});
 }
 
 void route_protocol::on_cluster_name(const peer_info& of) {
   const auto who = std::make_shared<peer_connect>(route_login_of(of, {}));
-  caf::anon_send(parts_.supervisor, route_login{connection_.id(), who, false});
+  caf::anon_send(parts_.supervisor, route_login{connection().id(), who, false});
 }
 
 void route_protocol::introduce(const peer_info& who) {
   caf::anon_send(parts_.supervisor,
-                 route_introduced{connection_.id(), std::make_shared<const peer_info>(who)});
+                 route_introduced{connection().id(), std::make_shared<const peer_info>(who)});
 }
 
 void route_protocol::news(const peer_info& info) {
-  connection_.report(parts_.supervisor,
-                     route_info{connection_.id(), std::make_shared<const peer_info>(info)});
+  connection().report(parts_.supervisor,
+                      route_info{connection().id(), std::make_shared<const peer_info>(info)});
 }
 
 void route_protocol::answered() {
-  connection_.report(parts_.supervisor, route_pong{connection_.id()});
+  connection().report(parts_.supervisor, route_pong{connection().id()});
 }
 
 links::filter_maker route_protocol::filter() const {
@@ -125,21 +125,21 @@ void route_protocol::on(const route_admission_ptr& admission) {
   role.understands = core_.understands();
   role.is_troupe = core_.is_troupe();
   role.traces = core_.traces();
-  connection_.attach(role, filter());
+  connection().attach(role, filter());
 }
 
 /// Routes keep the certificates that they began with, unless those are no longer welcome.
 void route_protocol::on(const cluster_rules_ptr& rules) {
   const cluster_rules_ptr before = std::exchange(parts_.rules, rules);
   settings_ = rules->route;
-  connection_.configure(settings_);
+  connection().configure(settings_);
   if (before->route.compression != settings_.compression) core_.renew_compression();
-  const tls_session* const session = connection_.tls();
+  const tls_session* const session = connection().tls();
   if (session != nullptr && rules->tls && !session->peers.empty()
       && !rules->tls->accepts_key(session->peers[0].spki_sha256))
     core_.end(closed_reason::tls_handshake_failure, {});
   const route_permissions_ptr &old = before->permissions, &fresh = rules->permissions;
-  if (old && fresh ? *old != *fresh : old != fresh) connection_.restrict(filter());
+  if (old && fresh ? *old != *fresh : old != fresh) connection().restrict(filter());
 }
 
 void route_protocol::log_error(std::string_view text) {

@@ -8,6 +8,7 @@
 
 #include "actors/cluster/cluster_rules.hpp"
 #include "actors/cluster/route_core.hpp"
+#include "actors/links/core_protocol.hpp"
 #include "actors/links/link_actor.hpp"
 
 namespace troupe::cluster {
@@ -52,7 +53,7 @@ struct probe_route {};
 /// The other server now takes more of this one's interest.
 struct repeat_interest {};
 
-class route_protocol final : public links::link_protocol, private route_port {
+class route_protocol final : public links::core_protocol<route_protocol>, private route_port {
 public:
   struct parts {
     route_events supervisor;
@@ -68,48 +69,40 @@ public:
   void on(const cluster_rules_ptr& rules);
   void on(const send_route_info& order) { core_.tell(*order.info); }
   void on(const probe_route&) { core_.probe(now()); }
-  void on(const repeat_interest&) { connection_.feed().repeat_interest(); }
+  void on(const repeat_interest&) { connection().feed().repeat_interest(); }
 
 private:
+  friend core_protocol;
+
   // link_protocol
   void start() override;
   void on_open() override;
   void on_stage_failure(const std::string& why) override {
     log_error("TLS route handshake error: " + why);
   }
-  size_t on_bytes(std::string_view in) override { return core_.on_bytes(in, now()); }
-  size_t needed() const override { return core_.needed(); }
-  bool is_waiting() const override { return core_.is_waiting(); }
-  nanos deadline() const override { return core_.deadline(); }
-  void on_deadline(nanos at) override { core_.on_deadline(at); }
-  void on_life_sign() override { core_.on_life_sign(); }
-  nanos round_trip() const override { return core_.round_trip(); }
-  void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
   void log_error(std::string_view text) override;
   void on_end(closed_reason why) override;
   void describe(links::link_status& to) const override;
   observe::relaxed_u64& counter_in(observe::per_kind& event) const override { return event.routes; }
 
   // route_port
-  void send(std::string_view bytes) override { connection_.send(bytes); }
-  void answer_ping() override { connection_.answer_ping(); }
-  void close(closed_reason reason) override { connection_.close(reason); }
-  void compress(compression_mode how) override { connection_.compress(how); }
+  void send(std::string_view bytes) override { connection().send(bytes); }
+  void answer_ping() override { connection().answer_ping(); }
+  void close(closed_reason reason) override { connection().close(reason); }
+  void compress(compression_mode how) override { connection().compress(how); }
   login_verdict authorize(const peer_connect& who) override;
   void connected(const peer_connect& who) override;
   void on_cluster_name(const peer_info& of) override;
   void introduce(const peer_info& who) override;
   void news(const peer_info& info) override;
   void answered() override;
-  void change_interest(const peer_op& change) override { connection_.take_interest(change); }
-  void deliver(const peer_op& message) override { connection_.take_message(message); }
-  uint64_t random(uint64_t bound) override { return connection_.random_below(bound); }
+  void change_interest(const peer_op& change) override { connection().take_interest(change); }
+  void deliver(const peer_op& message) override { connection().take_message(message); }
+  uint64_t random(uint64_t bound) override { return connection().random_below(bound); }
 
-  nanos now() const { return connection_.home().now(); }
-  std::string label() const override { return connection_.label("rid"); }
+  std::string label() const override { return connection().label("rid"); }
   links::filter_maker filter() const;
 
-  links::link_connection& connection_;
   parts parts_;
   route_settings settings_; // of the rules in force; the core refers to them
   route_core core_;

@@ -78,7 +78,7 @@ void gateway_actor::add_link(link_id id, links::open_socket socket,
       .spawn(*this, parts_.links, id, std::move(socket),
              {caf::actor_cast<gateway_events>(this), parts_.rules,
               std::make_shared<const peer_info>(mesh_.self()), std::move(target)},
-             routing::global_account)
+             routing::global_account, !is_outbound)
       .is_outbound = is_outbound;
 }
 

@@ -11,7 +11,7 @@
 namespace troupe::gateway {
 
 gateway_protocol::gateway_protocol(links::link_connection& connection, parts own)
-    : connection_(connection), parts_(std::move(own)), settings_(parts_.rules->link),
+    : core_protocol(connection), parts_(std::move(own)), settings_(parts_.rules->link),
       core_(*this, settings_, parts_.target) {
   if (own_tls()) settings_.tls_timeout = own_tls()->options().timeout;
 }
@@ -21,7 +21,7 @@ void gateway_protocol::start() {
     log::info("{} - Creating outbound gateway connection to {} ({})", label(),
               go_quote(target->cluster), target->to.address);
   else log::info("{} - Processing inbound gateway connection", label());
-  connection_.open(settings_);
+  connection().open(settings_);
 }
 
 const tls_context_ptr& gateway_protocol::own_tls() const {
@@ -34,8 +34,8 @@ login_verdict gateway_protocol::authorize(const peer_connect& who) {
   links::login_rules login{mesh.user, mesh.pass, {}};
   for (const auto& [name, addresses] : mesh.clusters)
     login.routes.insert(login.routes.end(), addresses.begin(), addresses.end());
-  return connection_.workers().check_login(connection_.self(), login, own_tls().get(),
-                                           connection_.tls(), who);
+  return connection().workers().check_login(connection().self(), login, own_tls().get(),
+                                            connection().tls(), who);
 }
 
 bool gateway_protocol::accepts_cluster(const std::string& name) {
@@ -44,16 +44,16 @@ bool gateway_protocol::accepts_cluster(const std::string& name) {
 
 void gateway_protocol::on_introduction(const peer_info& who) {
   caf::anon_send(parts_.supervisor,
-                 gateway_introduced{connection_.id(), std::make_shared<const peer_info>(who)});
+                 gateway_introduced{connection().id(), std::make_shared<const peer_info>(who)});
 }
 
 void gateway_protocol::on_news(const peer_info& info) {
-  connection_.report(parts_.supervisor,
-                     gateway_info{connection_.id(), std::make_shared<const peer_info>(info)});
+  connection().report(parts_.supervisor,
+                      gateway_info{connection().id(), std::make_shared<const peer_info>(info)});
 }
 
 void gateway_protocol::on_pong() {
-  connection_.report(parts_.supervisor, gateway_pong{connection_.id()});
+  connection().report(parts_.supervisor, gateway_pong{connection().id()});
 }
 
 void gateway_protocol::on(const gateway_admission& admission) {
@@ -63,14 +63,14 @@ void gateway_protocol::on(const gateway_admission& admission) {
   const bool outbound = core_.is_outbound();
   links::link_role role;
   role.kind = outbound ? links::link_kind::outbound_gateway : links::link_kind::inbound_gateway;
-  role.id = static_cast<uint64_t>(connection_.id());
+  role.id = static_cast<uint64_t>(connection().id());
   role.name = remote.server_name.empty() ? remote.server_id : remote.server_name;
   role.cluster = remote.gateway;
   role.is_troupe = remote.go.starts_with(troupe_runtime);
   role.traces = remote.proto >= trace_protocol;
   role.headers = remote.headers;
   role.is_optimistic = outbound && !remote.gateway_interest_only;
-  connection_.attach(role, [&]() -> std::unique_ptr<links::link_filter> {
+  connection().attach(role, [&]() -> std::unique_ptr<links::link_filter> {
     if (outbound) return std::make_unique<outbound_filter>(role.is_optimistic);
     return std::make_unique<inbound_filter>(admission.self->gateway);
   });
@@ -83,15 +83,15 @@ void gateway_protocol::on(const gateway_rules_ptr& rules) {
   const gateway_rules_ptr before = std::exchange(parts_.rules, rules);
   settings_.trace = rules->link.trace;
   settings_.holds_nobody = rules->link.holds_nobody;
-  connection_.configure(settings_);
+  connection().configure(settings_);
   // Also in the middle of its handshake: the login may have been checked already.
   if (!core_.is_outbound()
       && (before->mesh.user != rules->mesh.user || before->mesh.pass != rules->mesh.pass))
     core_.end(closed_reason::authentication_failure, {});
   // The reload may have added accounts, of which an optimistic gateway wants the first message.
   if (core_.is_open() && core_.is_outbound() && !core_.remote().gateway_interest_only)
-    connection_.feed().repeat_interest();
-  const tls_session* const session = connection_.tls();
+    connection().feed().repeat_interest();
+  const tls_session* const session = connection().tls();
   if (own_tls()
       && (session == nullptr || session->peers.empty()
           || !own_tls()->accepts_key(session->peers[0].spki_sha256)))

@@ -9,6 +9,7 @@
 
 #include "actors/gateway/gateway_core.hpp"
 #include "actors/gateway/mesh_core.hpp"
+#include "actors/links/core_protocol.hpp"
 #include "actors/links/link_actor.hpp"
 
 namespace troupe::gateway {
@@ -57,7 +58,7 @@ struct send_gateway_info {
   peer_info_ptr info;
 };
 
-class gateway_protocol final : public links::link_protocol, private gateway_port {
+class gateway_protocol final : public links::core_protocol<gateway_protocol>, private gateway_port {
 public:
   struct parts {
     gateway_events supervisor;
@@ -74,20 +75,14 @@ public:
   void on(const send_gateway_info& order) { core_.send_info(*order.info); }
 
 private:
+  friend core_protocol;
+
   // link_protocol
   void start() override;
   void on_open() override { core_.start(*parts_.self, now()); }
   void on_stage_failure(const std::string& why) override {
     log_error("TLS gateway handshake error: " + why);
   }
-  size_t on_bytes(std::string_view in) override { return core_.on_bytes(in, now()); }
-  size_t needed() const override { return core_.needed(); }
-  bool is_waiting() const override { return core_.is_waiting(); }
-  nanos deadline() const override { return core_.deadline(); }
-  void on_deadline(nanos at) override { core_.on_deadline(at); }
-  void on_life_sign() override { core_.on_life_sign(); }
-  nanos round_trip() const override { return core_.round_trip(); }
-  void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
   void log_error(std::string_view text) override;
   void on_end(closed_reason why) override;
   void describe(links::link_status& to) const override { to.last_error = last_error_; }
@@ -96,24 +91,22 @@ private:
   }
 
   // gateway_port
-  void write(std::string_view bytes) override { connection_.send(bytes); }
-  void answer_ping() override { connection_.answer_ping(); }
-  void close(closed_reason reason) override { connection_.close(reason); }
+  void write(std::string_view bytes) override { connection().send(bytes); }
+  void answer_ping() override { connection().answer_ping(); }
+  void close(closed_reason reason) override { connection().close(reason); }
   login_verdict authorize(const peer_connect& who) override;
   bool accepts_cluster(const std::string& name) override;
   void on_introduction(const peer_info& who) override;
   void on_news(const peer_info& info) override;
   void on_pong() override;
   void on_interest(const peer_op& change) override {
-    connection_.take_interest(change, change.kind != peer_op_kind::info);
+    connection().take_interest(change, change.kind != peer_op_kind::info);
   }
-  void on_message(const peer_op& message) override { connection_.take_message(message); }
+  void on_message(const peer_op& message) override { connection().take_message(message); }
 
-  nanos now() const { return connection_.home().now(); }
   const tls_context_ptr& own_tls() const;
-  std::string label() const override { return connection_.label("gid"); }
+  std::string label() const override { return connection().label("gid"); }
 
-  links::link_connection& connection_;
   parts parts_;
   links::link_settings settings_; // of its start, but for `holds_nobody`; the core refers to them
   gateway_core core_;

@@ -83,7 +83,7 @@ void leaf_actor::apply(leaf_rules_ptr rules) {
   update_info();
   remotes_.configure(parts_.rules);
   for (const auto& [id, link] : links_.all())
-    if (!link.is_dialed()) leaf_links::tell(link, leaf_renewal{parts_.rules});
+    if (!link.is_dialed()) leaf_links::tell(link, leaf_change{leaf_renewal{parts_.rules}});
   renew_below_ = above_all_links;
   arm();
 }
@@ -103,7 +103,7 @@ void leaf_actor::update_info() {
   if (info == *info_) return;
   info_ = std::make_shared<const leaf_info>(std::move(info));
   for (const auto& [id, link] : links_.all())
-    leaf_links::tell(link, info_);
+    leaf_links::tell(link, leaf_change{info_});
 }
 
 /// The newest first: those go when an account's limit has become lower.
@@ -156,8 +156,8 @@ void leaf_actor::on_dialed(remote_dial& dial) {
                  std::make_unique<leaf_dial>(leaf_dial{
                      to->rules, dial.url, to->dials.certificate_names(), std::move(dial.login)}),
                  to->rules->options.account);
-    link.remote = dial.remote;
-    link.local_account = to->rules->options.account;
+    link.remote =
+        std::make_unique<dialed_remote>(dialed_remote{dial.remote, to->rules->options.account});
     to->link = link.id;
   }
   arm();
@@ -168,7 +168,7 @@ void leaf_actor::on_welcomed(const leaf_welcomed& welcome) {
   if (link == nullptr) return;
   link->peer = welcome.peer;
   link->is_websocket = welcome.is_websocket;
-  registry_.join(*link, link->local_account);
+  registry_.join(*link, link->remote->local_account);
   if (link->is_open()) remotes_.on_admitted(*link);
 }
 
@@ -249,6 +249,8 @@ void leaf_actor::on_verdict(const leaf_verdict& verdict) {
 
 leaf_report leaf_actor::report_of(const links::open_links& open) const {
   leaf_report out;
+  out.leafs.links.reserve(open.size());
+  out.numbers.reserve(open.size());
   for (const auto& [id, link] : open) {
     out.leafs.links.push_back(snapshot_of(links_.all().at(id), *link.status));
     out.numbers.push_back(link.number);

@@ -27,13 +27,6 @@ std::optional<subject_permission> for_info(const std::optional<config::subject_p
   return lists ? std::optional(subject_permission{lists->allow, lists->deny}) : std::nullopt;
 }
 
-bool names_a_group(const std::optional<subject_permission>& lists) {
-  const auto has_group = [](const std::string& rule) { return !split_rule(rule).second.empty(); };
-  return lists
-         && (std::ranges::any_of(lists->allow, has_group)
-             || std::ranges::any_of(lists->deny, has_group));
-}
-
 /// nullptr: none.
 const char* flaw_of_cluster(const std::string& name) {
   if (std::ranges::any_of(name, [](unsigned char c) { return c <= ' '; }))
@@ -55,29 +48,24 @@ std::optional<leaf_refusal> fault_of(const leaf_peer& peer, std::string_view own
                       std::string(min_version_text) + ' ' + go_quote(min_version)};
 }
 
-leaf_core::leaf_core(leaf_port& port, leaf_settings settings, bool dialed)
+leaf_core::leaf_core(leaf_port& port, leaf_settings_ptr settings, bool dialed)
     : port_(port), settings_(std::move(settings)),
-      heartbeat_(settings_.ping_interval, settings_.ping_max), dialed_(dialed) {}
+      heartbeat_(settings_->ping_interval, settings_->ping_max), dialed_(dialed) {}
 
 std::string leaf_core::greeting() {
   leaf_info info = port_.own_info();
-  const compression_mode own = settings_.compression.mode;
+  const compression_mode own = wanted_compression();
   if (own != compression_mode::not_supported)
     info.compression =
         to_text(negotiated_ && own != compression_mode::s2_auto ? compression_ : own);
   return leaf_info_line(info);
 }
 
-void leaf_core::forgo_compression() {
-  compressed_below_ = true;
-  settings_.compression.mode = compression_mode::off;
-}
-
 void leaf_core::begin(nanos round_trip, nanos now) {
   if (state_ != state::silent) return;
   state_ = dialed_ ? state::expects_info : state::expects_connect;
   first_round_trip_ = round_trip;
-  handshake_ends_ = now + (dialed_ ? settings_.first_info_timeout : settings_.login_timeout);
+  handshake_ends_ = now + (dialed_ ? settings_->first_info_timeout : settings_->login_timeout);
 }
 
 size_t leaf_core::on_bytes(std::string_view in, nanos now) {
@@ -87,8 +75,8 @@ size_t leaf_core::on_bytes(std::string_view in, nanos now) {
   peer_parser_limits limits;
   limits.leaf_lines = true;
   limits.accounts = false;
-  limits.max_control_line = settings_.max_control_line;
-  limits.max_connect_line = settings_.max_connect_line;
+  limits.max_control_line = settings_->max_control_line;
+  limits.max_connect_line = settings_->max_connect_line;
   std::string_view rest = in;
   for (peer_op op; state_ != state::closed && !is_waiting() && !stream_changed_;) {
     if (state_ == state::expects_connect && !may_precede_login(rest)) {
@@ -112,7 +100,7 @@ size_t leaf_core::on_bytes(std::string_view in, nanos now) {
 /// CONNECT, or the one INFO that negotiates compression. As in nats-server the first letter
 /// decides.
 bool leaf_core::may_precede_login(std::string_view input) const {
-  const compression_mode own = settings_.compression.mode;
+  const compression_mode own = wanted_compression();
   const bool negotiates =
       !negotiated_ && own != compression_mode::off && own != compression_mode::not_supported;
   return input.empty() || input.find_first_of(negotiates ? "CcIi" : "Cc") == 0;
@@ -161,27 +149,28 @@ void leaf_core::on_connect(std::string_view json) {
                                                     + " on the leafnode port");
   if (!negotiated_ && !who->compress_mode.empty() && who->compress_mode != to_text(compression_))
     compression_ = compression_mode::off;
-  peer_ = {.id = who->server_id,
-           .name = who->name,
-           .version = who->version,
-           .cluster = who->cluster,
-           .domain = who->domain,
-           .account = who->remote_account,
-           .headers = who->headers && port_.own_info().headers,
-           .traces = who->protocol >= trace_protocol,
-           .is_troupe = who->go.starts_with(troupe_runtime),
-           .is_hub = who->is_hub,
-           .isolated = settings_.isolate || who->isolate,
-           .takes_new_terms = who->takes_new_terms};
+  peer_ = std::make_shared<const leaf_peer>(
+      leaf_peer{.id = who->server_id,
+                .name = who->name,
+                .version = who->version,
+                .cluster = who->cluster,
+                .domain = who->domain,
+                .account = who->remote_account,
+                .headers = who->headers && port_.own_info().headers,
+                .traces = who->protocol >= trace_protocol,
+                .is_troupe = who->go.starts_with(troupe_runtime),
+                .is_hub = who->is_hub,
+                .isolated = settings_->isolate || who->isolate,
+                .takes_new_terms = who->takes_new_terms});
   denied_by_peer_ = who->deny_pub;
   state_ = state::waiting;
   // A service or a resolver that decides about the login has a time of its own.
-  handshake_ends_ += settings_.login_timeout;
+  handshake_ends_ += settings_->login_timeout;
   port_.authorize(*who);
 }
 
 bool leaf_core::check_peer() {
-  if (const auto fault = fault_of(peer_, port_.own_info().cluster, settings_.min_version))
+  if (const auto fault = fault_of(*peer_, port_.own_info().cluster, settings_->min_version))
     refuse(fault->reason, fault->text);
   return state_ != state::closed;
 }
@@ -197,7 +186,7 @@ void leaf_core::on_info(std::string_view json, nanos now) {
   if (!dialed_) return; // a leaf node with a listener of its own tells all its links of its URLs
   port_.news(*info);
   if (state_ == state::expects_welcome && info->connect_info) on_welcome(*info);
-  else if (is_open() && info->connect_info && peer_.is_troupe) on_new_terms(*info);
+  else if (is_open() && info->connect_info && peer_->is_troupe) on_new_terms(*info);
 }
 
 void leaf_core::on_first_info(const leaf_info& info, nanos now) {
@@ -206,21 +195,22 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
         "attempted to connect to wrong port: the URL has to name the port of leafnodes");
     return end(closed_reason::incorrect_port, {});
   }
-  handshake_ends_ = now + std::max(settings_.login_timeout, settings_.first_info_timeout);
+  handshake_ends_ = now + std::max(settings_->login_timeout, settings_->first_info_timeout);
   if (!negotiated_ && negotiate(info.compression)) return;
   const leaf_info self = port_.own_info();
-  peer_ = {.id = info.server_id,
-           .name = info.server_name.empty() ? info.server_id : info.server_name,
-           .version = info.version,
-           .cluster = info.cluster,
-           .domain = info.domain,
-           .account = {},
-           .headers = info.headers && self.headers,
-           .traces = info.proto >= trace_protocol,
-           .is_troupe = info.go.starts_with(troupe_runtime),
-           .is_hub = !settings_.hub,
-           .isolated = settings_.isolate};
-  if (const char* const flaw = flaw_of_cluster(peer_.cluster))
+  peer_ = std::make_shared<const leaf_peer>(
+      leaf_peer{.id = info.server_id,
+                .name = info.server_name.empty() ? info.server_id : info.server_name,
+                .version = info.version,
+                .cluster = info.cluster,
+                .domain = info.domain,
+                .account = {},
+                .headers = info.headers && self.headers,
+                .traces = info.proto >= trace_protocol,
+                .is_troupe = info.go.starts_with(troupe_runtime),
+                .is_hub = !settings_->hub,
+                .isolated = settings_->isolate});
+  if (const char* const flaw = flaw_of_cluster(peer_->cluster))
     return refuse(closed_reason::protocol_violation, flaw);
   leaf_connect login;
   login.version = self.version;
@@ -231,10 +221,10 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
   login.protocol = self.proto;
   login.go = self.go;
   login.takes_new_terms = self.go.starts_with(troupe_runtime);
-  login.headers = peer_.headers;
-  login.is_hub = settings_.hub;
-  login.isolate = settings_.request_isolation;
-  login.deny_pub = settings_.deny_imports;
+  login.headers = peer_->headers;
+  login.is_hub = settings_->hub;
+  login.isolate = settings_->request_isolation;
+  login.deny_pub = settings_->deny_imports;
   login.compress_mode = to_text(compression_);
   login.jetstream = self.jetstream;
   // A signature of JSON or of a token's front could be passed off as a claim of this key.
@@ -247,8 +237,11 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
 }
 
 void leaf_core::on_welcome(const leaf_info& info) {
-  peer_.account = info.remote_account;
-  peer_.limits_groups = names_a_group(info.import_subjects);
+  leaf_peer known = *peer_;
+  known.account = info.remote_account;
+  known.limits_groups = info.import_subjects
+                        && names_a_group(info.import_subjects->allow, info.import_subjects->deny);
+  peer_ = std::make_shared<const leaf_peer>(std::move(known));
   permissions_->restrict_self(info.import_subjects, info.export_subjects);
   state_ = state::waiting;
   port_.welcomed();
@@ -269,10 +262,10 @@ void leaf_core::admit(const leaf_admission& terms, nanos jitter, nanos now) {
 void leaf_core::apply_denies(leaf_permissions& to, domain_border border) const {
   to.set_border(std::move(border));
   if (!dialed_)
-    return to.deny_outbound(denied_by_peer_, {.account = peer_.account, .remote = account_});
-  const account_names names{.account = account_, .remote = peer_.account};
-  to.deny_inbound(settings_.deny_imports, names);
-  to.deny_outbound(settings_.deny_exports, names);
+    return to.deny_outbound(denied_by_peer_, {.account = peer_->account, .remote = account_});
+  const account_names names{.account = account_, .remote = peer_->account};
+  to.deny_inbound(settings_->deny_imports, names);
+  to.deny_outbound(settings_->deny_exports, names);
 }
 
 void leaf_core::send_terms(const std::optional<config::permissions>& user) {
@@ -297,7 +290,7 @@ void leaf_core::widen(const std::optional<config::permissions>& user) {
   apply_denies(*next, permissions_->border());
   if (user) next->restrict_peer(*user, permissions_.get());
   permissions_ = std::move(next);
-  if (peer_.takes_new_terms) send_terms(user);
+  if (peer_->takes_new_terms) send_terms(user);
   port_.permissions_changed();
 }
 
@@ -311,10 +304,14 @@ void leaf_core::on_new_terms(const leaf_info& info) {
 
 // -- compression ----------------------------------------------------------------------------------
 
+compression_mode leaf_core::wanted_compression() const {
+  return compressed_below_ ? compression_mode::off : settings_->compression.mode;
+}
+
 /// True: S2 begins, or the connection has ended.
 bool leaf_core::negotiate(std::string_view theirs) {
   negotiated_ = true;
-  const result<compression_mode> agreed = agree(settings_.compression.mode, theirs);
+  const result<compression_mode> agreed = agree(wanted_compression(), theirs);
   if (!agreed) {
     refuse(closed_reason::protocol_violation, agreed.error().context);
     return true;
@@ -322,7 +319,7 @@ bool leaf_core::negotiate(std::string_view theirs) {
   compression_ = compressed_below_ ? compression_mode::off : *agreed;
   if (!is_s2(compression_)) return false;
   if (compression_ == compression_mode::s2_auto)
-    compression_ = mode_for(first_round_trip_, settings_.compression.round_trips);
+    compression_ = mode_for(first_round_trip_, settings_->compression.round_trips);
   if (dialed_) port_.send(greeting());
   port_.compress(compression_);
   if (!dialed_) port_.send(greeting());
@@ -331,24 +328,24 @@ bool leaf_core::negotiate(std::string_view theirs) {
 }
 
 void leaf_core::adapt_compression() {
-  compression_mode wanted = settings_.compression.mode;
+  compression_mode wanted = wanted_compression();
   if (!is_s2(wanted) || !is_s2(compression_)) return;
   if (wanted == compression_mode::s2_auto)
-    wanted = mode_for(round_trip(), settings_.compression.round_trips);
+    wanted = mode_for(round_trip(), settings_->compression.round_trips);
   if (std::exchange(compression_, wanted) != wanted) port_.compress(wanted);
 }
 
-void leaf_core::renew(const leaf_settings& settings) {
-  const leaf_settings before = std::exchange(settings_, settings);
-  if (compressed_below_) forgo_compression();
-  const compression_mode mode = settings_.compression.mode;
-  const bool same_stream = mode == before.compression.mode || (is_s2(mode) && is_s2(compression_))
+void leaf_core::renew(leaf_settings_ptr settings) {
+  const compression_mode mode_before = wanted_compression();
+  const leaf_settings_ptr before = std::exchange(settings_, std::move(settings));
+  const compression_mode mode = wanted_compression();
+  const bool same_stream = mode == mode_before || (is_s2(mode) && is_s2(compression_))
                            || (is_open() && compression_ == compression_mode::not_supported);
   const auto terms = [](const leaf_settings& s) {
     return std::tie(s.isolate, s.hub, s.request_isolation, s.deny_imports, s.deny_exports,
                     s.ping_interval, s.ping_max);
   };
-  if (!same_stream || terms(before) != terms(settings_))
+  if (!same_stream || terms(*before) != terms(*settings_))
     return end(closed_reason::client_closed, {});
   if (is_open() && (dialed_ || check_peer())) adapt_compression();
 }
@@ -360,20 +357,20 @@ void leaf_core::on_interest(const peer_op& change) {
   const passage verdict = change.kind == peer_op_kind::unsubscribe
                               ? passage::allowed
                               : permissions_->judge_interest(change.subject);
-  if (verdict == passage::allowed && !port_.change_interest(change)) end_loop(account_);
+  if (verdict == passage::allowed) port_.change_interest(change);
   else if (verdict == passage::violation) violated("Subscription", change.subject);
 }
 
 void leaf_core::on_message(const peer_op& message, nanos now) {
   const passage verdict = permissions_->judge_message(message.subject, now);
-  if (verdict == passage::allowed || (peer_.is_troupe && message.subject == pace_subject))
+  if (verdict == passage::allowed || (peer_->is_troupe && message.subject == pace_subject))
     port_.deliver(message);
   else if (verdict == passage::violation) violated("Publish", message.subject);
 }
 
 /// A spoke never drops its hub for this.
 void leaf_core::violated(std::string_view action, std::string_view subject) {
-  if (peer_.is_hub) return;
+  if (peer_->is_hub) return;
   const std::string quoted = go_quote(subject);
   port_.log_error(std::string(action) + " Violation on " + quoted
                   + " - Check other side configuration");

@@ -45,6 +45,7 @@ struct leaf_settings {
   bool hub = false, request_isolation = false;
   std::vector<std::string> deny_imports, deny_exports;
 };
+using leaf_settings_ptr = std::shared_ptr<const leaf_settings>;
 
 /// The other server, as the handshake has shown it.
 struct leaf_peer {
@@ -55,6 +56,7 @@ struct leaf_peer {
   bool takes_new_terms = false; // it has dialed, and applies the permissions of a later INFO
   bool limits_groups = false;   // it was dialed, and its rules for what it sends name queue groups
 };
+using leaf_peer_ptr = std::shared_ptr<const leaf_peer>;
 
 struct leaf_refusal {
   closed_reason reason;
@@ -99,8 +101,7 @@ public:
   virtual void news(const leaf_info& info) = 0;
   /// `shared_permissions` are new ones.
   virtual void permissions_changed() {}
-  /// False: it is this server's own subject for loop detection.
-  virtual bool change_interest(const peer_op& change) = 0;
+  virtual void change_interest(const peer_op& change) = 0;
   virtual void deliver(const peer_op& message) = 0;
   virtual void log_error(std::string_view text) = 0;
 
@@ -110,12 +111,12 @@ protected:
 
 class leaf_core {
 public:
-  leaf_core(leaf_port& port, leaf_settings settings, bool dialed);
+  leaf_core(leaf_port& port, leaf_settings_ptr settings, bool dialed);
 
   /// The first INFO of the accepting side. The caller sends it: TLS may begin before or after it.
   std::string greeting();
   /// A stage below compresses already. Before `greeting` and `begin`.
-  void forgo_compression();
+  void forgo_compression() { compressed_below_ = true; }
   /// The two sides can speak. `round_trip`: a first estimate.
   void begin(nanos round_trip, nanos now);
   /// Ends the connection if the peer has a `fault_of`.
@@ -133,7 +134,7 @@ public:
   bool is_open() const { return state_ == state::open; }
 
   /// Takes up what a reload has set. Ends the connection if both servers have to agree anew.
-  void renew(const leaf_settings& settings);
+  void renew(leaf_settings_ptr settings);
   /// Ends the connection, after `-ERR` unless the text is empty.
   void end(closed_reason why, std::string_view err);
   /// The same, with the text in the log.
@@ -144,7 +145,9 @@ public:
   void on_deadline(nanos now);
   void on_life_sign() { heartbeat_.on_input(); }
 
-  const leaf_peer& peer() const { return peer_; }
+  const leaf_peer& peer() const { return *peer_; }
+  /// For the supervisor.
+  const leaf_peer_ptr& shared_peer() const { return peer_; }
   /// Empty before the admission.
   const std::string& account() const { return account_; }
   leaf_permissions& permissions() { return *permissions_; }
@@ -180,14 +183,15 @@ private:
   void on_interest(const peer_op& change);
   void on_message(const peer_op& message, nanos now);
   void violated(std::string_view action, std::string_view subject);
+  compression_mode wanted_compression() const;
   bool negotiate(std::string_view theirs);
   void adapt_compression();
 
   leaf_port& port_;
-  leaf_settings settings_;
+  leaf_settings_ptr settings_;
   links::heartbeat_core heartbeat_;
   std::shared_ptr<leaf_permissions> permissions_ = std::make_shared<leaf_permissions>();
-  leaf_peer peer_;
+  leaf_peer_ptr peer_ = std::make_shared<leaf_peer>();
   leaf_bounds bounds_;
   std::string account_;
   std::vector<std::string> denied_by_peer_;

@@ -14,12 +14,10 @@
 
 namespace troupe::leaf {
 
-class leaf_filter final : public links::link_filter {
+class leaf_filter : public links::link_filter {
 public:
-  /// A request of the account `here` is shown to the peer as one of `there`, unless that is empty.
-  leaf_filter(std::shared_ptr<const leaf_permissions> permissions, std::string here,
-              std::string there)
-      : permissions_(std::move(permissions)), here_(std::move(here)), there_(std::move(there)) {}
+  explicit leaf_filter(std::shared_ptr<const leaf_permissions> permissions)
+      : permissions_(std::move(permissions)) {}
 
   bool is_restricted() const override { return true; }
   bool may_announce(std::string_view filter) const override {
@@ -31,14 +29,24 @@ public:
   bool may_trace_to(std::string_view subject) const override {
     return permissions_->may_receive(subject);
   }
-  std::optional<std::string> headers_for_peer(std::string_view block) const override {
-    if (there_.empty() || there_ == here_) return std::nullopt;
-    return with_requester_account(block, there_, here_);
-  }
   bool tracks_replies() const override { return permissions_->allows_responses(); }
 
 private:
   std::shared_ptr<const leaf_permissions> permissions_;
+};
+
+/// Shows a request of the account `here` to the peer as one of `there`.
+class renaming_leaf_filter final : public leaf_filter {
+public:
+  renaming_leaf_filter(std::shared_ptr<const leaf_permissions> permissions, std::string here,
+                       std::string there)
+      : leaf_filter(std::move(permissions)), here_(std::move(here)), there_(std::move(there)) {}
+
+  std::optional<std::string> headers_for_peer(std::string_view block) const override {
+    return with_requester_account(block, there_, here_);
+  }
+
+private:
   std::string here_, there_;
 };
 

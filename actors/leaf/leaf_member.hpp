@@ -1,6 +1,7 @@
 // A leaf connection as its supervisor knows it. On the supervisor's reactor.
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "actors/leaf/leaf_protocol.hpp"
@@ -8,11 +9,15 @@
 
 namespace troupe::leaf {
 
+struct dialed_remote {
+  std::string identity; // `config::identity_of`
+  std::string local_account;
+};
+
 struct leaf_member : links::supervised_link {
   peer_address address;
   observe::wall_time start{};
-  std::string remote;        // `config::identity_of` the remote that was dialed; empty: accepted
-  std::string local_account; // of that remote
+  std::unique_ptr<const dialed_remote> remote; // nullptr: accepted
   bool is_websocket = false;
   leaf_peer_ptr peer; // from the login or the welcome on
 
@@ -22,7 +27,7 @@ struct leaf_member : links::supervised_link {
   std::string shown_user, proxy_key;
   domain_border border;
 
-  bool is_dialed() const { return !remote.empty(); }
+  bool is_dialed() const { return remote != nullptr; }
   bool is_open() const { return account && !is_closing; }
   std::string label() const { return label_of(id, address, is_websocket); }
 };

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "actors/leaf/leaf_core.hpp"
@@ -13,7 +14,6 @@
 namespace troupe::leaf {
 
 using links::link_id;
-using leaf_peer_ptr = std::shared_ptr<const leaf_peer>;
 
 // From a connection to its supervisor. After either of the first two the connection reads nothing
 // until it is admitted or closed.
@@ -67,6 +67,9 @@ using leaf_info_ptr = std::shared_ptr<const leaf_info>;
 struct leaf_loop_found {
   std::string account;
 };
+/// One message for them all: each kind of message takes memory in each connection's behavior.
+using leaf_change =
+    std::variant<leaf_limits, leaf_widening, leaf_renewal, leaf_info_ptr, leaf_loop_found>;
 
 } // namespace troupe::leaf
 
@@ -75,8 +78,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_welcomed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_urls)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_peer_judged)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_admission_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_limits)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_widening)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_renewal)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_info_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_loop_found)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leaf::leaf_change)

@@ -3,7 +3,7 @@
 //   dialed:    [TLS to the proxy] [CONNECT]  then  INFO [TLS]  or  TLS  or  [TLS] WebSocket upgrade
 //   accepted:  INFO [TLS]  or  TLS INFO  or  whichever fits the peer's silence
 //
-// `handshake` runs the steps; afterwards all calls go to the topmost stage. On its link's reactor.
+// `handshake` runs the steps; afterwards the topmost stage is the transport. On its link's reactor.
 #pragma once
 
 #include <functional>
@@ -31,6 +31,8 @@ public:
   bool stop_waiting_for_tls() { return std::exchange(waits_for_tls_, false); }
   /// When the step under way has had its time. Each kind of silence has a limit of its own.
   nanos deadline() const { return steps_.empty() ? nanos::max() : step_ends_; }
+  /// After the handshake: the topmost stage, which takes this one's place.
+  std::unique_ptr<transport> finish() { return std::move(top_); }
   /// The step under way, for the log.
   const char* doing() const { return doing_; }
 

@@ -88,6 +88,11 @@ struct direction {
 
 } // namespace
 
+bool names_a_group(const rule_list& allow, const rule_list& deny) {
+  const auto has_group = [](const std::string& rule) { return !split_rule(rule).second.empty(); };
+  return std::ranges::any_of(allow, has_group) || std::ranges::any_of(deny, has_group);
+}
+
 bool takes_nothing_away(const std::optional<config::permissions>& before,
                         const std::optional<config::permissions>& now) {
   const config::permissions from = before.value_or(config::permissions{});

@@ -60,6 +60,8 @@ enum class passage : uint8_t { allowed, dropped, violation };
 bool takes_nothing_away(const std::optional<config::permissions>& before,
                         const std::optional<config::permissions>& now);
 
+bool names_a_group(const std::vector<std::string>& allow, const std::vector<std::string>& deny);
+
 class leaf_permissions {
 public:
   using nanos = std::chrono::nanoseconds;

@@ -14,6 +14,14 @@
 #include "protocol/host_port.hpp"
 
 namespace troupe::leaf {
+namespace {
+
+/// `remote` is within `rules`; nullptr: the connection was accepted.
+leaf_settings_ptr settings_of(const leaf_rules_ptr& rules, const remote_rules* remote) {
+  return {rules, remote != nullptr ? &remote->settings : &rules->settings};
+}
+
+} // namespace
 
 std::string label_of(link_id id, const peer_address& address, bool is_websocket) {
   return join_host_port(address.ip, address.port) + (is_websocket ? " - lid_ws:" : " - lid:")
@@ -21,8 +29,8 @@ std::string label_of(link_id id, const peer_address& address, bool is_websocket)
 }
 
 leaf_protocol::leaf_protocol(links::link_connection& connection, parts own)
-    : connection_(connection), parts_(std::move(own)), is_dialed_(parts_.dial != nullptr),
-      core_(*this, is_dialed_ ? parts_.dial->remote->settings : parts_.rules->settings,
+    : core_protocol(connection), parts_(std::move(own)), is_dialed_(parts_.dial != nullptr),
+      core_(*this, settings_of(parts_.rules, is_dialed_ ? parts_.dial->remote : nullptr),
             is_dialed_) {}
 
 /// A peer can cause any number of errors: beyond the first few the log gets ever fewer.
@@ -66,30 +74,30 @@ void leaf_protocol::start() {
     if (context && context->options().order == config::handshake_order::first_within_delay)
       tls_delay_ends_ = now() + context->options().first_delay;
   }
-  connection_.open(settings);
+  connection().open(settings);
 }
 
 void leaf_protocol::avoid_double_compression() {
-  if (is_websocket() && parts_.stages->websocket()->facts().compression) core_.forgo_compression();
+  if (is_websocket() && websocket()->facts().compression) core_.forgo_compression();
 }
 
 /// nats-server puts S2 around the frames of WebSocket, and not into them.
 void leaf_protocol::compress(compression_mode how) {
-  if (!is_websocket()) return connection_.compress(how);
+  if (!is_websocket()) return connection().compress(how);
   if (s2_below_websocket_ != nullptr) return s2_below_websocket_->set_effort(links::effort_of(how));
   // One INFO may wait, which a fresh socket takes at once.
-  if (!connection_.flush_now()) return core_.end(closed_reason::write_error, {});
-  std::unique_ptr<transport>& lower = parts_.stages->websocket()->lower();
+  if (!connection().flush_now()) return core_.end(closed_reason::write_error, {});
+  std::unique_ptr<transport>& lower = websocket()->lower();
   auto stage = make_s2_transport(std::move(lower), {}, links::effort_of(how));
   s2_below_websocket_ = stage.get();
   lower = std::move(stage);
 }
 
 void leaf_protocol::on_deadline(nanos at) {
-  if (at >= parts_.stages->deadline()) return connection_.fail_handshake("timeout");
+  if (at >= opening_deadline()) return connection().fail_handshake("timeout");
   if (at < tls_delay_ends_) return core_.on_deadline(at);
   tls_delay_ends_ = nanos::max();
-  if (parts_.stages->stop_waiting_for_tls()) connection_.continue_handshake();
+  if (parts_.stages->stop_waiting_for_tls()) connection().continue_handshake();
 }
 
 void leaf_protocol::report_verdict() const {
@@ -99,8 +107,10 @@ void leaf_protocol::report_verdict() const {
 
 void leaf_protocol::on_open() {
   report_verdict();
+  connection().stages() = std::exchange(parts_.stages, nullptr)->finish();
+  tls_delay_ends_ = nanos::max();
   avoid_double_compression();
-  core_.begin(now() - connection_.opened(), now());
+  core_.begin(now() - connection().opened(), now());
 }
 
 void leaf_protocol::on_stage_failure(const std::string& why) {
@@ -115,7 +125,7 @@ void leaf_protocol::on_stage_failure(const std::string& why) {
 
 leaf_info leaf_protocol::own_info() {
   leaf_info info = *parts_.self;
-  info.client_id = static_cast<uint64_t>(connection_.id());
+  info.client_id = static_cast<uint64_t>(connection().id());
   info.nonce = nonce_;
   return info;
 }
@@ -127,50 +137,52 @@ void leaf_protocol::sign(leaf_connect& login, std::string_view nonce) {
 }
 
 void leaf_protocol::authorize(const leaf_connect& who) {
-  const login_place place{static_cast<uint64_t>(connection_.id()), connection_.address().ip, nonce_,
-                          connection_.tls(), is_websocket()};
-  caf::anon_send(
-      parts_.supervisor,
-      leaf_login{connection_.id(), std::make_shared<const leaf_peer>(core_.peer()),
-                 std::make_shared<const login_request>(login_request_of(*parts_.rules, who, place)),
-                 core_.deadline()});
+  const login_place place{static_cast<uint64_t>(connection().id()), connection().address().ip,
+                          nonce_, connection().tls(), is_websocket()};
+  caf::anon_send(parts_.supervisor, leaf_login{connection().id(), core_.shared_peer(),
+                                               std::make_shared<const login_request>(
+                                                   login_request_of(*parts_.rules, who, place)),
+                                               core_.deadline()});
 }
 
 void leaf_protocol::welcomed() {
   caf::anon_send(parts_.supervisor,
-                 leaf_welcomed{connection_.id(), std::make_shared<const leaf_peer>(core_.peer()),
-                               is_websocket()});
+                 leaf_welcomed{connection().id(), core_.shared_peer(), is_websocket()});
 }
 
 void leaf_protocol::news(const leaf_info& info) {
-  connection_.report(
+  connection().report(
       parts_.supervisor,
-      leaf_urls{connection_.id(), is_websocket() ? info.ws_connect_urls : info.leafnode_urls});
+      leaf_urls{connection().id(), is_websocket() ? info.ws_connect_urls : info.leafnode_urls});
 }
 
 // -- orders ---------------------------------------------------------------------------------------
 
 links::filter_maker leaf_protocol::filter() const {
-  return [this] {
-    return std::make_unique<leaf_filter>(core_.shared_permissions(), core_.account(),
-                                         is_dialed_ ? core_.peer().account : "");
+  return [this]() -> std::unique_ptr<links::link_filter> {
+    const std::string& there = core_.peer().account;
+    if (!is_dialed_ || there.empty() || there == core_.account())
+      return std::make_unique<leaf_filter>(core_.shared_permissions());
+    return std::make_unique<renaming_leaf_filter>(core_.shared_permissions(), core_.account(),
+                                                  there);
   };
 }
 
-void leaf_protocol::on(const leaf_limits& limits) {
+void leaf_protocol::apply(const leaf_limits& limits) {
   core_.bound(limits.bounds);
-  connection_.limit_subscriptions(limits.max_subscriptions);
+  connection().limit_subscriptions(limits.max_subscriptions);
 }
 
 void leaf_protocol::on(const leaf_admission_ptr& terms) {
   constexpr nanos ping_spread = std::chrono::milliseconds(200);
-  core_.admit(*terms, nanos(connection_.random_below(ping_spread.count())), now());
+  core_.admit(*terms, nanos(connection().random_below(ping_spread.count())), now());
   if (!core_.is_open()) return;
+  std::string().swap(nonce_);
   is_of_system_ = terms->is_system;
   const leaf_peer& peer = core_.peer();
   links::link_role settled;
   settled.kind = peer.is_hub ? links::link_kind::hub : links::link_kind::leaf;
-  settled.id = static_cast<uint64_t>(connection_.id());
+  settled.id = static_cast<uint64_t>(connection().id());
   settled.name = peer.name;
   settled.cluster = peer.cluster;
   settled.account = terms->account;
@@ -179,23 +191,23 @@ void leaf_protocol::on(const leaf_admission_ptr& terms) {
   settled.headers = peer.headers;
   settled.is_isolated = peer.isolated;
   settled.limits_groups = peer.limits_groups;
-  connection_.attach(settled, filter());
+  connection().attach(settled, filter());
 }
 
-void leaf_protocol::on(const leaf_renewal& renewal) {
+void leaf_protocol::apply(const leaf_renewal& renewal) {
   parts_.rules = renewal.rules;
   if (parts_.dial) parts_.dial->remote = renewal.remote;
-  connection_.configure(socket_limits());
+  connection().configure(socket_limits());
   const remote_rules* const remote = renewal.remote;
   const tls_context_ptr& context = remote != nullptr ? remote->tls : renewal.rules->tls;
-  const tls_session* const session = connection_.tls();
+  const tls_session* const session = connection().tls();
   if (session != nullptr && context && (is_dialed_ || !is_websocket())
       && !context->accepts_key(session->peers.empty() ? "" : session->peers[0].spki_sha256))
     return core_.end(closed_reason::tls_handshake_failure, {});
-  core_.renew(remote != nullptr ? remote->settings : renewal.rules->settings);
+  core_.renew(settings_of(renewal.rules, remote));
 }
 
-void leaf_protocol::on(const leaf_info_ptr& self) {
+void leaf_protocol::apply(const leaf_info_ptr& self) {
   const leaf_info_ptr before = std::exchange(parts_.self, self);
   if (is_dialed_) {
     if (self->cluster != before->cluster) core_.end(closed_reason::cluster_name_conflict, {});
@@ -206,23 +218,17 @@ void leaf_protocol::on(const leaf_info_ptr& self) {
 
 // -- interest and messages ------------------------------------------------------------------------
 
-/// A loop is found by the directory, and shows in an output.
-bool leaf_protocol::change_interest(const peer_op& change) {
-  connection_.take_interest(change);
-  return true;
-}
-
 /// Services trust `Nats-Request-Info`, so a leaf node speaks for its own account alone. The system
 /// account carries requests of all accounts.
 void leaf_protocol::deliver(const peer_op& message) {
-  if (message.header_bytes <= 0 || is_of_system_) return connection_.take_message(message);
+  if (message.header_bytes <= 0 || is_of_system_) return connection().take_message(message);
   const auto header_bytes = static_cast<size_t>(message.header_bytes);
   auto rewritten = with_requester_account(message.payload.substr(0, header_bytes), core_.account());
-  if (!rewritten) return connection_.take_message(message);
+  if (!rewritten) return connection().take_message(message);
   peer_op bound_message = message;
   bound_message.header_bytes = rewritten->empty() ? -1 : static_cast<int32_t>(rewritten->size());
   bound_message.payload = rewritten->append(message.payload.substr(header_bytes));
-  connection_.take_message(bound_message, false);
+  connection().take_message(bound_message, false);
 }
 
 void leaf_protocol::on_output(const links::output_facts& facts) {

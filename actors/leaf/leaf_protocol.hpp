@@ -9,6 +9,7 @@
 #include "actors/leaf/leaf_login.hpp"
 #include "actors/leaf/leaf_messages.hpp"
 #include "actors/leaf/leaf_opening.hpp"
+#include "actors/links/core_protocol.hpp"
 #include "actors/links/link_actor.hpp"
 
 namespace troupe::leaf {
@@ -24,71 +25,73 @@ struct leaf_dial {
 /// As the log lines of a leaf connection begin.
 std::string label_of(link_id id, const peer_address& address, bool is_websocket);
 
-class leaf_protocol final : public links::link_protocol, private leaf_port {
+class leaf_protocol final : public links::core_protocol<leaf_protocol>, private leaf_port {
 public:
   struct parts {
     leaf_events supervisor;
     leaf_rules_ptr rules;
     leaf_info_ptr self;
-    leaf_opening* stages = nullptr;  // the connection's transport
+    leaf_opening* stages = nullptr;  // the connection's transport, until it is open
     std::unique_ptr<leaf_dial> dial; // nullptr: accepted. Kept until CONNECT is sent
   };
 
   leaf_protocol(links::link_connection& connection, parts own);
 
-  void on(const leaf_limits& limits);
   void on(const leaf_admission_ptr& terms);
-  void on(const leaf_widening& wider) { core_.widen(wider.user); }
-  void on(const leaf_renewal& renewal);
-  void on(const leaf_info_ptr& self);
-  void on(const leaf_loop_found& loop) { core_.end_loop(loop.account); }
+  void on(const leaf_change& change) {
+    std::visit([this](const auto& one) { apply(one); }, change);
+  }
 
 private:
+  friend core_protocol;
+
   // link_protocol
   void start() override;
   void on_open() override;
   void on_stage_failure(const std::string& why) override;
-  size_t on_bytes(std::string_view in) override { return core_.on_bytes(in, now()); }
-  size_t needed() const override { return core_.needed(); }
-  bool is_waiting() const override { return core_.is_waiting(); }
   nanos deadline() const override {
-    return std::min({core_.deadline(), tls_delay_ends_, parts_.stages->deadline()});
+    return std::min({core_.deadline(), tls_delay_ends_, opening_deadline()});
   }
   void on_deadline(nanos at) override;
-  void on_life_sign() override { core_.on_life_sign(); }
-  nanos round_trip() const override { return core_.round_trip(); }
   void on_output(const links::output_facts& facts) override;
-  void end(closed_reason why, std::string_view err) override { core_.end(why, err); }
   void log_error(std::string_view text) override;
   void on_end(closed_reason why) override;
   void describe(links::link_status& to) const override;
   observe::relaxed_u64& counter_in(observe::per_kind& event) const override { return event.leafs; }
 
   // leaf_port
-  void send(std::string_view bytes) override { connection_.send(bytes); }
-  void answer_ping() override { connection_.answer_ping(); }
-  void close(closed_reason reason) override { connection_.close(reason); }
+  void send(std::string_view bytes) override { connection().send(bytes); }
+  void answer_ping() override { connection().answer_ping(); }
+  void close(closed_reason reason) override { connection().close(reason); }
   void compress(compression_mode how) override;
   leaf_info own_info() override;
   void sign(leaf_connect& login, std::string_view nonce) override;
   void authorize(const leaf_connect& who) override;
   void welcomed() override;
   void news(const leaf_info& info) override;
-  void permissions_changed() override { connection_.restrict(filter()); }
-  bool change_interest(const peer_op& change) override;
+  void permissions_changed() override { connection().restrict(filter()); }
+  void change_interest(const peer_op& change) override { connection().take_interest(change); }
   void deliver(const peer_op& message) override;
 
-  nanos now() const { return connection_.home().now(); }
-  bool is_websocket() const { return parts_.stages->websocket() != nullptr; }
+  void apply(const leaf_limits& limits);
+  void apply(const leaf_widening& wider) { core_.widen(wider.user); }
+  void apply(const leaf_renewal& renewal);
+  void apply(const leaf_info_ptr& self);
+  void apply(const leaf_loop_found& loop) { core_.end_loop(loop.account); }
+
+  nanos opening_deadline() const {
+    return parts_.stages != nullptr ? parts_.stages->deadline() : nanos::max();
+  }
+  websocket_stage* websocket() const { return connection().stages()->websocket(); }
+  bool is_websocket() const { return websocket() != nullptr; }
   std::string label() const override {
-    return label_of(connection_.id(), connection_.address(), is_websocket());
+    return label_of(connection().id(), connection().address(), is_websocket());
   }
   links::socket_settings socket_limits() const;
   links::filter_maker filter() const;
   void avoid_double_compression();
   void report_verdict() const;
 
-  links::link_connection& connection_;
   parts parts_;
   const bool is_dialed_;
   bool is_of_system_ = false;
@@ -99,8 +102,6 @@ private:
   uint64_t errors_ = 0;
 };
 
-using leaf_link_actor =
-    links::link_actor<leaf_protocol, leaf_limits, leaf_admission_ptr, leaf_widening, leaf_renewal,
-                      leaf_info_ptr, leaf_loop_found>;
+using leaf_link_actor = links::link_actor<leaf_protocol, leaf_admission_ptr, leaf_change>;
 
 } // namespace troupe::leaf

@@ -17,6 +17,10 @@ bool exceeds_limit(const routing::account& account, int64_t more) {
   return most >= 0 && account.leafs() + account.leafs_elsewhere() + more > most;
 }
 
+bool limits_groups(const std::optional<config::permissions>& user) {
+  return user && user->subscribe && names_a_group(user->subscribe->allow, user->subscribe->deny);
+}
+
 /// Seconds of the wall clock as a time of the reactor; never for 0.
 nanos steady_time_of(int64_t wall_s) {
   constexpr int64_t century_s = int64_t{100} * 365 * 24 * 3600;
@@ -71,7 +75,7 @@ void leaf_registry::settle_conflicts(leaf_member& link, const std::string& accou
     if (link.is_dialed()) {
       if (peer.cluster.empty() || known.is_hub) continue;
       link.is_closing = true;
-      return leaf_links::tell(link, leaf_loop_found{account_name});
+      return leaf_links::tell(link, leaf_change{leaf_loop_found{account_name}});
     } else if (!peer.name.empty() && !peer.account.empty() && known.name == peer.name
                && known.account == peer.account) {
       constexpr closed_reason why = closed_reason::duplicate_remote_leafnode;
@@ -127,7 +131,7 @@ void leaf_registry::apply_bounds(leaf_member& link) {
   limits.bounds = {
       narrower_limit(server.max_payload, narrower_limit(account.max_payload, user.max_payload)),
       steady_time_of(user.expires_at_s), steady_time_of(user.account_expires_at_s)};
-  leaf_links::tell(link, limits);
+  leaf_links::tell(link, leaf_change{limits});
 }
 
 void leaf_registry::renew_user(leaf_member& link) {
@@ -143,11 +147,13 @@ void leaf_registry::renew_user(leaf_member& link) {
     return end(link, closed_reason::client_closed, {});
   const auto before = listed_permissions(*link.user), after = listed_permissions(*now);
   if (before != after) {
-    // An older Troupe learns of permissions only when it connects.
-    const bool must_dial_again = link.peer->is_troupe && !link.peer->takes_new_terms;
+    // Troupe chooses the form of its offers when it connects; an older one learns nothing later.
+    const bool must_dial_again =
+        link.peer->is_troupe
+        && (!link.peer->takes_new_terms || limits_groups(before) != limits_groups(after));
     if (must_dial_again || !takes_nothing_away(before, after))
       return end(link, closed_reason::client_closed, {});
-    leaf_links::tell(link, leaf_widening{after});
+    leaf_links::tell(link, leaf_change{leaf_widening{after}});
     log::info("{} - Permissions widened{}", link.label(),
               link.peer->is_troupe ? "" : "; the leaf node learns of them when it connects again");
   }

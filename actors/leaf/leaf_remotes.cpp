@@ -48,7 +48,7 @@ void leaf_remotes::configure(leaf_rules_ptr rules) {
     }
     remote& kept = remotes_.insert(gone.extract(known)).position->second;
     kept.rules = &wanted;
-    links_.tell(kept.link, leaf_renewal{rules_, &wanted});
+    links_.tell(kept.link, leaf_change{leaf_renewal{rules_, &wanted}});
   }
   for (const auto& [identity, old] : gone)
     if (leaf_member* const link = links_.find(old.link))
@@ -110,7 +110,8 @@ leaf_remotes::remote* leaf_remotes::on_dialed(const remote_dial& job, nanos now)
 }
 
 leaf_remotes::remote* leaf_remotes::remote_of(const leaf_member& link) {
-  const auto it = remotes_.find(link.remote);
+  if (!link.is_dialed()) return nullptr;
+  const auto it = remotes_.find(link.remote->identity);
   return it != remotes_.end() && it->second.link == link.id ? &it->second : nullptr;
 }
 

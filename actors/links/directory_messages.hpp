@@ -7,6 +7,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
 
+#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,11 +32,11 @@ struct output_facts {
   int64_t consumed_input = 0;       // in `link_input::bytes`
   uint32_t fences = 0;              // so many `link_fence` are answered
   uint32_t refused_subscriptions = 0;
-  bool is_congested = false; // the link is not to read until an output says otherwise
-  bool has_loop = false;     // the link has brought this server's loop detection subject
-  bool has_overflow = false; // the link is too slow for its backlog
-  bool is_last = false;      // the link has left this directory
-  std::string failure;       // an exception at the link's input
+  bool is_congested = false;  // the link is not to read until an output says otherwise
+  bool has_loop = false;      // the link has brought this server's loop detection subject
+  bool has_overflow = false;  // the link is too slow for its backlog
+  bool is_last = false;       // the link has left this directory
+  std::exception_ptr failure; // at the link's input
 };
 
 struct link_output : output_facts {

@@ -1,8 +1,8 @@
 // One route, leaf connection or gateway connection as an actor: a `link_connection` and the
 // `link_protocol` of its kind.
 //
-// Pinned to the reactor that had the fewest links when it started. Its supervisor monitors it and
-// touches no socket. A slow, stale or failed link exits with its `closed_reason`.
+// Pinned to the reactor that had the fewest links of its kind when it started. Its supervisor
+// monitors it and touches no socket. A slow, stale or failed link exits with its `closed_reason`.
 #pragma once
 
 #include <utility>

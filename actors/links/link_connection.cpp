@@ -25,6 +25,9 @@ namespace {
 constexpr size_t most_written_per_turn = size_t{1024} * 1024;
 constexpr size_t most_written_thoroughly = size_t{256} * 1024;
 constexpr int reads_per_event = 4;
+/// Beyond it a link that has more is read in wide blocks. With smaller payloads such a block would
+/// make a long turn.
+constexpr size_t wide_link_payload_bytes = 256;
 /// The directories answer within a turn, unless the node is failing.
 constexpr nanos longest_drain = std::chrono::seconds(1);
 
@@ -214,20 +217,28 @@ void link_connection::read() {
     return finish(closed_reason::read_error);
   }
   if (const uint64_t msgs = traffic_.in_msgs - before.in_msgs; msgs != 0)
-    reads_wide_ =
-        was_full && traffic_.in_bytes - before.in_bytes > msgs * connection_io::wide_payload_bytes;
+    reads_wide_ = was_full && traffic_.in_bytes - before.in_bytes > msgs * wide_link_payload_bytes;
 }
 
 size_t link_connection::take_bytes(std::string_view in) {
   const bool was_compressed = s2_ != nullptr;
+  const observe::link_traffic before = traffic_;
   const size_t used = is_traced() ? take_traced(in) : protocol_->on_bytes(in);
   feed_.end_input();
-  tell_traffic();
+  count_input(before);
   has_waited_ = protocol_->is_waiting();
   gauges_->round_trip.store(protocol_->round_trip(), std::memory_order_relaxed);
   if (was_compressed || s2_ == nullptr) return used;
   s2_->add_input(in.substr(used));
   return in.size();
+}
+
+void link_connection::count_input(const observe::link_traffic& before) {
+  if (traffic_.in_msgs == before.in_msgs) return;
+  active_ = home_.now();
+  observe::reactor_counters& counters = env_->counters(home_.index());
+  counters.in_msgs.add(traffic_.in_msgs - before.in_msgs);
+  counters.in_bytes.add(traffic_.in_bytes - before.in_bytes);
 }
 
 void link_connection::answer_ping() {
@@ -262,7 +273,7 @@ void link_connection::take_output(const output_facts& facts, outbox& bytes) {
   handle([&] {
     feed_.on_output(facts);
     queue(facts, bytes);
-    if (!facts.failure.empty()) return fail(facts.failure.c_str());
+    if (facts.failure) std::rethrow_exception(facts.failure);
     if (facts.has_overflow) return close_as_slow();
     protocol_->on_output(facts);
     is_attaching_ = is_attaching_ && (feed_.awaits_fence() || gauges_->is_revoked);
@@ -276,21 +287,12 @@ void link_connection::queue(const output_facts& facts, outbox& bytes) {
   if (is_traced()) trace(trace_out, text_of(bytes));
   traffic_.out_msgs += facts.msgs;
   traffic_.out_bytes += facts.payload_bytes;
+  env_->counters(home_.index()).out_msgs.add(facts.msgs);
+  env_->counters(home_.index()).out_bytes.add(facts.payload_bytes);
+  if (facts.msgs != 0) active_ = home_.now();
   io_.out().take_all(home_.buffers(), bytes);
   io_.limit_pins(home_);
-  tell_traffic();
   if (!io_.is_blocked()) home_.flush_later(*this);
-}
-
-void link_connection::tell_traffic() {
-  if (traffic_ == told_) return;
-  active_ = home_.now();
-  observe::reactor_counters& counters = env_->counters(home_.index());
-  counters.in_msgs.add(traffic_.in_msgs - told_.in_msgs);
-  counters.in_bytes.add(traffic_.in_bytes - told_.in_bytes);
-  counters.out_msgs.add(traffic_.out_msgs - told_.out_msgs);
-  counters.out_bytes.add(traffic_.out_bytes - told_.out_bytes);
-  told_ = traffic_;
 }
 
 void link_connection::at_turn_end() {
@@ -451,7 +453,6 @@ void link_connection::finish(closed_reason why) {
   feed_.end_input();
   feed_.detach();
   io_.stop(home_);
-  env_->on_link_ended(home_.index());
   if (why == closed_reason::stale_connection)
     protocol_->counter_in(env_->counters(home_.index()).stale_connections).add(1);
   protocol_->on_end(why);

@@ -61,6 +61,8 @@ public:
   /// Reading waits until the directories have the new filter.
   void restrict(const filter_maker& filter);
   link_feed& feed() { return feed_; }
+  /// The topmost stage, which `on_open` may replace.
+  std::unique_ptr<transport>& stages() { return io_.stages(); }
 
   /// Within `on_bytes`. `is_in_block`: the texts of the operation are those that were read.
   void take_message(const peer_op& message, bool is_in_block = true) {
@@ -153,7 +155,7 @@ private:
   void look_for_life();
   void send_pongs();
   void flush();
-  void tell_traffic();
+  void count_input(const observe::link_traffic& before);
   void close_as_slow();
   proxy_limits limits() const;
   void settle();
@@ -177,7 +179,7 @@ private:
   std::unique_ptr<close_link> drain_; // until the last outputs are in
   std::optional<closed_reason> closing_;
   int64_t max_subscriptions_ = -1;
-  observe::link_traffic traffic_, told_;
+  observe::link_traffic traffic_;
   uint64_t dropped_ = 0;
   uint32_t unconfirmed_events_ = 0;
   uint64_t pings_ = 0, fenced_pings_ = 0; // not answered yet; of those, before the open fence

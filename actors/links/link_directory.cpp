@@ -176,10 +176,15 @@ link_shard* link_directory::find_shard(std::string_view name, bool may_announce_
 // -- what links read ------------------------------------------------------------------------------
 
 /// Points the link's entry at the account; false: there is no such account.
-bool link_directory::locate(server_link& link, std::string_view account, bool is_interest) {
+inline bool link_directory::locate(server_link& link, std::string_view account, bool is_interest) {
   if (link.entry_ == nullptr) return false;
+  const directory_entry& entry = *link.entry_;
+  return (entry.shard != nullptr && is_same_text(entry.account, account))
+         || relocate(link, account, is_interest);
+}
+
+bool link_directory::relocate(server_link& link, std::string_view account, bool is_interest) {
   directory_entry& entry = *link.entry_;
-  if (entry.shard != nullptr && entry.account == account) return true;
   const std::string& only = link.role().account;
   entry.account = account;
   entry.shard = find_shard(only.empty() ? account : only, is_interest);

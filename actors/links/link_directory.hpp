@@ -97,6 +97,7 @@ private:
   void remove_replaced(const std::string& name);
   void add_open_accounts(bool unused_too);
   bool locate(server_link& link, std::string_view account, bool is_interest);
+  bool relocate(server_link& link, std::string_view account, bool is_interest);
   void for_each_shard(const remote_server& server, const std::function<void(link_shard&)>& visit);
 
   link_context context_;

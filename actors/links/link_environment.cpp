@@ -11,19 +11,11 @@ link_environment::link_environment(driver_pool& reactors, std::vector<directory_
                                    std::vector<std::shared_ptr<observe::reactor_counters>> counters,
                                    link_workers& workers)
     : reactors_(reactors), directories_(std::move(directories)), accounts_(std::move(accounts)),
-      counters_(std::move(counters)), workers_(workers), links_(reactors.size()) {}
+      counters_(std::move(counters)), workers_(workers) {}
 
 link_environment::~link_environment() {
   for (const directory_handle& directory : directories_)
     caf::anon_send_exit(directory, caf::exit_reason::user_shutdown);
-}
-
-reactor& link_environment::place_link(std::string_view account) {
-  size_t best = reactor_of(account);
-  for (size_t r = 0; r < links_.size(); ++r)
-    if (links_[r] < links_[best]) best = r;
-  ++links_[best];
-  return reactors_.at(static_cast<reactor_index>(best));
 }
 
 link_gauges_ptr link_environment::make_gauges() {

@@ -1,5 +1,4 @@
-// The directories, threads and counters that all links of a node use, and the choice of a reactor
-// for a new link.
+// The directories, threads and counters that all links of a node use.
 //
 // Any thread. Supervisors and links share it and let go of it when they exit; the last one thereby
 // ends the directories.
@@ -32,10 +31,7 @@ public:
   observe::reactor_counters& counters(reactor_index of) const { return *counters_[of]; }
   link_workers& workers() const { return workers_; }
 
-  /// The reactor with the fewest links. Among equals it is that of `account`, which the link will
-  /// probably carry: there its messages need no hand-over.
-  reactor& place_link(std::string_view account);
-  void on_link_ended(reactor_index at) { links_[at].fetch_sub(1, std::memory_order_relaxed); }
+  driver_pool& reactors() const { return reactors_; }
   link_gauges_ptr make_gauges();
 
 private:
@@ -44,7 +40,6 @@ private:
   const std::shared_ptr<routing::account_directory> accounts_;
   const std::vector<std::shared_ptr<observe::reactor_counters>> counters_;
   link_workers& workers_;
-  std::vector<std::atomic<size_t>> links_; // by reactor
   std::atomic<uint64_t> numbers_{0};
 };
 using link_environment_ptr = std::shared_ptr<link_environment>;

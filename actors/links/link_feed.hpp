@@ -36,7 +36,8 @@ public:
 
   /// `block` holds the texts of `op`; nullptr: they stay only until this returns.
   void take(const link_environment& env, const peer_op& op, buffer* block) {
-    if (chosen_ == nullptr || (outlets_.size() > 1 && op.account != account_)) [[unlikely]]
+    if (chosen_ == nullptr || (outlets_.size() > 1 && !is_same_text(op.account, account_)))
+        [[unlikely]]
       if (!choose(env, op.account)) return;
     if (proxy_ != nullptr) proxy_->take(op, block);
     else chosen_->input->append(op, block);

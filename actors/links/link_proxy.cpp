@@ -20,11 +20,14 @@ constexpr int64_t least_reported_input = link_high_bytes / 4;
 
 } // namespace
 
+link_proxy::timed_pacing::timed_pacing(link_proxy& of)
+    : core(of, static_cast<uint32_t>(of.gauges_->number) | 1U << 31),
+      wake([](void* self, nanos) { static_cast<link_proxy*>(self)->on_progress(); }, &of) {}
+
 link_proxy::link_proxy(proxy_owner& owner, link_directory& directory, link_attached& link)
     : owner_(owner), directory_(directory), home_(*directory.context().home),
       gauges_(std::move(link.gauges)), actor_(std::move(link.actor)), port_(link.port),
-      limits_(link.limits), pacing_(*this, static_cast<uint32_t>(gauges_->number) | 1U << 31),
-      timer_([](void* self, nanos) { static_cast<link_proxy*>(self)->on_progress(); }, this) {
+      limits_(link.limits) {
   use(std::move(link.filter));
 }
 
@@ -37,8 +40,8 @@ template <class Step>
 void link_proxy::contained(Step&& step) {
   try {
     step();
-  } catch (const std::exception& e) {
-    facts_.failure = e.what();
+  } catch (const std::exception&) {
+    facts_.failure = std::current_exception();
     touch();
   }
 }
@@ -144,7 +147,12 @@ void link_proxy::send_interest(const peer_interest& interest, std::string_view l
 bool link_proxy::send_message(const peer_message& line, std::string_view payload, buffer* owner,
                               const routing::message& source) {
   if (tracks_replies_ && !line.reply.empty()) facts_.replies.emplace_back(line.reply);
-  if (line.header_bytes == 0) return write_message(line, payload, owner, source);
+  return line.header_bytes == 0 ? write_message(line, payload, owner, source)
+                                : write_with_headers(line, payload, owner, source);
+}
+
+bool link_proxy::write_with_headers(const peer_message& line, std::string_view payload,
+                                    buffer* owner, const routing::message& source) {
   std::optional<std::string> rewritten =
       filter_->headers_for_peer(payload.substr(0, line.header_bytes));
   if (!rewritten) return write_message(line, payload, owner, source);
@@ -168,8 +176,10 @@ bool link_proxy::write_message(const peer_message& line, std::string_view payloa
     return false;
   }
   const auto bytes = static_cast<int64_t>(line.subject.size() + payload.size());
-  if (role().is_troupe)
-    pacing_.own().before_message(line.account, source.producer, source.hurry, bytes, home_.now());
+  const bool is_paced =
+      pacing_ || source.hurry != haste::none || before + bytes >= named_publishers::long_run_bytes;
+  if (is_paced && role().is_troupe)
+    pacing().own().before_message(line.account, source.producer, source.hurry, bytes, home_.now());
   const size_t queued = out_.pending();
   const bool is_small = payload.size() < small_payload;
   char* const at = out_.reserve(
@@ -184,15 +194,15 @@ bool link_proxy::write_message(const peer_message& line, std::string_view payloa
   }
   ++facts_.msgs;
   facts_.payload_bytes += payload.size();
-  if (!pacing_.is_idle(source.hurry, before))
-    pacing_.on_sent(source, static_cast<int64_t>(out_.pending() - queued), socket_state(),
-                    home_.now());
+  if (is_paced && !pacing().is_idle(source.hurry, before))
+    pacing().on_sent(source, static_cast<int64_t>(out_.pending() - queued), socket_state(),
+                     home_.now());
   return true;
 }
 
 void link_proxy::hand_over(bool is_settled) {
   is_touched_ = true; // the signals of pacing leave with this output
-  pacing_.own().end_run();
+  if (pacing_) pacing().own().end_run();
   on_progress();
   is_touched_ = false;
   facts_.from = home_.index();
@@ -209,25 +219,32 @@ void link_proxy::hand_over(bool is_settled) {
 void link_proxy::detach() {
   is_touched_ = true; // its owner is about to forget it
   directory_.remove(*this);
-  pacing_.release_all();
+  if (pacing_) pacing().release_all();
   facts_.is_last = true;
   hand_over(true);
 }
 
 // -- pacing ---------------------------------------------------------------------------------------
 
+/// Most leaf connections of a large hub never need it.
+link_pacing& link_proxy::pacing() {
+  if (!pacing_) [[unlikely]]
+    pacing_ = std::make_unique<timed_pacing>(*this);
+  return pacing_->core;
+}
+
 void link_proxy::take_pace_signal(const peer_op& message) {
   const std::optional<pace_signal> signal = read_pace_signal(message);
   if (!signal || !role().is_troupe) return;
-  pacing_.on_signal(*signal, message.account, backlog(), home_.now());
-  publisher_ = pacing_.peers().current_number();
-  haste_ = pacing_.peers().current_haste();
+  pacing().on_signal(*signal, message.account, backlog(), home_.now());
+  publisher_ = pacing().peers().current_number();
+  haste_ = pacing().peers().current_haste();
   if (signal->what != pace_signal::kind::publisher) arm();
 }
 
 void link_proxy::notify_publisher(uint64_t number, const pace_notice& notice) {
   if (!role().is_troupe) return; // nats-server has no pace signal
-  pacing_.peers().on_notice(number, notice, home_.now());
+  pacing().peers().on_notice(number, notice, home_.now());
 }
 
 void link_proxy::send_signal(const pace_signal& signal, std::string_view account) {
@@ -250,7 +267,8 @@ link_pacing::socket_state link_proxy::socket_state() const {
 }
 
 void link_proxy::on_progress() {
-  if (!pacing_.on_progress(socket_state(), home_.now())) {
+  if (!pacing_ && static_cast<size_t>(backlog()) <= limits_.max_backlog) return;
+  if (!pacing().on_progress(socket_state(), home_.now())) {
     facts_.has_overflow = true;
     touch();
   }
@@ -258,8 +276,8 @@ void link_proxy::on_progress() {
 }
 
 void link_proxy::arm() {
-  if (pacing_.waits_for_socket()) gauges_->waiting.fetch_or(uint64_t{1} << home_.index());
-  home_.timers().arm(timer_, pacing_.deadline());
+  if (pacing().waits_for_socket()) gauges_->waiting.fetch_or(uint64_t{1} << home_.index());
+  home_.timers().arm(pacing_->wake, pacing().deadline());
 }
 
 } // namespace troupe::links

@@ -80,6 +80,12 @@ public:
   bool may_trace_to(std::string_view subject) override { return filter_->may_trace_to(subject); }
 
 private:
+  struct timed_pacing {
+    explicit timed_pacing(link_proxy& of);
+    link_pacing core;
+    timer wake;
+  };
+
   void link_opened(reactor_index target) override;
   // pacing_port
   void pace(const routing::producer_ref& who, const pace_notice& notice) override {
@@ -94,7 +100,10 @@ private:
   void take_interest(peer_op change);
   void limit_subscriptions(const peer_op& change);
   void take_pace_signal(const peer_op& message);
+  link_pacing& pacing();
   link_pacing::socket_state socket_state() const;
+  bool write_with_headers(const peer_message& line, std::string_view payload, buffer* owner,
+                          const routing::message& source);
   bool write_message(const peer_message& line, std::string_view payload, buffer* owner,
                      const routing::message& source);
   int64_t backlog() const {
@@ -112,9 +121,8 @@ private:
   std::unique_ptr<link_filter> filter_;
   outbox out_;
   output_facts facts_;
-  link_pacing pacing_;
-  timer timer_;
-  uint64_t full_targets_ = 0; // reactors whose shards have to catch up first
+  std::unique_ptr<timed_pacing> pacing_; // from the first backlog, haste or signal on
+  uint64_t full_targets_ = 0;            // reactors whose shards have to catch up first
   uint32_t open_fences_ = 0;
   bool is_touched_ = false, tracks_replies_ = false;
 };

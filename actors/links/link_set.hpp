@@ -8,6 +8,8 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 
+#include <algorithm>
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -16,6 +18,7 @@
 #include <utility>
 
 #include "actors/links/link_actor.hpp"
+#include "actors/links/link_placement.hpp"
 
 namespace troupe::links {
 
@@ -25,6 +28,8 @@ struct supervised_link {
   caf::actor actor;
   link_gauges_ptr gauges;
   link_status_ptr last; // from its `link_ended`
+  reactor_index reactor = 0;
+  bool is_one_way_in = false; // an inbound gateway
   bool is_closing = false;
 
   void complain(std::string text) const { caf::anon_send(actor, link_complaint{std::move(text)}); }
@@ -43,21 +48,26 @@ using open_links = std::map<link_id, open_link>;
 template <class Actor, class Entry>
 class link_set {
 public:
-  /// `account`: see `link_environment::place_link`.
+  /// The link will probably carry `account`, whose reactor it prefers: there its messages need no
+  /// hand-over. Links that are `one_way_in` are spread by themselves, since each is only the other
+  /// direction of an outbound one.
   template <class Supervisor>
   Entry& spawn(Supervisor& self, const link_environment_ptr& env, link_id id, open_socket socket,
-               typename Actor::parts parts, std::string_view account) {
+               typename Actor::parts parts, std::string_view account, bool one_way_in = false) {
+    const reactor_index place =
+        placement(one_way_in).add(env->reactors().size(), env->reactor_of(account));
     const link_gauges_ptr gauges = env->make_gauges();
     connection_parts connection{env, gauges, id, caf::actor_cast<supervisor_handle>(&self),
                                 std::move(socket)};
     const auto actor = caf::actor_cast<caf::actor>(
-        spawn_pinned<Actor>(env->place_link(account), std::move(connection), std::move(parts)));
+        spawn_pinned<Actor>(env->reactors().at(place), std::move(connection), std::move(parts)));
     self.monitor(actor);
-    ids_[actor.id()] = id;
     Entry& added = entries_[id];
     added.id = id;
     added.actor = actor;
     added.gauges = gauges;
+    added.reactor = place;
+    added.is_one_way_in = one_way_in;
     return added;
   }
 
@@ -84,13 +94,19 @@ public:
     if (const auto it = entries_.find(ended.link); it != entries_.end()) {
       it->second.last = ended.status;
       it->second.is_closing = true;
+      ended_[it->second.actor.id()] = ended.link;
     }
   }
   /// Takes the link out, with a `last` status in any case.
   std::optional<Entry> on_down(const caf::down_msg& down) {
-    const auto id = ids_.extract(down.source.id());
-    if (!id) return std::nullopt;
-    Entry gone = std::move(entries_.extract(id.mapped()).mapped());
+    const auto id = ended_.extract(down.source.id());
+    const auto is_source = [&](const auto& one) {
+      return one.second.actor.id() == down.source.id();
+    };
+    const auto it = id ? entries_.find(id.mapped()) : std::ranges::find_if(entries_, is_source);
+    if (it == entries_.end()) return std::nullopt;
+    Entry gone = std::move(entries_.extract(it).mapped());
+    placement(gone.is_one_way_in).remove(gone.reactor);
     if (!gone.last) gone.last = std::make_shared<link_status>();
     return gone;
   }
@@ -118,6 +134,8 @@ private:
     link_id last{}, newest{}; // of those asked, and of those to ask
     size_t awaited = 0;
   };
+
+  link_placement& placement(bool one_way_in) { return placements_[one_way_in ? 1 : 0]; }
 
   /// A few at a time, so that a hub with thousands of links has short turns.
   template <class Supervisor>
@@ -150,7 +168,8 @@ private:
   }
 
   std::map<link_id, Entry> entries_;
-  std::map<caf::actor_id, link_id> ids_;
+  std::map<caf::actor_id, link_id> ended_; // until their `down_msg`
+  std::array<link_placement, 2> placements_;
   size_t gatherings_ = 0;
 };
 

@@ -200,9 +200,9 @@ void link_shard::send_news(shard_news news, std::span<const routing::shard_handl
 // -- messages from this server --------------------------------------------------------------------
 
 void link_shard::take_batch(const routing::delivery_batch& batch) {
-  batch.for_each([this](const routing::message& m, const routing::remote_delivery& how) {
-    passage p;
-    p.m = m;
+  batch.for_each([this](auto&& decoded, const routing::remote_delivery& how) {
+    routing::message& m = decoded;
+    passage p{m};
     p.how.receivers = other_servers;
     p.how.queues = how.queues;
     p.how.hops = how.hops;
@@ -224,9 +224,9 @@ void link_shard::take_batch(const routing::delivery_batch& batch) {
 /// The publisher's shard has given it to nobody else.
 bool link_shard::take_diverted(passage& p) {
   p.m.is_diverted = false;
-  passage prefixed = p;
-  prefixed.m.subject = replies_.find(p.m.subject);
-  if (send_routed_reply(prefixed)) return true;
+  routing::message prefixed = p.m;
+  prefixed.subject = replies_.find(p.m.subject);
+  if (send_routed_reply({prefixed, p.how})) return true;
   p.how = {.receivers = everybody, .all_queues = true};
   return route(p);
 }
@@ -235,7 +235,8 @@ void link_shard::send_imported() {
   if (!imports_) return;
   for (const imported_message& one : imports_->take()) {
     const std::vector<std::string_view> queues(one.queues.begin(), one.queues.end());
-    passage p{{}, {.receivers = leaf_connections, .queues = queues, .plain = one.plain}};
+    routing::message m;
+    passage p{m, {.receivers = leaf_connections, .queues = queues, .plain = one.plain}};
     if (one.producer.is_remote())
       p.how.receivers &= receivers_behind(link_kind_of(one.producer.id), {});
     p.how.from_leaf = came_by_leaf_connection(one.producer);
@@ -267,7 +268,8 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
   observe::link_counters& counted = counters_of(local_.traffic(), from.kind);
   counted.in_msgs.add(1);
   counted.in_bytes.add(op.payload.size());
-  passage p; // with braces g++ clears all of it first, by a slow string instruction
+  routing::message m; // with braces g++ clears all of it first, by a slow string instruction
+  passage p{m};
   p.how.receivers = receivers_behind(from.kind, op.subject);
   p.how.sender = &from;
   p.m.subject = op.subject;

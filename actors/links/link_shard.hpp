@@ -56,8 +56,8 @@ protected:
 private:
   /// A message with what does not pass through the shards.
   struct passage {
-    routing::message m;
-    reach how;
+    routing::message& m;
+    reach how{};
     std::string_view origin{};       // the name of its leaf cluster
     std::string_view routed_reply{}; // `m.reply` with the gateway's prefix that it came with
   };

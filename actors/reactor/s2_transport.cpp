@@ -28,7 +28,8 @@ struct s2_workshop {
 };
 
 s2_workshop& shared_workshop() {
-  thread_local const auto one = std::make_unique<s2_workshop>();
+  // Not cleared: a link that does not compress touches little of it.
+  thread_local const auto one = std::make_unique_for_overwrite<s2_workshop>();
   return *one;
 }
 

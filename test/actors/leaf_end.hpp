@@ -1,6 +1,7 @@
 // One end of a leaf connection without a socket: a `leaf_core` and a record of what it did.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,7 +13,8 @@ namespace troupe::leaf {
 
 /// Admits each peer at once, on `terms`. Compression is noted and not applied.
 struct leaf_end final : leaf_port {
-  leaf_end(bool dialed, leaf_settings settings) : core(*this, std::move(settings), dialed) {
+  leaf_end(bool dialed, leaf_settings settings)
+      : core(*this, std::make_shared<leaf_settings>(std::move(settings)), dialed) {
     info.client_id = 1;
     info.version = "2.15.3";
     info.info_on_connect = true;
@@ -42,9 +44,9 @@ struct leaf_end final : leaf_port {
     core.admit(terms, {}, now);
   }
   void news(const leaf_info&) override {}
-  bool change_interest(const peer_op& change) override {
+  void change_interest(const peer_op& change) override {
     interest.emplace_back(change.subject);
-    return change.subject != "$LDS.own";
+    if (change.subject == "$LDS.own") core.end_loop(core.account());
   }
   void deliver(const peer_op& message) override { delivered.emplace_back(message.subject); }
   void log_error(std::string_view) override {}

@@ -18,24 +18,27 @@ class Crowd(LeafCase):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 
-    def all_there(self, hub: Server) -> None:
-        wait_until(lambda: hub.log().count("Leafnode connection created") >= COUNT, "all dials", 60)
-        wait_until(lambda: sum(row["subscriptions"] > 0 for row in hub.json("/leafz")["leafs"]) == COUNT, "all leaf nodes", 60)
+    def all_there(self, end: Server) -> None:
+        wait_until(lambda: end.log().count("Leafnode connection created") >= COUNT, "all dials", 60)
+        wait_until(lambda: sum(row["subscriptions"] > 0 for row in end.json("/leafz")["leafs"]) == COUNT, "all leaf nodes", 60)
 
     def test_memory_and_return(self) -> None:
         port, block = free_port(), "isolate: true, authorization { timeout: 30 }"
         hub = self.hub(block, port=port)
         empty = hub.own_memory_kib()
         remotes = ",".join(remote(port, f"account: E{i}") for i in range(COUNT))
-        self.start(config=f"accounts {{ {', '.join(f'E{i} {{}}' for i in range(COUNT))} }}\nleafnodes {{ remotes: [{remotes}] }}")
-        self.all_there(hub)
+        crowd = self.start(monitor=True,
+                           config=f"accounts {{ {', '.join(f'E{i} {{}}' for i in range(COUNT))} }}\nleafnodes {{ remotes: [{remotes}] }}")
+        self.all_there(crowd)  # a page of the hub would take memory there
         each = (hub.own_memory_kib() - empty) * 1024 // COUNT
+        self.all_there(hub)
+        with_page = (hub.own_memory_kib() - empty) * 1024 // COUNT
         hub.kill()
         hub = self.hub(block, port=port)
         begun = time.monotonic()
         self.all_there(hub)
         took = time.monotonic() - begun
-        print(f"{each} bytes for each leaf connection, all back after {took:.1f} s", file=sys.stderr)
-        self.assertLess(each, 100_000)
+        print(f"{each} bytes for each leaf connection, {with_page} after /leafz; all back after {took:.1f} s", file=sys.stderr)
+        self.assertLess(with_page, 100_000)
         self.assertLess(took, 10)
         self.assertLess(hub.log().count("Leafnode connection created"), 2 * COUNT)

@@ -276,6 +276,13 @@ class WiderPermissions(LeafCase):
         change(hub, "[old]", "[old, new]")
         self.linked(hub, 0)
 
+    def test_the_end_of_rules_for_groups_takes_a_new_connection(self) -> None:
+        hub = self.hub(more='authorization { users: [{user: l, password: pw, permissions: {subscribe: {deny: ["old q"]}}}] }')
+        self.leaf_peer(hub).join(go="troupe 0.2.0", troupe_new_terms=True, user="l", **{"pass": "pw"})
+        self.linked(hub)
+        change(hub, '["old q"]', "[]")
+        self.linked(hub, 0)
+
     @with_go
     def test_nats_server_stays_too(self) -> None:
         self.spoke_binary = peer.recent_go_server()
