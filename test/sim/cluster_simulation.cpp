@@ -86,7 +86,7 @@ void cluster_simulation::shut_down() {
     server->end();
   run_until(time + 1min);
   if (system.registry().running() != actors_before_) fail("an actor has outlived its server");
-  if (std::ranges::any_of(ends, &simulated_end::is_open)) fail("a socket has outlived its server");
+  if (std::ranges::any_of(ends, &simulated_end::is_kept)) fail("a socket has outlived its server");
   paths[rare_path::full_window] = full_windows;
   drop_events();
   gone_.clear();

@@ -86,6 +86,7 @@ void cluster_tree::check_links() {
         || server->routes().routes.size() != sites_[own].size - 1)
       world_.fail(host_of_node(server->node) + " lacks a link");
   }
+  if (world_.time - world_.last_dial < std::chrono::seconds(30)) world_.fail("servers still dial");
 }
 
 } // namespace troupe::test

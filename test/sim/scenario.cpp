@@ -102,8 +102,8 @@ void flood(stage& run, const client_place& from, operation op) {
                         static_cast<reactor_index>(take(op.choice, run.world.reactor_count)),
                         from.account};
   if (to.server == nullptr) return;
-  simulated_flood& added =
-      run.floods.emplace_back(run.world, op.number, from, to, take(op.choice, 2) == 0);
+  simulated_flood& added = run.floods.emplace_back(run.world, op.number, from, to,
+                                                   static_cast<flood_kind>(take(op.choice, 3)));
   run.world.after(12s, [&added, op] { added.check(op.at >= calm_begins); });
 }
 
@@ -189,17 +189,17 @@ operations operations_of(uint64_t seed) {
                    dice.below(size_of(seed)), dice.below(size_of(seed)), dice.below(UINT64_MAX)});
   };
   constexpr auto fault_kinds = static_cast<uint64_t>(operation::kind::subscribe);
-  constexpr auto flood_kind = static_cast<uint64_t>(operation::kind::flood);
+  constexpr auto flood_op = static_cast<uint64_t>(operation::kind::flood);
   for (uint64_t faults = dice.below(12); faults > 0; --faults) {
     const nanos at = 2s + dice.up_to(faults_end - 3s);
     add(at, dice.below(fault_kinds));
     for (int i = 0; i < 12; ++i)
       add(at, fault_kinds + dice.below(3));
-    if (dice.below(16) == 0) add(at - 520ms, flood_kind); // the fault meets it under way
+    if (dice.below(16) == 0) add(at - 520ms, flood_op); // the fault meets it under way
   }
   for (int i = 0; i < 60; ++i)
     add(calm_begins, fault_kinds + dice.below(3));
-  if (dice.below(3) == 0) add(calm_begins + 3s, flood_kind);
+  if (dice.below(3) == 0) add(calm_begins + 3s, flood_op);
   return ops;
 }
 

@@ -98,6 +98,7 @@ simulated_end& simulated_machine::connect(simulated_server& from, simulated_serv
 }
 
 links::open_socket simulated_machine::socket_of(simulated_end& end) {
+  end.is_kept = true;
   return {std::make_unique<socket>(*this, end),
           {host_of_node(end.other->server->node), end.number}};
 }
@@ -113,6 +114,7 @@ void simulated_machine::cut(simulated_end& end, bool half_open) {
 }
 
 void simulated_machine::close(simulated_end& end) {
+  end.is_kept = false;
   if (!end.is_open()) return;
   end.closed_at = time;
   in_order(end, [to = end.other] { to->has_ended = true; });

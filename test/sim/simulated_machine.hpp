@@ -39,6 +39,7 @@ struct simulated_end {
   std::string input;
   std::string line;               // the start of the line that is being written
   nanos closed_at = nanos::max(); // by its server, or by a cut
+  bool is_kept = false;           // its server has a socket of it, which it has not closed
   bool has_ended = false;         // the end of the stream follows `input`
   bool is_reset = false;          // reads and writes fail
   bool is_mute = false;           // its writes are lost
