@@ -66,15 +66,16 @@ void try_seeds(decltype(run_scenario)& run, std::initializer_list<rare_path> to_
 
 TEST_CASE("simulated cluster: routes, interest and messages hold under any faults", "[cluster]") {
   using enum rare_path;
-  try_seeds(run_scenario, {route_handshake, compressed_link, stale_link, refused_duplicate,
-                           full_window, held_by_backlog, held_by_reader, lame_duck});
+  try_seeds(run_scenario,
+            {route_handshake, compressed_link, stale_link, refused_duplicate, full_window,
+             held_by_backlog, held_by_reader, hurried_past_reader, lame_duck});
 }
 
 TEST_CASE("simulated cluster: the same holds in trees of gateways and leaf nodes", "[cluster]") {
   using enum rare_path;
   try_seeds(run_tree_scenario,
             {leaf_handshake, gateway_handshake, stale_link, lame_duck, full_window, held_by_backlog,
-             held_by_reader, prefixed_reply, expired_prefix});
+             held_by_reader, hurried_past_reader, prefixed_reply, expired_prefix});
 }
 
 TEST_CASE("simulated cluster: a seed repeats each byte at the same time", "[cluster]") {

@@ -199,7 +199,7 @@ operations operations_of(uint64_t seed) {
   }
   for (int i = 0; i < 60; ++i)
     add(calm_begins, fault_kinds + dice.below(3));
-  if (dice.below(3) == 0) add(calm_begins + 3s, flood_op);
+  if (dice.below(3) != 0) add(calm_begins + 3s, flood_op);
   return ops;
 }
 
