@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable
 
 from .client import RawClient, msg, pub
-from .server import Server, wait_until
+from .server import Server, default_deadline, wait_until
 from .status_case import StatusCase, problems
 
 LIMITS = 'max_pending: 4MB\nwrite_deadline: "60s"\n'
@@ -69,8 +69,10 @@ class SlowReaderCase(StatusCase):
             self.assertEqual(client.read_op(), msg(subject, 1, BODY))
 
     def is_evicted(self, server: Server, reader: RawClient) -> None:
-        page = f"/connz?state=closed&cid={reader.info['client_id']}"
-        closed, = wait_until(lambda: server.json(page)["connections"], "the slow reader to be closed")
+        """A publisher that waits is read again only when the reader has taken what was in flight, here at half its best pace."""
+        page = f"/connz?cid={reader.info['client_id']}"
+        deadline = default_deadline() + sum(row["pending_bytes"] for row in server.json(page)["connections"]) / 0.4e6
+        closed, = wait_until(lambda: server.json(page + "&state=closed")["connections"], "the slow reader to be closed", deadline)
         self.assertEqual(closed["reason"], "Slow Consumer (Pending Bytes)")
 
     def holds(self, server: Server, reader: RawClient) -> str:
