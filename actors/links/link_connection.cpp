@@ -25,8 +25,8 @@ namespace {
 constexpr size_t most_written_per_turn = size_t{1024} * 1024;
 constexpr size_t most_written_thoroughly = size_t{256} * 1024;
 constexpr int reads_per_event = 4;
-/// Beyond it a link that has more is read in wide blocks. With smaller payloads such a block would
-/// make a long turn.
+/// A busy link reads wide blocks once its mean payload exceeds this. A wide block of smaller
+/// messages would make a long turn.
 constexpr size_t wide_link_payload_bytes = 256;
 /// The directories answer within a turn, unless the node is failing.
 constexpr nanos longest_drain = std::chrono::seconds(1);
