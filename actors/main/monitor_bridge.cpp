@@ -145,8 +145,10 @@ monitor_bridge::snapshots(const http::accounts_request& q) {
 result<std::vector<observe::reactor_snapshot>> monitor_bridge::reactors() {
   std::vector<observe::reactor_snapshot> all;
   const auto& counters = node_.context().counters;
-  for (size_t i = 0; i < counters.size(); ++i)
-    all.push_back(observe::snapshot_of(*counters[i], static_cast<unsigned>(i)));
+  for (unsigned i = 0; i < counters.size(); ++i) {
+    all.push_back(observe::snapshot_of(*counters[i], i));
+    all.back().longest_turn = node_.longest_turn(i);
+  }
   return all;
 }
 

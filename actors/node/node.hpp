@@ -73,6 +73,8 @@ public:
   uint16_t cluster_port() const;
   unsigned reactors() const;
   unsigned active_drivers() const;
+  /// Any thread; see `reactor::longest_turn`.
+  std::chrono::nanoseconds longest_turn(unsigned reactor) const;
 
   /// For monitoring; any thread but a reactor's; each blocks at most some seconds.
   result<connections_report> connections(const connections_query& q);

@@ -47,6 +47,10 @@ result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_q
   return p_->jetstream->report(query);
 }
 
+std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
+  return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();
+}
+
 std::vector<observe::queue_snapshot> node::queues() const {
   std::vector<observe::queue_snapshot> all;
   const auto add = [&](const char* name) { all.push_back({name, 0, 0}); };

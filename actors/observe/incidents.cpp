@@ -22,12 +22,13 @@ void incident_table::add(incident event, wall_time now) {
        {&event.reason, &event.account, &event.user, &event.client_name, &event.detail})
     if (text->size() > text_bytes_max) *text = text->substr(0, text_bytes_max) + "...";
   of_kind& kept = kinds_[static_cast<size_t>(event.kind)];
-  ++kept.totals[event.category];
+  event.count = std::max<uint64_t>(event.count, 1);
+  kept.totals[event.category] += event.count;
   std::vector<incident>& entries = kept.entries;
   std::erase_if(entries, [&](const incident& e) { return now - e.last > episode_gap; });
   const auto same =
       std::ranges::find_if(entries, [&](const incident& e) { return is_repetition(e, event); });
-  event.count = same == entries.end() ? 1 : same->count + 1;
+  if (same != entries.end()) event.count += same->count;
   event.first = same == entries.end() ? now : same->first;
   event.last = now;
   if (same != entries.end()) {

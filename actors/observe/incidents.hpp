@@ -20,6 +20,7 @@ enum class incident_kind : uint8_t {
   slow_consumer,
   connection_limit,
   line_refused,
+  acks_dropped,
   reload_failed,
 };
 
@@ -33,7 +34,7 @@ struct incident {
   std::string client_name, ip, detail;
   uint64_t cid = 0;
 
-  uint64_t count = 0;
+  uint64_t count = 0; // an event that is recorded may stand for several; 0 counts as 1
   wall_time first{}, last{};
 };
 

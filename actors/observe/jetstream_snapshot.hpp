@@ -36,6 +36,8 @@ struct jetstream_account_snapshot {
   std::vector<stream_snapshot> streams; // those that run
 };
 
+struct store_snapshot;
+
 struct jetstream_snapshot {
   std::vector<jetstream_account_snapshot> accounts;
   std::uint64_t memory = 0, storage = 0, reserved_memory = 0, reserved_storage = 0; // bytes
@@ -43,6 +45,7 @@ struct jetstream_snapshot {
   config::jetstream_options options; // with the limits in force, without keys
   std::string directory;
   api_statistics api;
+  std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
   std::chrono::nanoseconds uptime{};
 };
 /// nullptr: the server has no JetStream.

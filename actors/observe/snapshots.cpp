@@ -33,6 +33,7 @@ reactor_snapshot& reactor_snapshot::operator+=(const reactor_snapshot& x) {
   connections += x.connections;
   total_connections += x.total_connections;
   subscriptions += x.subscriptions;
+  longest_turn = std::max(longest_turn, x.longest_turn);
   return *this;
 }
 

@@ -111,6 +111,7 @@ struct reactor_snapshot {
   int64_t connections = 0;
   uint64_t total_connections = 0;
   int64_t subscriptions = 0;
+  nanoseconds longest_turn{0}; // lately; `+=` keeps the longer
 
   reactor_snapshot& operator+=(const reactor_snapshot& other);
 };
@@ -155,6 +156,7 @@ struct actor_snapshot {
   std::vector<actor_snapshot> children;
   std::optional<link_figures> link = {};
   std::optional<unsigned> reactor = {}; // of a pinned actor
+  std::optional<nanoseconds> longest_turn = {}; // of a reactor, lately
 };
 
 /// A listener and the address it really got ("-1" ports resolved).

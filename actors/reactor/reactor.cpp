@@ -253,8 +253,13 @@ void reactor::finish_turn(nanos began, bool worked) {
   } while (run_hooks(flush_, spare_flush_) || !publish_.empty());
   retire();
   if (!trim_timer_.armed() && holds_spare_memory()) timers_.arm(trim_timer_, now_ + trim_every);
-  if (worked) busy_ += steady_now() - began;
+  if (!worked) return;
+  const nanos ended = steady_now();
+  busy_ += ended - began;
+  turns_.add(ended - began, ended);
 }
+
+nanos reactor::longest_turn() const { return turns_.longest(steady_now()); }
 
 bool reactor::holds_spare_memory() const {
   return buffers_.allocated_bytes() > idle_pool_bytes

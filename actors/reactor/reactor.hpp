@@ -30,6 +30,7 @@
 #include "actors/reactor/buffer.hpp"
 #include "actors/reactor/heap_return.hpp"
 #include "actors/reactor/inbox.hpp"
+#include "actors/reactor/recent_peak.hpp"
 #include "actors/reactor/socket_set.hpp"
 #include "actors/reactor/timer_wheel.hpp"
 #include "protocol/ids.hpp"
@@ -81,6 +82,8 @@ public:
 
   /// The moment this turn began; cheap, so that hot code needs no clock call.
   nanos now() const { return now_; }
+  /// Any thread: the longest turn that ended within `recent_peak::window`.
+  nanos longest_turn() const;
   timer_wheel& timers() { return timers_; }
   buffer_pool& buffers() { return buffers_; }
 
@@ -204,6 +207,7 @@ private:
   timer trim_timer_;  // armed while the pool holds more than an idle reactor needs
   nanos now_{};
   nanos busy_{};
+  recent_peak turns_;
 
   std::deque<caf::resumable*> run_queue_;
   mpsc_inbox<parcel> inbox_;

@@ -220,6 +220,7 @@ actor_report_ptr client_hub::describe() {
   answer->name = "reactor " + std::to_string(home().index());
   answer->state = "running";
   answer->uptime = steady_now() - started_;
+  answer->longest_turn = home().longest_turn();
 
   std::vector<observe::actor_snapshot> accounts;
   for (const routing::account_ptr& account : node_->accounts->all()) {

@@ -104,6 +104,12 @@ void write_per_reactor(metrics_writer& w, const metrics_view& view) {
     for (auto& reactor : view.reactors)
       w.sample({{"reactor", std::to_string(reactor.index)}}, row.value(reactor));
   }
+  w.family("troupe_reactor_longest_turn_seconds", gauge,
+           "The reactor's longest turn of the last 30 seconds: its clients waited that long.",
+           "seconds");
+  for (auto& reactor : view.reactors)
+    w.sample({{"reactor", std::to_string(reactor.index)}},
+             std::chrono::duration<double>(reactor.longest_turn).count());
 }
 
 void write_kinds(metrics_writer& w, const char* name, const char* help, const kind_counts& c) {
