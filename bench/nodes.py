@@ -9,7 +9,7 @@ from multiprocessing.connection import Connection
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
 from harness import RawClient, Server, free_port, wait_until  # noqa: E402
 
-__all__ = ["Bystanders", "Nodes", "RawClient", "print_head", "print_row"]
+__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "print_head", "print_row"]
 
 PATIENCE = 120
 
@@ -93,6 +93,11 @@ class Bystanders:
         spans = self.pipe.recv()
         self.process.join()
         return spans[len(spans) // 2] * 1e3, spans[len(spans) * 99 // 100] * 1e3, spans[-1] * 1e3
+
+
+def cpu_seconds(pid: int) -> float:
+    """User and system time of a process, from its CPU clock: /proc counts in ticks of 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
 
 
 def print_row(*cells: object) -> None:
