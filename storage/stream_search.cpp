@@ -232,9 +232,8 @@ void stream_store::deleted(stream_seq from,
 
 // Reading.
 
-std::optional<place> stream_store::place_of(stream_seq sequence) const {
-  auto found = reader_->place_of(sequence);
-  return found ? std::optional{std::move(*found)} : std::nullopt;
+result<place> stream_store::place_of(stream_seq sequence) const {
+  return reader_->place_of(sequence);
 }
 
 result<message_view> stream_store::read(stream_seq sequence) const {

@@ -204,10 +204,10 @@ public:
 
   // Reading.
 
-  /// Nothing if there is no such message.
-  std::optional<place> place_of(stream_seq sequence) const;
+  /// `not_found` only if there is no such message; any other error: its file cannot be opened.
+  result<place> place_of(stream_seq sequence) const;
   /// Reads on this thread without waiting. The views live until the next call to the store. Errors
-  /// as place::read(), and `not_found`.
+  /// as place::read() and place_of().
   result<message_view> read(stream_seq sequence) const;
 
   // Writing.

@@ -31,7 +31,7 @@ bool is_consistent(const stream_state& s) {
 }
 
 /// nats-server archives a consumer at another moment than the messages, so it may be ahead of them.
-void fit_to_stream(consumer_state& state, stream_seq last, int64_t now) {
+void fit_to_stream(consumer_state& state, stream_seq last) {
   consumer_position &delivered = state.delivered, &floor = state.ack_floor;
   delivered = {std::min(delivered.consumer, consumer_seq{highest_archived_number}),
                std::min(delivered.stream, last)};
@@ -41,7 +41,8 @@ void fit_to_stream(consumer_state& state, stream_seq last, int64_t now) {
   });
   for (pending_message& m : state.pending) {
     m.consumer = std::max(std::min(m.consumer, delivered.consumer), consumer_seq{1});
-    m.time = std::clamp<int64_t>(m.time, 0, now);
+    // A time in the future is the delay of a NAK.
+    m.time = std::clamp(m.time, int64_t{0}, int64_t{highest_archived_number});
   }
 }
 
@@ -215,7 +216,7 @@ result<void> stream_restore::write_consumers() {
   auto log = consumer_log::open(files_, options_.directory, last, options_.key);
   if (!log) return log.error();
   for (auto& [name, consumer] : consumers_) {
-    fit_to_stream(consumer.state, last, rules_.now);
+    fit_to_stream(consumer.state, last);
     (*log)->reset((*log)->create(name, consumer.config, consumer.created), consumer.state);
   }
   const auto job = (*log)->take_job();
@@ -230,6 +231,7 @@ result<void> stream_restore::finish() {
     return bad_backup("backup was truncated");
   if (auto ok = finish_messages(); !ok) return ok;
   if (auto ok = write_consumers(); !ok) return ok;
+  missing_ = announced_.messages - std::min(announced_.messages, store_->totals().messages);
   store_.reset();
   return {};
 }

@@ -37,6 +37,8 @@ public:
   result<void> add(std::string_view bytes);
   /// The input has ended. Afterwards the stream is durable and its files are closed.
   result<void> finish();
+  /// After finish(): the messages that the archive announces and does not have.
+  uint64_t missing_messages() const { return missing_; }
 
 private:
   result<void> open_store();
@@ -61,6 +63,7 @@ private:
   std::unique_ptr<stream_store> store_;
   stream_seq next_{};
   uint64_t message_bytes_ = 0, staged_bytes_ = 0, staged_files_ = 0, consumer_bytes_ = 0;
+  uint64_t missing_ = 0;
   stream_state announced_;    // version 2
   std::string original_name_; // version 1: the checksums depend on it
   std::map<std::string, stored_consumer, std::less<>> consumers_;

@@ -9,14 +9,19 @@ namespace troupe::storage {
 
 result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
   for (const open_file& one : open_)
-    if (one.known == in.file.get() && !one.of.expired()) return one.handle;
+    if (one.known == in.file.get() && !one.of.expired())
+      if (auto handle = one.handle.lock()) return handle;
   auto opened = in.unnamed ? in.unnamed : files_.system->open(in.file->path);
+  // The index has the message, so a missing file is a failure of the disk.
+  if (!opened && opened.error().code == errc::not_found)
+    return error{errc::io_failed, opened.error().context};
   if (!opened) return opened;
   if (in.is_compressed)
     *opened = expanding_file(*opened, in.end, in.is_encrypted ? files_.key : nullptr);
+  std::erase_if(open_, [](const open_file& one) { return one.handle.expired(); });
   if (open_.size() == max_open_files) open_.erase(open_.begin());
-  if (auto permit = files_.system->permit(file_use::reading))
-    open_.push_back({in.file, in.file.get(), *opened, std::move(permit)});
+  const open_permit permit = files_.system->permit(file_use::reading);
+  open_.push_back({in.file, in.file.get(), *opened, permit ? *opened : nullptr, permit});
   return opened;
 }
 
@@ -116,6 +121,8 @@ result<std::string_view> stream_reader::fetch(const segment& in, uint64_t offset
   w.salt = in.salt;
   w.number = in.number;
   w.offset = offset;
+  if (!got && got.error().code == errc::not_found) // a network file system has lost the file
+    return error{errc::io_failed, got.error().context};
   if (!got) return got.error();
   if (*got < size) {
     // Waiting does not help if the file was cut short: that is damage.

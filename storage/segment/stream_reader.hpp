@@ -28,8 +28,10 @@ public:
   stream_reader(const stream_files& files, const message_index& index, const stream_writer& writer)
       : files_(files), index_(index), writer_(writer) {}
 
-  /// Errors of place::read(), and `not_found`. The views live until the next call.
+  /// Errors of place::read(); `not_found` only if the index lacks the message. The views live until
+  /// the next call.
   result<message_view> read(stream_seq sequence);
+  /// The places of one segment share a descriptor.
   result<place> place_of(stream_seq sequence);
   /// Closes the files of segments that are gone, so that their space is free.
   void close_removed();
@@ -56,7 +58,8 @@ private:
   struct open_file {
     std::weak_ptr<shared_file> of;
     const shared_file* known = nullptr;
-    std::shared_ptr<file> handle;
+    std::weak_ptr<file> handle; // lives as long as `kept` or a place has it
+    std::shared_ptr<file> kept; // only with a permit
     open_permit permit;
   };
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
@@ -119,6 +120,29 @@ TEST_CASE_METHOD(counted_store, "store: damage to a summary costs nothing, behin
   CHECK(store->read(stream_seq{2}).error().context == "message 2 is damaged");
   CHECK(store->remove(stream_seq{2}));
   CHECK(store->totals().subjects == 1999);
+}
+
+TEST_CASE_METHOD(counted_store, "store: a missing file is no missing message") {
+  fill(2000);
+  REQUIRE(files.remove("s/1.seg"));
+  CHECK(store->read(stream_seq{2}).error().code == errc::io_failed);
+  CHECK(store->place_of(stream_seq{2}).error().code == errc::io_failed);
+  CHECK(store->remove(stream_seq{2}).error().code == errc::io_failed);
+  CHECK(store->place_of(stream_seq{2001}).error().code == errc::not_found);
+}
+
+TEST_CASE_METHOD(counted_store, "store: places share a descriptor, also without a permit") {
+  fill(100);
+  std::vector<open_permit> permits;
+  while (auto permit = files.permit(file_use::reading))
+    permits.push_back(std::move(permit));
+  const long before = files.open_files();
+  std::vector<place> places;
+  for (uint64_t i = 1; i <= 100; ++i)
+    places.push_back(*store->place_of(stream_seq{i}));
+  CHECK(files.open_files() == before + 1);
+  places.clear();
+  CHECK(files.open_files() == before);
 }
 
 TEST_CASE_METHOD(counted_store, "store: a start vouches for the last job before it") {

@@ -32,7 +32,7 @@ public:
         return error{errc::malformed, "each chunk requires a reply subject"};
       if (chunk->body.empty()) {
         job_.reply = std::move(chunk->reply);
-        return state ? restore_.finish() : state;
+        return state ? finish() : state;
       }
       job_.bytes += chunk->body.size();
       if (state) state = unpack(chunk->body);
@@ -41,6 +41,14 @@ public:
   }
 
 private:
+  result<void> finish() {
+    if (auto ok = restore_.finish(); !ok) return ok;
+    if (const std::uint64_t missing = restore_.missing_messages(); missing > 0)
+      log::warn("The backup of stream {} lacks {} messages that the stream had when it began",
+                job_.of.label(), missing);
+    return {};
+  }
+
   result<void> unpack(std::string_view packed) {
     while (true) {
       const auto plain = s2_.next();
@@ -76,6 +84,8 @@ private:
     if (!config) return config.error();
     config->name = consumer.name;
     if (!config->durable_name.empty()) config->durable_name = consumer.name;
+    // The stream of a cluster is restored with fewer replicas; its consumers follow.
+    if (config->num_replicas > job_.config.num_replicas) config->num_replicas = 0;
     consumer_rules_context context;
     context.account = job_.limits.account;
     context.server = job_.limits.server;

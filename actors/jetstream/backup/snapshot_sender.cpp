@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/stream/due_work.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/compress/s2.hpp"
 #include "protocol/headers.hpp"
@@ -40,9 +42,14 @@ public:
       last_ = stream_seq{info.state.last_seq};
       const std::uint64_t average = info.state.bytes / (info.state.messages + 1) + 1;
       ahead_ = std::clamp<std::uint64_t>(most_bytes_ahead / average, 1, most_places_ahead);
+      for (const storage::sequence_range& range : view.store.recovery().lost)
+        lost_ += range.count;
       gather(view.store);
     });
     if (!seen) return seen.error();
+    if (lost_ > 0 && asked_.check_messages)
+      return error{errc::malformed,
+                   "snapshot check detected " + std::to_string(lost_) + " bad messages"};
     if (auto ok = look_ahead(); !ok) return ok.error();
     std::erase_if(consumers, [](const auto& one) { return !is_asset_name(one.name); });
     plain_ = storage::archive_start(info.state, consumers, of_.start);
@@ -51,11 +58,12 @@ public:
 
   result<void> send_all() {
     channel_.await_interest(asked_.deliver_subject);
-    for (; !places_.empty(); places_.pop_front()) {
+    while (!places_.empty()) {
       if (auto ok = append(places_.front()); !ok) return ok;
+      places_.pop_front();
       if (plain_.size() >= archive_frame_bytes)
         if (auto ok = flush(); !ok) return ok;
-      if (places_.size() <= ahead_ / 2 + 1)
+      if (places_.size() <= ahead_ / 2)
         if (auto ok = look_ahead(); !ok) return ok;
     }
     storage::append_archive_entry(plain_, {});
@@ -64,7 +72,24 @@ public:
     return {};
   }
 
+  /// After send_all(): names the messages that the archive lacks.
+  void warn_of_gaps(const stream_state& announced) const {
+    if (lost_ > 0)
+      log::warn("The snapshot of stream {} lacks {} messages that the stream had lost to damage",
+                of_.label(), lost_);
+    if (archived_ < announced.messages)
+      log::warn("The snapshot of stream {} has {} of {} messages: the others were removed while it "
+                "was sent",
+                of_.label(), archived_, announced.messages);
+  }
+
 private:
+  /// The cause names a path of the server, so only the log gets it.
+  error unreadable(stream_seq seq, const error& why) const {
+    log::error("Stream {}: {}", of_.label(), why.context);
+    return {errc::io_failed, unreadable_text(seq)};
+  }
+
   result<void> inspect(const std::function<void(const stream_view&)>& call) {
     result<void> done = error{errc::unavailable, "stream closed"};
     const inspect_stream order{[&](const stream_view& view) {
@@ -82,36 +107,41 @@ private:
       const storage::search_result found = store.next(">", next_, places_per_turn);
       next_ = found.what == outcome::none ? last_ + 1 : found.sequence;
       if (next_ > last_ || found.what == outcome::more) return;
-      if (auto place = store.place_of(next_)) places_.push_back(std::move(*place));
+      auto place = store.place_of(next_);
+      if (!place) {
+        unopened_ = place.error();
+        return;
+      }
+      places_.push_back(std::move(*place));
       next_ = next_ + 1;
     }
   }
 
-  bool wants_places() const { return next_ <= last_ && places_.size() <= ahead_; }
+  bool wants_places() const { return !unopened_ && next_ <= last_ && places_.size() <= ahead_; }
 
   result<void> look_ahead() {
+    // Places hold descriptors: a file that could not be opened gets a second try without them.
+    if (places_.empty()) unopened_.reset();
     while (wants_places())
       if (auto ok = inspect([&](const stream_view& view) { gather(view.store); }); !ok) return ok;
+    if (unopened_ && places_.empty()) return unreadable(next_, *unopened_);
     return {};
   }
 
   result<void> append(const storage::place& place) {
     auto message = place.read(buffer_, storage::wait_mode::may_wait);
-    std::optional<storage::place> moved;
+    result<storage::place> moved = storage::place{};
     if (!message || message->subject.empty() || message->subject.front() == '\0') {
       // It may have been erased or compacted since.
       if (auto ok = inspect(
               [&](const stream_view& view) { moved = view.store.place_of(place.sequence()); });
           !ok)
         return ok;
-      if (!moved) return {};
-      message = moved->read(buffer_, storage::wait_mode::may_wait);
+      if (!moved && moved.error().code == errc::not_found) return {};
+      message = moved ? moved->read(buffer_, storage::wait_mode::may_wait) : moved.error();
     }
-    if (!message) {
-      log::error("Stream {}: {}", of_.label(), message.error().context);
-      return error{errc::io_failed,
-                   "message " + std::to_string(value(place.sequence())) + " cannot be read"};
-    }
+    if (!message) return unreadable(place.sequence(), message.error());
+    ++archived_;
     storage::append_archive_entry(plain_, *message);
     return {};
   }
@@ -141,7 +171,8 @@ private:
   std::string acks_; // the prefix of the chunks' reply subjects
   transfer_channel channel_;
   stream_seq next_{}, last_{};
-  std::uint64_t ahead_ = 0;
+  std::uint64_t ahead_ = 0, archived_ = 0, lost_ = 0;
+  std::optional<error> unopened_; // the file of `next_`
   std::deque<storage::place> places_;
   s2_writer s2_;
   std::string buffer_, plain_, packed_{s2_stream_start};
@@ -161,10 +192,11 @@ void send_snapshot(caf::actor_system& system, const stream_handle& stream,
   log::info("Starting snapshot for stream {}", of.label());
   const auto sender = std::make_unique<snapshot_sender>(system, stream, asked, of);
   const auto info = sender->begin();
-  if (!info)
-    return of.front->respond(of.request, error_response(api_call::stream_snapshot,
-                                                        make_api_error(api_errc::stream_snapshot,
-                                                                       info.error().context)));
+  if (!info) {
+    log::warn("Snapshot for stream {} failed: {}", of.label(), info.error().context);
+    const api_error why = make_api_error(api_errc::stream_snapshot, info.error().context);
+    return of.front->respond(of.request, error_response(api_call::stream_snapshot, why));
+  }
   of.front->respond(of.request, snapshot_response(*info));
   of.advise("STREAM.SNAPSHOT_CREATE", "snapshot_create", [state = info->state](json_writer& w) {
     w.key("state");
@@ -175,9 +207,10 @@ void send_snapshot(caf::actor_system& system, const stream_handle& stream,
   of.advise_end("STREAM.SNAPSHOT_COMPLETE", "snapshot_complete", [sent](json_writer& w) {
     if (!sent) w.member("error", sent.error().context);
   });
-  if (sent)
-    log::info("Completed snapshot of {} bytes for stream {}", info->state.bytes, of.label());
-  else log::warn("Snapshot for stream {} failed: {}", of.label(), sent.error().context);
+  if (!sent)
+    return log::warn("Snapshot for stream {} failed: {}", of.label(), sent.error().context);
+  sender->warn_of_gaps(info->state);
+  log::info("Completed snapshot of {} bytes for stream {}", info->state.bytes, of.label());
 }
 
 } // namespace troupe::jetstream

@@ -187,7 +187,7 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
   // The interest of an offline consumer is unknown.
   if (retention == retention_policy::interest && !offline_.empty()) return true;
   const auto message = stream_.store().read(seq);
-  if (!message) return message.error().code != errc::unavailable;
+  if (!message) return !would_wait(message);
   subject_ = message->subject;
   if (!by_filter_.any_of(subject_, [seq](const consumer_core* one) { return one->needs(seq); }))
     stream_.remove_acked(seq, subject_);

@@ -50,6 +50,7 @@ struct direct_get_step {
   /// Nothing if the message was sent.
   std::optional<request_step> send(stream_seq seq, direct_batch_progress* batch) {
     const auto m = store.read(seq);
+    if (is_unreadable(m)) return refuse(500, unreadable_text(seq));
     if (would_wait(m)) return request_step{request_step::outcome::needs_read, seq};
     if (!m) return not_found();
     budget.spend(m);

@@ -19,6 +19,10 @@ request_step refuse(const stream_request& request, const api_error& why, answer_
   return done;
 }
 
+api_error unreadable_error(stream_seq seq) {
+  return make_api_error(api_errc::stream_general_error, unreadable_text(seq));
+}
+
 /// False once the list is full: a single gap may span any number of sequences.
 bool list_sequences(storage::sequence_range range, std::size_t at_most,
                     std::vector<std::uint64_t>& list) {
@@ -144,6 +148,7 @@ request_step serve_get(stream_request& request, const stream_core& core, const s
   const answer<stream_seq> found = request.search.step(core.store(), request.get);
   if (!found.value) return request_step::after(found);
   const auto message = core.store().read(*found.value);
+  if (is_unreadable(message)) return refuse(request, unreadable_error(*found.value), out);
   if (would_wait(message)) return {request_step::outcome::needs_read, *found.value};
   if (!message) return refuse(request, make_api_error(api_errc::no_message_found), out);
   stored_message shown = as_stored_message(*message);
@@ -221,12 +226,10 @@ stream_info make_stream_info(const stream_core& core, const stream_facts& facts,
 request_step serve(stream_request& request, stream_core& core, const stream_facts& facts,
                    std::int64_t now, answer_sink& out) {
   const request_step step = serve_call(request, core, facts, now, out);
-  if (!request.reads.is_hopeless(step.sequence)) return step;
-  const std::string why =
-      "message " + std::to_string(value(step.sequence)) + " cannot be read from the disk";
+  if (!request.reads.is_hopeless(step.sequence, now)) return step;
   if (request.call != api_call::direct_get)
-    return refuse(request, make_api_error(api_errc::stream_general_error, why), out);
-  out.answer(header_builder(500, why).finish(), {}, {});
+    return refuse(request, unreadable_error(step.sequence), out);
+  out.answer(header_builder(500, unreadable_text(step.sequence)).finish(), {}, {});
   return done;
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/result.hpp"
@@ -19,27 +20,44 @@ inline constexpr std::int64_t millisecond_ns = 1'000'000, second_ns = 1'000'000'
 /// Waits for the disk, so another thread has to call it. May outlive the stream.
 using blocking_work = std::function<void()>;
 
-/// The read succeeds once another thread has read the message.
+/// The message is there, but the disk has to be waited for or has failed: let another thread read
+/// it, then try again. Only a message that is removed or damaged may be passed over.
 inline bool would_wait(const result<storage::message_view>& read) {
-  return !read && read.error().code == errc::unavailable;
+  return !read && read.error().code != errc::not_found && read.error().code != errc::malformed;
+}
+
+/// The message is there, but damaged or on a failing disk: a request for it gets an error at once.
+inline bool is_unreadable(const result<storage::message_view>& read) {
+  return !read && read.error().code != errc::not_found && read.error().code != errc::unavailable;
+}
+
+/// For clients, so without the server's paths.
+inline std::string unreadable_text(stream_seq seq) {
+  return "message " + std::to_string(value(seq)) + " cannot be read from the disk";
 }
 
 /// Notices a message that stays unreadable although another thread has read it again and again.
 class read_attempts {
 public:
   /// Call it with the outcome of each attempt.
-  bool is_hopeless(std::optional<stream_seq> missing) {
+  bool is_hopeless(std::optional<stream_seq> missing, std::int64_t now) {
     const stream_seq seq = missing.value_or(stream_seq{});
     failures_ = seq == last_ && seq != stream_seq{} ? failures_ + 1 : 0;
-    last_ = failures_ == max_failures ? stream_seq{} : seq;
-    return failures_ == max_failures;
+    if (failures_ == 0) since_ = now;
+    const bool gives_up =
+        failures_ == max_failures || (failures_ >= min_failures && now - since_ >= patience_ns);
+    last_ = gives_up ? stream_seq{} : seq;
+    return gives_up;
   }
 
 private:
-  static constexpr unsigned max_failures = 100;
+  static constexpr unsigned min_failures = 3, max_failures = 100;
+  /// A pause follows each failed read, and the error has to come before the client's timeout.
+  static constexpr std::int64_t patience_ns = 2 * second_ns;
 
   stream_seq last_{};
   unsigned failures_ = 0;
+  std::int64_t since_ = 0;
 };
 
 /// The messages or subjects that one step looks at: about a millisecond of work.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/jetstream/stream/due_work.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 
 namespace troupe::jetstream {
@@ -18,9 +19,10 @@ result<opened_store> open_store(storage::file_system& files, storage::store_opti
   if (!store) return store.error();
   out.store = std::move(*store);
   std::string buffer;
-  if (const auto where = out.store->place_of(out.store->totals().last))
-    if (const auto last = where->read(buffer, storage::wait_mode::may_wait))
-      out.last_id = read_publish_headers(last->headers).msg_id;
+  const auto where = out.store->place_of(out.store->totals().last);
+  const auto last = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
+  if (would_wait(last)) return last.error();
+  if (last) out.last_id = read_publish_headers(last->headers).msg_id;
   return out;
 }
 

@@ -120,7 +120,7 @@ publish_result stream_core::append_sourced(std::string_view subject, std::string
 
 answer<bool> stream_core::remove_acked(stream_seq seq, std::string_view subject) {
   const auto gone = subject.empty() ? store_->remove(seq) : store_->remove(seq, subject);
-  if (!gone && gone.error().code == errc::unavailable) return {{}, {}, seq};
+  if (!gone && gone.error().code != errc::not_found) return {{}, {}, seq};
   update_usage();
   return {static_cast<bool>(gone), {}, {}};
 }

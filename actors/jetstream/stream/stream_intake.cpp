@@ -66,7 +66,7 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
   }
   if (now >= core_paused_until_) {
     const auto missing = core_.advance(now, out);
-    if (core_reads_.is_hopeless(missing)) core_paused_until_ = now + second_ns;
+    if (core_reads_.is_hopeless(missing, now)) core_paused_until_ = now + second_ns;
     else if (missing) for_core = load(*missing);
   }
   if (!for_backlog || !for_core) return for_backlog ? for_backlog : for_core;
@@ -80,7 +80,7 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
   for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
     const waiting_message& m = backlog_.front();
     const auto missing = take({m.subject, m.reply, m.headers, m.body}, now, out);
-    if (backlog_reads_.is_hopeless(missing))
+    if (backlog_reads_.is_hopeless(missing, now))
       refuse(m.reply, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
              out);
     else if (missing) return load(*missing);

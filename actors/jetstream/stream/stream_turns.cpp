@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/stream/due_work.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "actors/observe/logger.hpp"
 
@@ -97,9 +98,8 @@ bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
   const auto read = [this, where = store.place_of(seq), then, back = courier()] {
     std::string buffer;
-    const auto message = where ? where->read(buffer, storage::wait_mode::may_wait)
-                               : error{errc::io_failed, "its file cannot be opened"};
-    if (message || message.error().code == errc::malformed) return back(then);
+    const auto message = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
+    if (!would_wait(message)) return back(then);
     log::error("JetStream cannot read a message, and tries again: {}", message.error().context);
     back([this, then] { after_pause(then); });
   };
