@@ -63,8 +63,9 @@ Read every record and name what is damaged. Changes nothing.
 .BI "troupe store dump " "dir \fR[\fPstream\fR]"
 Print streams, consumers and messages, a line of JSON for each. Changes nothing.
 .TP
-.BI "troupe store import " "from \fR[\fPdir\fR]"
+.BI "troupe store import " "\fR[\fB\-\-replace\fR] \fIfrom \fR[\fIdir\fR]"
 Copy the streams and consumers of nats\-server, whose files stay as they are.
+A stream that the store has already is compared; with \fB\-\-replace\fR one that differs is put aside.
 .SH SIGNALS
 .TP
 .BR INT ", " TERM

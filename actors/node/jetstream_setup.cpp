@@ -16,6 +16,8 @@
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "storage/files/posix_file_system.hpp"
+#include "storage/tools/import_record.hpp"
 
 namespace troupe {
 namespace {
@@ -26,21 +28,13 @@ using jetstream::node_storage;
 /// An operator who swaps the binary must not take the missing streams for lost ones.
 void warn_of_unimported_streams(const node_storage& storage,
                                 const config::server_options& options) {
-  std::set<std::pair<std::string, std::string>> ours;
-  for (const storage::stream_meta& meta : storage.directory->streams())
-    ours.emplace(meta.account, meta.name);
-  const auto folders = [&](const std::string& path) {
-    auto entries = storage.disk->list(path);
-    if (!entries) return std::vector<storage::directory_entry>{};
-    std::erase_if(*entries, [](const auto& entry) { return !entry.is_directory; });
-    return std::move(*entries);
-  };
   const std::string theirs = options.store_dir.empty() ? storage.path : storage.path + "/jetstream";
-  std::size_t missing = 0;
-  for (const auto& account : folders(theirs))
-    if (theirs != storage.path || account.name != "troupe")
-      for (const auto& stream : folders(theirs + '/' + account.name + "/streams"))
-        if (!ours.contains({account.name, stream.name})) ++missing;
+  storage::posix_file_system files{storage::file_access::read_only};
+  const auto found = storage::find_unimported_streams(files, theirs, *storage.directory);
+  if (!found)
+    return log::warn("JetStream: cannot tell whether the streams of nats-server are imported: {}",
+                     found.error().context);
+  const std::size_t missing = found->size();
   if (missing == 0) return;
   log::error(
       "JetStream: {} streams of nats-server in \"{}\" are NOT served. Their files are untouched. "

@@ -198,9 +198,9 @@ result<void> stream_restore::stage_file(std::string_view name, std::string_view 
 
 result<void> stream_restore::finish_messages() {
   if (reader_.is_tar()) {
-    const auto damage = copy_go_messages(files_, staging(), original_name_, *store_);
-    if (!damage) return damage.error();
-    if (!damage->empty()) return bad_backup("the archive has a damaged index or message");
+    const auto end = copy_go_messages(files_, staging(), original_name_, *store_);
+    if (!end) return end.error();
+    if (!end->notes.empty()) return bad_backup("the archive has a damaged index or message");
     const store_state state = store_->state();
     if (value(state.last) > highest_archived_number) return bad_backup("invalid stream state");
     return remove_tree(files_, staging());

@@ -8,6 +8,7 @@
 #include "protocol/jetstream/api_time.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/line_word.hpp"
 #include "storage/bytes.hpp"
 #include "storage/import/highway_hash.hpp"
 
@@ -211,6 +212,26 @@ result<consumer_state> read_go_consumer_state(std::string_view bytes) {
   for (const auto& entry : pending)
     state.pending.push_back(entry.second);
   return state;
+}
+
+result<go_sources> read_go_sources(std::string_view bytes) {
+  byte_reader in{bytes};
+  if (in.fixed<uint8_t>() != 1) return go_damage();
+  auto count = in.fixed<uint64_t>();
+  go_sources found;
+  found.last = std::max(go_sequence(in.fixed<uint64_t>()), stream_seq{1}) - 1;
+  for (; count > 0 && in.ok(); --count) {
+    source_position at;
+    int blanks = 0;
+    for (const char c : in.sized()) // blanks behind the second one are within functions
+      if (c != ' ' || ++blanks <= 2) at.key += c;
+    at.sequence = in.number();
+    at.identity = in.sized();
+    if (at.sequence > go_sequence_mask || !is_line_word(at.identity)) return go_damage();
+    found.positions.push_back(std::move(at));
+  }
+  if (!in.ok()) return go_damage();
+  return found;
 }
 
 } // namespace troupe::storage

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/jetstream/source_header.hpp"
 #include "protocol/result.hpp"
 #include "storage/consumer_state.hpp"
 #include "storage/message.hpp"
@@ -48,5 +49,12 @@ result<go_meta> read_go_meta(std::string_view json);
 /// `obs/<name>/o.dat`. An empty file is a consumer that has delivered nothing. Messages that have
 /// reached max_deliver are pending with the time 0.
 result<consumer_state> read_go_consumer_state(std::string_view bytes);
+
+struct go_sources {
+  stream_seq last{}; // of the stream, when its sources were at these positions
+  std::vector<source_position> positions;
+};
+/// `sources.db` (2.15 and later). The keys are those of source_key().
+result<go_sources> read_go_sources(std::string_view bytes);
 
 } // namespace troupe::storage

@@ -10,23 +10,21 @@
 namespace troupe::storage {
 namespace {
 
-class go_stream_copy {
+class go_message_reader {
 public:
-  go_stream_copy(file_system& files, const std::string& directory, std::string_view stream,
-                 stream_store& into)
-      : files_(files), folder_(directory + "/msgs"), stream_(stream), into_(into) {}
+  go_message_reader(file_system& files, const std::string& directory, std::string_view stream,
+                    const go_message_sink& sink)
+      : files_(files), folder_(directory + "/msgs"), stream_(stream), sink_(sink) {}
 
-  result<std::vector<std::string>> run() {
+  result<go_stream_end> run() {
     const auto entries = files_.list(folder_);
     if (!entries) return entries.error();
     for (const directory_entry& entry : *entries)
       if (auto done = find_removals(entry.name); !done) return done.error();
     join_ranges(index_.removed);
     for (const auto& [number, path] : blocks_)
-      if (auto done = copy_block(number, path); !done) return done.error();
-    if (index_.last >= next_) into_.skip(index_.last + 1 - next_, index_.last_time);
-    if (auto done = into_.commit_here(); !done) return done.error();
-    return std::move(notes_);
+      if (auto done = visit_block(number, path); !done) return done.error();
+    return go_stream_end{std::max(index_.last, next_ - 1), index_.last_time, std::move(notes_)};
   }
 
 private:
@@ -51,7 +49,7 @@ private:
     return {};
   }
 
-  result<void> copy_block(uint64_t number, const std::string& path) {
+  result<void> visit_block(uint64_t number, const std::string& path) {
     const auto bytes = read_file(files_, path);
     if (!bytes) return bytes.error();
     const stream_seq first = index_.block_firsts[number];
@@ -69,10 +67,10 @@ private:
                          + " is left out: its subject has a blank or a line end");
         return;
       }
-      into_.skip(m.sequence - next_, m.time);
-      next_ = into_.append(m.subject, m.headers, m.body, m.time) + 1;
+      sink_.message(m);
+      next_ = m.sequence + 1;
     });
-    return into_.commit_here();
+    return sink_.end_of_block ? sink_.end_of_block() : result<void>{};
   }
 
   static constexpr size_t max_body_bytes = 64 << 20;
@@ -80,18 +78,35 @@ private:
   file_system& files_;
   std::string folder_;
   std::string_view stream_;
-  stream_store& into_;
+  const go_message_sink& sink_;
   std::map<uint64_t, std::string> blocks_;
   go_index index_;
-  stream_seq next_ = into_.state().last + 1;
+  stream_seq next_{1};
   std::vector<std::string> notes_;
 };
 
 } // namespace
 
-result<std::vector<std::string>> copy_go_messages(file_system& files, const std::string& directory,
-                                                  std::string_view stream, stream_store& into) {
-  return go_stream_copy{files, directory, stream, into}.run();
+result<go_stream_end> read_go_messages(file_system& files, const std::string& directory,
+                                       std::string_view stream, const go_message_sink& sink) {
+  return go_message_reader{files, directory, stream, sink}.run();
+}
+
+result<go_stream_end> copy_go_messages(file_system& files, const std::string& directory,
+                                       std::string_view stream, stream_store& into,
+                                       const go_message_visitor& copied) {
+  stream_seq next{1};
+  const auto append = [&](const message_view& m) {
+    into.skip(m.sequence - next, m.time);
+    next = into.append(m.subject, m.headers, m.body, m.time) + 1;
+    if (copied) copied(m);
+  };
+  auto end =
+      read_go_messages(files, directory, stream, {append, [&] { return into.commit_here(); }});
+  if (!end) return end;
+  into.skip(end->last + 1 - next, end->last_time);
+  if (auto done = into.commit_here(); !done) return done.error();
+  return end;
 }
 
 } // namespace troupe::storage

@@ -10,21 +10,9 @@
 #include "protocol/json/writer.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/journal.hpp"
-#include "storage/meta_format.hpp"
-#include "storage/stream_store.hpp"
-#include "storage/tools/dry_run_file_system.hpp"
 
 namespace troupe::storage {
 namespace {
-
-struct inspected_stream {
-  stream_meta meta;
-  std::string directory;
-  std::unique_ptr<stream_store> store;
-  std::vector<stored_consumer> consumers;
-
-  std::string label() const { return meta.account + " > " + meta.name + ": "; }
-};
 
 /// By account and name, not opened yet.
 result<std::vector<inspected_stream>> list_streams(const tool_context& tool,
@@ -41,7 +29,7 @@ result<std::vector<inspected_stream>> list_streams(const tool_context& tool,
       return error{errc::unauthorized, directory + ": " + meta.error().context
                                            + "; name the configuration file with -c"};
     if (!meta) tool.problem(directory + "/meta: " + meta.error().context);
-    else if (!meta->config.empty()) streams.push_back({*meta, directory, nullptr, {}});
+    else if (!meta->config.empty()) streams.push_back({*meta, directory, nullptr, {}, {}});
   }
   std::sort(streams.begin(), streams.end(), [](const auto& a, const auto& b) {
     return std::tie(a.meta.account, a.meta.name) < std::tie(b.meta.account, b.meta.name);
@@ -49,34 +37,12 @@ result<std::vector<inspected_stream>> list_streams(const tool_context& tool,
   return streams;
 }
 
-result<void> open_inspected(const tool_context& tool, file_system& files,
-                            inspected_stream& stream) {
-  store_options options;
-  options.directory = stream.directory;
-  options.key = stream.meta.key;
-  options.mode = open_mode::inspect;
-  auto store = stream_store::open(files, options);
-  if (!store) return store.error();
-  stream.store = std::move(*store);
-  for (const std::string& note : stream.store->recovery().notes)
-    tool.problem(stream.label() + note);
-  for (const sequence_range& lost : stream.store->recovery().lost)
-    tool.problem(stream.label() + "messages " + std::to_string(value(lost.first)) + " to "
-                 + std::to_string(value(end_of(lost)) - 1) + " are lost");
-  auto log = consumer_log::open(files, stream.directory, stream.store->totals().last, options.key);
-  if (!log) return log.error();
-  for (const std::string& note : (*log)->notes())
-    tool.problem(stream.label() + note);
-  stream.consumers = (*log)->take_consumers();
-  std::erase_if(stream.consumers, [](const stored_consumer& c) { return c.name.starts_with('>'); });
-  return {};
-}
-
 result<void> inspect_streams(const tool_context& tool, std::string_view name,
                              void (*visit)(const tool_context&, const inspected_stream&)) {
   const std::string root = tool.store_dir + "/troupe";
   dry_run_file_system files{*tool.files};
   const auto identity = read_file(files, root + "/store.meta");
+  if (!identity && identity.error().code != errc::not_found) return identity.error();
   if (!identity)
     return error{errc::not_found, identity.error().context + "; name the store_dir of a server"};
   if (const auto id = decode_store_meta(*identity); !id)
@@ -97,7 +63,10 @@ result<void> inspect_streams(const tool_context& tool, std::string_view name,
   }
   for (inspected_stream& listed : *streams) {
     inspected_stream stream = std::move(listed); // one is open at a time
-    if (const auto done = open_inspected(tool, files, stream)) visit(tool, stream);
+    const auto done = open_inspected(files, stream);
+    for (const std::string& damage : stream.damage)
+      tool.problem(stream.label() + damage);
+    if (done) visit(tool, stream);
     else tool.problem(stream.label() + done.error().context);
   }
   return {};
@@ -166,32 +135,71 @@ void print_content(const tool_context& tool, const inspected_stream& stream) {
   });
   for (const stored_consumer& consumer : stream.consumers)
     print_object(tool, "consumer", [&](json_writer& w) { write_consumer(w, consumer); });
-  for (auto at = store.next(">", {}, 1); at.what == search_result::outcome::found;
-       at = store.next(">", at.sequence + 1, 1)) {
-    const auto message = store.read(at.sequence);
-    if (!message) {
-      tool.problem(stream.label() + message.error().context);
-      continue;
-    }
+  const auto print_message = [&](const message_view& message) {
     print_object(tool, "message", [&](json_writer& w) {
-      w.member("subject", message->subject);
-      w.member("seq", value(message->sequence));
-      w.member_if("hdrs", base64_encode(message->headers));
-      w.member_if("data", base64_encode(message->body));
-      w.member("time", to_text(api_time::at(message->time)));
+      w.member("subject", message.subject);
+      w.member("seq", value(message.sequence));
+      w.member_if("hdrs", base64_encode(message.headers));
+      w.member_if("data", base64_encode(message.body));
+      w.member("time", to_text(api_time::at(message.time)));
     });
-  }
+  };
+  for (const error& why : visit_messages(store, print_message))
+    tool.problem(stream.label() + why.context);
 }
 
 } // namespace
 
+result<void> open_inspected(dry_run_file_system& files, inspected_stream& stream) {
+  store_options options;
+  options.directory = stream.directory;
+  options.key = stream.meta.key;
+  options.mode = open_mode::inspect;
+  auto store = stream_store::open(files, options);
+  if (!store) return store.error();
+  stream.store = std::move(*store);
+  stream.damage = stream.store->recovery().notes;
+  for (const sequence_range& lost : stream.store->recovery().lost)
+    stream.damage.push_back("messages " + std::to_string(value(lost.first)) + " to "
+                            + std::to_string(value(end_of(lost)) - 1) + " are lost");
+  return read_inspected_consumers(files, stream);
+}
+
+result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stream& stream) {
+  auto log =
+      consumer_log::open(files, stream.directory, stream.store->totals().last, stream.meta.key);
+  if (!log) return log.error();
+  stream.damage.insert(stream.damage.end(), (*log)->notes().begin(), (*log)->notes().end());
+  stream.consumers = (*log)->take_consumers();
+  std::erase_if(stream.consumers, [](const stored_consumer& c) { return c.name.starts_with('>'); });
+  return {};
+}
+
+std::vector<error> visit_messages(const stream_store& store,
+                                  const std::function<void(const message_view&)>& visit) {
+  constexpr size_t most_errors = 1000;
+  std::vector<error> errors;
+  uint64_t visited = 0;
+  for (auto at = store.next(">", {}, 1); at.what == search_result::outcome::found;
+       at = store.next(">", at.sequence + 1, 1)) {
+    const auto message = store.read(at.sequence);
+    if (message) visit(*message);
+    else if (errors.size() < most_errors) errors.push_back(message.error());
+    visited += message ? 1 : 0;
+  }
+  if (const uint64_t all = store.totals().messages; visited != all)
+    errors.push_back({errc::io_failed, "only " + std::to_string(visited) + " of "
+                                           + std::to_string(all) + " messages can be read"});
+  return errors;
+}
+
 result<void> check_store(const tool_context& tool) {
   if (auto done = inspect_streams(tool, {}, print_totals); !done) return done;
   const std::string quarantine = tool.store_dir + "/troupe/quarantine/";
-  if (const auto entries = tool.files->list(quarantine))
-    for (const directory_entry& entry : *entries)
-      tool.problem(quarantine + entry.name
-                   + " was put aside by an earlier start: save or remove it");
+  const auto entries = tool.files->list(quarantine);
+  if (!entries) return entries.error().code == errc::not_found ? result<void>{} : entries.error();
+  for (const directory_entry& entry : *entries)
+    tool.problem(quarantine + entry.name + " was put aside by an earlier start: save or remove it");
   return {};
 }
 

@@ -2,12 +2,18 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/result.hpp"
+#include "storage/consumer_state.hpp"
 #include "storage/data_key.hpp"
 #include "storage/files/file_system.hpp"
+#include "storage/meta_format.hpp"
+#include "storage/stream_store.hpp"
+#include "storage/tools/dry_run_file_system.hpp"
 
 namespace troupe::storage {
 
@@ -18,7 +24,26 @@ struct tool_context {
   store_keys keys;
   std::function<void(std::string_view)> print;
   std::function<void(std::string_view)> problem; // the tool goes on, and fails in the end
+  std::function<void(std::string_view)> warn;    // it does not fail
 };
+
+struct inspected_stream {
+  stream_meta meta;
+  std::string directory;
+  std::unique_ptr<stream_store> store;
+  std::vector<stored_consumer> consumers;
+  std::vector<std::string> damage;
+
+  std::string label() const { return meta.account + " > " + meta.name + ": "; }
+};
+
+/// Fills in what follows `directory`. `files` has to outlive the store.
+result<void> open_inspected(dry_run_file_system& files, inspected_stream& stream);
+/// The last part of it.
+result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stream& stream);
+/// Of such a store, in their order. Returns errors unless all messages could be read.
+std::vector<error> visit_messages(const stream_store& store,
+                                  const std::function<void(const message_view&)>& visit);
 
 /// A line for each stream, a problem for each damage.
 result<void> check_store(const tool_context& tool);

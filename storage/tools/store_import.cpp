@@ -1,114 +1,177 @@
 #include "storage/tools/store_import.hpp"
 
-#include <set>
+#include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
-#include "protocol/client/go_quote.hpp"
-#include "protocol/jetstream/consumer_config.hpp"
-#include "protocol/jetstream/line_rules.hpp"
-#include "protocol/jetstream/stream_config.hpp"
 #include "storage/consumer_log.hpp"
-#include "storage/import/go_format.hpp"
+#include "storage/import/go_folder.hpp"
 #include "storage/import/go_stream.hpp"
+#include "storage/source_checkpoint.hpp"
 #include "storage/store_directory.hpp"
+#include "storage/tools/dry_run_file_system.hpp"
+#include "storage/tools/import_record.hpp"
+#include "storage/tools/stream_comparison.hpp"
 
 namespace troupe::storage {
 namespace {
 
-/// Returns the time of creation.
-template <class Config>
-result<int64_t> read_meta_inf(file_system& files, const std::string& folder,
-                              result<Config> (*decode)(std::string_view), Config& config) {
-  if (files.open(folder + "/meta.key"))
-    return error{errc::unauthorized, "nats-server has encrypted it: move it with `nats stream "
-                                     "backup` and `nats stream restore`"};
-  const auto text = read_file(files, folder + "/meta.inf");
-  if (!text) return text.error();
-  const auto meta = read_go_meta(*text);
-  auto decoded = meta ? decode(meta->config) : meta.error();
-  if (!decoded) return error{errc::malformed, folder + "/meta.inf: " + decoded.error().context};
-  config = std::move(*decoded);
-  return meta->created;
-}
+constexpr std::string_view replace_advice =
+    "; --replace puts the store's stream aside and imports that of nats-server";
 
-error unfit_for_import(const std::string& what, const api_error& why) {
-  return {errc::malformed,
-          what + ": " + go_quote(to_text(why)) + "; correct it in nats-server, and import again"};
-}
-
-/// nats-server renames a folder to begin with a dot before it removes it.
-result<std::vector<std::string>> go_folders(file_system& files, const std::string& path) {
-  const auto entries = files.list(path);
-  if (!entries && entries.error().code != errc::not_found) return entries.error();
-  std::vector<std::string> names;
-  if (entries)
-    for (const directory_entry& entry : *entries)
-      if (!entry.name.starts_with('.')
-          && (entry.is_directory || files.list(path + "/" + entry.name)))
-        names.push_back(entry.name);
-  return names;
-}
+struct import_context {
+  const tool_context& tool;
+  file_system& source;
+  store_directory& into;
+  import_record& record;
+  on_difference policy;
+};
 
 class stream_import {
 public:
-  stream_import(const tool_context& tool, store_directory& into, file_system& source,
-                std::string folder, std::string label)
-      : tool_(tool), into_(into), source_(source), folder_(std::move(folder)),
-        label_(std::move(label)) {}
+  stream_import(const import_context& context, const go_folder& folder)
+      : context_(context), tool_(context.tool), folder_(folder),
+        label_(folder.account + " > " + folder.name + ": "), unchanged_(*tool_.files) {}
 
-  result<void> run(const std::string& account, const std::string& name) {
-    const auto created = read_meta_inf(source_, folder_, read_stream_config, config_);
-    if (!created) return created.error();
-    if (config_.name != name) return error{errc::malformed, "meta.inf names another stream"};
-    if (const auto why = check_stream_lines(config_))
-      return unfit_for_import("its configuration", *why);
-    if (std::exchange(config_.num_replicas, 1) > 1)
-      tool_.print(label_ + "has one replica from now on");
-    // Without a configuration it does not exist yet.
-    auto meta = into_.create(account, name, "", *created);
-    if (!meta) return meta.error();
-    auto done = fill(*meta);
-    if (!done) (void)into_.remove(meta->id);
-    return done;
+  /// `known`: the store's stream of that name, or null.
+  void run(const stream_meta* known) {
+    if (const auto done = import(known); !done)
+      tool_.problem(label_ + "not imported: " + done.error().context);
+    for (const std::string& note : theirs_.notes)
+      tool_.problem(label_ + note);
   }
 
 private:
-  result<void> fill(stream_meta& meta) {
+  result<void> import(const stream_meta* known) {
+    auto setup = read_go_setup(context_.source, folder_);
+    if (!setup) return setup.error();
+    theirs_ = std::move(*setup);
+    if (known != nullptr) {
+      const auto stays = reconcile(*known);
+      if (!stays) return stays.error();
+      if (*stays) return {};
+    }
+    // Without a configuration it does not exist yet.
+    auto meta = context_.into.create(folder_.account, folder_.name, "", theirs_.mark.created);
+    if (!meta) return meta.error();
+    meta->config = to_json(theirs_.config);
+    auto done = copy(*meta);
+    if (done && known != nullptr) done = put_aside(*known);
+    if (done) done = context_.into.update(*meta);
+    if (!done) {
+      (void)context_.into.remove(meta->id);
+      return done;
+    }
+    if (theirs_.had_replicas) tool_.print(label_ + "has one replica from now on");
+    tool_.print(label_ + "imported " + std::to_string(messages_.messages) + " messages, "
+                + std::to_string(theirs_.consumers.size()) + " consumers");
+    note_in_record(*meta);
+    return {};
+  }
+
+  // A stream that the store has already.
+
+  /// False: it is to be replaced.
+  result<bool> reconcile(const stream_meta& known) {
+    const auto end = read_go_messages(context_.source, folder_.path, folder_.name,
+                                      {[this](const message_view& m) { messages_.add(m); }, {}});
+    if (!end) return end.error();
+    messages_.last = end->last;
+    const bool replaces = context_.policy == on_difference::replace;
+    if (replaces && !is_exact_copy(known)) return false;
+    add_notes(*end);
+    if (replaces) confirm(known);
+    else if (context_.record.has(folder_, theirs_.mark, content_for(known)))
+      tool_.print(label_ + "left out, it was imported before and is unchanged in nats-server");
+    else if (auto done = merge(known); !done) return done.error();
+    return true;
+  }
+
+  bool is_exact_copy(const stream_meta& known) {
+    const auto ours = inspect(known);
+    const auto found = ours ? compare_streams(theirs_, messages_, *ours) : ours.error();
+    return found && found->has_all() && !found->has_more;
+  }
+
+  /// Each server of a cluster has the consumers that were placed on it.
+  result<void> merge(const stream_meta& known) {
+    auto ours = inspect(known);
+    auto found = ours ? compare_streams(theirs_, messages_, *ours) : ours.error();
+    if (!found) return found.error();
+    if (!found->difference.empty())
+      return error{errc::malformed, found->difference.append(replace_advice)};
+    if (const size_t missing = found->missing_consumers.size(); missing > 0) {
+      if (auto done = add_consumers(*ours, found->missing_consumers); !done) return done;
+      found = compare_streams(theirs_, messages_, *ours);
+      if (!found) return found.error();
+      if (!found->missing_consumers.empty())
+        return error{errc::io_failed, "the consumers that were added cannot be read back"};
+      tool_.print(label_ + "added " + std::to_string(missing) + " consumers");
+    }
+    for (const std::string& difference : found->consumer_differences)
+      tool_.problem((label_ + difference).append(replace_advice));
+    if (found->has_all()) confirm(known);
+    return {};
+  }
+
+  void confirm(const stream_meta& known) {
+    tool_.print(label_ + "left out, the store has its " + std::to_string(messages_.messages)
+                + " messages and " + std::to_string(theirs_.consumers.size()) + " consumers");
+    note_in_record(known);
+  }
+
+  /// Into a store of its own, which the tools and a server can open.
+  result<void> put_aside(const stream_meta& known) {
+    const std::string from = context_.into.directory_of(known.id);
+    const std::string folder = context_.into.path() + "/replaced" + from.substr(from.rfind('/'));
+    const auto aside = store_directory::open(*tool_.files, folder, tool_.keys);
+    if (!aside) return aside.error();
+    if (auto done = tool_.files->rename(from, (*aside)->directory_of(known.id)); !done) return done;
+    tool_.print(label_ + "the store's stream of this name is now in " + folder
+                + ", a store_dir of its own");
+    if (auto done = tool_.files->sync_directory((*aside)->path() + "/streams"); !done) return done;
+    return tool_.files->sync_directory(context_.into.path() + "/streams");
+  }
+
+  // A new stream.
+
+  result<void> copy(const stream_meta& meta) {
+    if (auto done = copy_messages(meta); !done) return done;
+    auto ours = inspect(meta);
+    if (!ours) return ours.error();
+    std::vector<stored_consumer> consumers;
+    for (const go_consumer& consumer : theirs_.consumers) {
+      auto one = imported_consumer(consumer, *ours->store);
+      if (!one) return one.error();
+      consumers.push_back(std::move(*one));
+    }
+    if (const go_sources& sources = theirs_.sources; !sources.positions.empty()) {
+      stored_consumer& checkpoint = consumers.emplace_back();
+      checkpoint.name = source_checkpoint_name;
+      checkpoint.config =
+          write_source_checkpoint(std::min(sources.last, messages_.last), sources.positions);
+    }
+    if (auto done = add_consumers(*ours, consumers); !done) return done;
+    return verify(*ours);
+  }
+
+  result<void> copy_messages(const stream_meta& meta) {
     store_options options;
-    options.directory = into_.directory_of(meta.id);
+    options.directory = context_.into.directory_of(meta.id);
     options.stream_id = meta.id;
     options.key = meta.key;
     const auto opened = stream_store::open(*tool_.files, options);
     if (!opened) return opened.error();
     stream_store& store = **opened;
-    const auto notes = copy_go_messages(source_, folder_, meta.name, store);
-    if (!notes) return notes.error();
-    for (const std::string& note : *notes)
-      tool_.problem(label_ + note);
-    if (auto done = finish_messages(store); !done) return done;
-
-    const auto log = consumer_log::open(*tool_.files, options.directory, {}, meta.key);
-    if (!log) return log.error();
-    const auto consumers = go_folders(source_, folder_ + "/obs");
-    if (!consumers) return consumers.error();
-    // A stream without one of its consumers might drop the messages that only this one needs.
-    for (const std::string& name : *consumers)
-      if (auto done = copy_consumer(name, store, **log); !done) return done;
-    if (const auto job = (*log)->take_job()) {
-      if (auto done = job->run(); !done) return done;
-      if (job->disk_is_full()) return error{errc::limit_exceeded, "no space left on the disk"};
-    }
-    meta.config = to_json(config_);
-    if (auto done = into_.update(meta); !done) return done;
-    tool_.print(label_ + "imported " + std::to_string(store.totals().messages) + " messages, "
-                + std::to_string(consumers->size()) + " consumers");
-    return {};
-  }
-
-  /// Compresses and summarizes, so that the first start is as quick as any other.
-  result<void> finish_messages(stream_store& store) const {
-    store.set_compression(config_.compression == store_compression::s2);
+    messages_ = {};
+    const auto end = copy_go_messages(context_.source, folder_.path, folder_.name, store,
+                                      [this](const message_view& m) { messages_.add(m); });
+    if (!end) return end.error();
+    messages_.last = end->last;
+    add_notes(*end);
+    // Compresses and summarizes, so that the first start is as quick as any other.
+    store.set_compression(theirs_.config.compression == store_compression::s2);
     while (const auto work = store.plan_compaction()) {
       if (auto done = work->run(); !done) return done;
       store.compacted(*work);
@@ -118,69 +181,102 @@ private:
     return store.commit_here();
   }
 
-  result<void> copy_consumer(const std::string& name, const stream_store& store,
-                             consumer_log& log) {
-    const std::string folder = folder_ + "/obs/" + name;
-    consumer_config config;
-    const auto created = read_meta_inf(source_, folder, read_consumer_config, config);
-    if (!created) return created.error();
-    consumer_config as_stored = config; // under the name of its folder
-    as_stored.name = name;
-    if (const auto why = check_consumer_lines(as_stored))
-      return unfit_for_import("consumer " + go_quote(name), *why);
-    if (config.num_replicas > 1) config.num_replicas = 0;
-    const auto bytes = read_file(source_, folder + "/o.dat");
-    if (!bytes && bytes.error().code != errc::not_found) return bytes.error();
-    auto state = read_go_consumer_state(bytes ? *bytes : "");
-    if (!state)
-      return error{errc::malformed, folder + "/o.dat: " + state.error().context
-                                        + "; without this file the consumer starts again"};
-    std::erase_if(state->pending, [&](const pending_message& m) {
-      return m.time == 0 && !store.contains(m.stream);
-    });
-    log.reset(log.create(name, to_json(config), *created), *state);
-    return {};
+  result<void> verify(const inspected_stream& ours) {
+    const auto again = read_go_setup(context_.source, folder_);
+    if (!again) return again.error();
+    if (setup_hash(*again) != setup_hash(theirs_))
+      return error{errc::unavailable, "it has changed during the import: stop nats-server first"};
+    const auto found = compare_streams(theirs_, messages_, ours);
+    if (!found) return found.error();
+    if (found->has_all() && !found->has_more) return {};
+    const std::string why = !found->difference.empty() ? found->difference
+                            : found->consumer_differences.empty()
+                                ? "it has other consumers or another end"
+                                : found->consumer_differences.front();
+    return error{errc::io_failed, "the copy was read back, and is wrong: " + why};
   }
 
+  // Both.
+
+  result<inspected_stream> inspect(const stream_meta& meta) {
+    inspected_stream stream{meta, context_.into.directory_of(meta.id), nullptr, {}, {}};
+    if (auto done = open_inspected(unchanged_, stream); !done) return done.error();
+    return stream;
+  }
+
+  /// Then reads all consumers of `ours` from the file again.
+  result<void> add_consumers(inspected_stream& ours,
+                             const std::vector<stored_consumer>& consumers) {
+    const auto log =
+        consumer_log::open(*tool_.files, ours.directory, ours.store->totals().last, ours.meta.key);
+    if (!log) return log.error();
+    for (const stored_consumer& one : consumers)
+      (*log)->reset((*log)->create(one.name, one.config, one.created), one.state);
+    const auto job = (*log)->take_job();
+    if (!job) return {};
+    if (auto done = job->run(); !done) return done;
+    if (job->disk_is_full()) return error{errc::limit_exceeded, "no space left on the disk"};
+    return read_inspected_consumers(unchanged_, ours);
+  }
+
+  void add_notes(const go_stream_end& end) {
+    theirs_.notes.insert(theirs_.notes.end(), end.notes.begin(), end.notes.end());
+  }
+
+  std::string content_for(const stream_meta& meta) const {
+    content_hash hash = messages_.hash;
+    return hash.add(value(messages_.last)).add(setup_hash(theirs_)).add(meta.id).text();
+  }
+
+  void note_in_record(const stream_meta& meta) {
+    if (auto done = context_.record.add(folder_, theirs_.mark, content_for(meta)); !done)
+      tool_.problem(label_ + "the import is not recorded: " + done.error().context);
+  }
+
+  const import_context& context_;
   const tool_context& tool_;
-  store_directory& into_;
-  file_system& source_;
-  std::string folder_, label_;
-  stream_config config_;
+  const go_folder& folder_;
+  std::string label_;
+  dry_run_file_system unchanged_;
+  go_stream_setup theirs_;
+  message_digest messages_; // of nats-server
 };
+
+result<go_store> find_go_store(file_system& source, const std::string& from) {
+  const auto inner = source.list(from + "/jetstream");
+  if (!inner && inner.error().code != errc::not_found) return inner.error();
+  auto found = list_go_store(source, inner ? from + "/jetstream" : from);
+  if (found && found->streams.empty())
+    return error{errc::not_found, from + " has no streams: name the store_dir of nats-server"};
+  return found;
+}
 
 } // namespace
 
-result<void> import_store(const tool_context& tool, file_system& source, const std::string& from) {
-  const std::string root = source.list(from + "/jetstream") ? from + "/jetstream/" : from + "/";
-  const auto accounts = go_folders(source, root);
-  if (!accounts) return accounts.error();
-  std::vector<std::pair<std::string, std::string>> found;
-  for (const std::string& account : *accounts) {
-    const auto names = go_folders(source, root + account + "/streams");
-    if (!names) return names.error();
-    if (source.open(root + account + "/store.meta")) continue; // a store of Troupe
-    for (const std::string& name : *names)
-      found.emplace_back(account, name);
-  }
-  if (found.empty())
-    return error{errc::not_found, from + " has no streams: name the store_dir of nats-server"};
-
+result<void> import_store(const tool_context& tool, file_system& source, const std::string& from,
+                          on_difference policy) {
+  const auto theirs = find_go_store(source, from);
+  if (!theirs) return theirs.error();
   const auto into = store_directory::open(*tool.files, tool.store_dir, tool.keys);
   if (!into) return into.error();
   for (const std::string& note : (*into)->notes())
     tool.problem(note);
-  std::set<std::pair<std::string, std::string>> known;
+  auto record = import_record::read(*tool.files, **into);
+  if (!record) return record.error();
+  std::map<std::pair<std::string, std::string>, stream_meta> known;
   for (const stream_meta& meta : (*into)->streams())
-    if (!meta.config.empty()) known.emplace(meta.account, meta.name);
+    if (!meta.config.empty()) known[{meta.account, meta.name}] = meta;
     else if (auto done = (*into)->remove(meta.id); !done) return done;
-  for (const auto& [account, name] : found) {
-    const std::string label = (account + " > ").append(name).append(": ");
-    stream_import one{tool, **into, source, (root + account + "/streams/").append(name), label};
-    if (known.contains({account, name})) tool.print(label + "left out, the store has it already");
-    else if (auto done = one.run(account, name); !done)
-      tool.problem(label + "not imported: " + done.error().context);
+  const import_context context{tool, source, **into, *record, policy};
+  for (const go_folder& folder : theirs->streams) {
+    const auto ours = known.find({folder.account, folder.name});
+    stream_import{context, folder}.run(ours == known.end() ? nullptr : &ours->second);
   }
+  if (theirs->is_of_cluster)
+    tool.warn(from
+              + " is the store of one server of a cluster. Import those of all its servers before "
+                "Troupe starts: each has only the streams and consumers that were placed on it. "
+                "No store has memory streams, or consumers with mem_storage");
   return {};
 }
 

@@ -1,6 +1,7 @@
 // Copies the streams and consumers of a stopped nats-server into a store. Waits for the disk.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "protocol/result.hpp"
@@ -9,9 +10,16 @@
 
 namespace troupe::storage {
 
+/// For a stream that the store has already, and that differs from nats-server's.
+enum class on_difference : uint8_t {
+  report,
+  replace, // the store's stream moves to a store of its own in `replaced/`
+};
+
 /// `from` is nats-server's store_dir or the folder `jetstream` in it, and is only read. A stream
-/// appears when it is complete, and one that the store has already is left out: an interrupted
-/// import can be repeated.
-result<void> import_store(const tool_context& tool, file_system& source, const std::string& from);
+/// appears when it is complete and has been read back, so an interrupted import can be repeated.
+/// One that the store has already is compared, and gets the consumers that it lacks.
+result<void> import_store(const tool_context& tool, file_system& source, const std::string& from,
+                          on_difference policy);
 
 } // namespace troupe::storage

@@ -68,6 +68,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 1) return 0;
   std::string bytes{reinterpret_cast<const char*>(data) + 1, size - 1};
   const int kind = data[0] % 6;
+  if (const auto sources = read_go_sources(bytes))
+    for (const source_position& at : sources->positions)
+      require(at.sequence <= INT64_MAX / 2
+              && at.identity.find_first_of(" \n") == std::string::npos);
   if (kind == 3) format::put_fixed(bytes, highway_hash(highway_key_of("S"), bytes));
   if (kind < 2) check_copy("1.blk", kind == 0 ? bytes : block_of(bytes));
   else if (kind < 4) check_copy(kind == 2 ? "1.idx" : "index.db", bytes);

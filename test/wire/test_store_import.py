@@ -119,5 +119,5 @@ class Import(StreamCase):
         store, _ = self.written_by(go_server(), config="jetstream { key: key-of-the-go-server }")
         done = store_tool("import", store)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("nats stream backup", done.stderr)
+        self.assertIn("nats backup stream", done.stderr)
         self.assertEqual(dump(store), [])
