@@ -11,7 +11,7 @@ from harness.jetstream import Asker, header
 from harness.server import is_troupe, server_binary, wait_until
 
 CONFIG = {"name": "S", "subjects": ["s.>"], "storage": "file"}
-SNAPSHOT_FAILED, GENERAL_ERROR, STORE_FAILED = 10064, 10051, 10077
+SNAPSHOT_FAILED, GENERAL_ERROR = 10064, 10051
 
 
 @unittest.skipUnless(is_troupe(server_binary()), "the files of Troupe")
@@ -22,6 +22,9 @@ class Unreadable(ConsumerCase):
     def rest(self) -> pathlib.Path:
         """Restarts the server, and returns the stream's file once it is closed."""
         self.restart()
+        return self.closed_segment()
+
+    def closed_segment(self) -> pathlib.Path:
         segment = self.segment()
 
         def is_closed() -> bool:
@@ -56,10 +59,17 @@ class Unreadable(ConsumerCase):
     def test_a_schedule_waits_for_its_file(self) -> None:
         self.stream(allow_msg_schedules=True)
         self.a.publish("s.plan", "tick", header(Nats_Schedule="@every 2s", Nats_Schedule_Target="s.ticks"))
-        segment = self.rest()
-        away = segment.rename(segment.with_name("away"))
-        self.assertEqual(self.error("STREAM.MSG.GET.S", {"seq": 1, "next_by_subj": "*.plan"})[0], GENERAL_ERROR)
-        away.rename(segment)
+        self.restart()
+
+        def outage() -> bool:
+            """A search gives up after 2 s. False if an occurrence has opened the file just before it was moved."""
+            segment = self.closed_segment()
+            away = segment.rename(segment.with_name("away"))
+            answer = self.a.api("STREAM.MSG.GET.S", {"seq": 1, "next_by_subj": "*.plan"})
+            away.rename(segment)
+            return bool(answer.get("error", {}).get("err_code") == GENERAL_ERROR)
+
+        self.assertTrue(outage() or outage())
         before = self.state()["last_seq"]
         wait_until(lambda: self.state()["last_seq"] > before, "the next occurrence")
 
