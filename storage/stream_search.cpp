@@ -3,7 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/subject/subject.hpp"
+#include "protocol/subject/literal_prefix.hpp"
+#include "storage/match_search.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {
@@ -11,18 +12,9 @@ namespace {
 
 using outcome = search_result::outcome;
 
-/// What every subject begins with that the filter matches.
-std::string_view literal_part(std::string_view filter) {
-  size_t end = 0;
-  for (const std::string_view token : subject_tokens{filter}) {
-    if (token == any_token || token == any_tail) return filter.substr(0, end);
-    end += token.size() + 1;
-  }
-  return filter;
-}
-
-subject_state state_of(const message_index& index, message_index::entry e) {
-  index.find_last(e);
+subject_state state_of(const message_index& index, std::string_view subject,
+                       message_index::entry e) {
+  index.find_last(subject, e);
   return {e.messages, e.first, e.last};
 }
 
@@ -51,7 +43,7 @@ int64_t stream_store::first_time() const {
 
 std::optional<subject_state> stream_store::subject(std::string_view subject) const {
   const auto e = index_.subject(subject);
-  return e ? std::optional{state_of(index_, *e)} : std::nullopt;
+  return e ? std::optional{state_of(index_, subject, *e)} : std::nullopt;
 }
 
 bool stream_store::contains(stream_seq sequence) const {
@@ -61,7 +53,7 @@ bool stream_store::contains(stream_seq sequence) const {
 bool stream_store::subjects(
     std::string_view filter, std::string& from, size_t at_most,
     const std::function<void(std::string_view, const subject_state&)>& visit) const {
-  const std::string_view prefix = literal_part(filter);
+  const std::string_view prefix = literal_prefix(filter);
   if (prefix.size() == filter.size()) {
     if (const auto state = from <= filter ? subject(filter) : std::nullopt) visit(filter, *state);
     return false;
@@ -76,7 +68,9 @@ bool stream_store::subjects(
       return false;
     }
     --at_most;
-    if (matches_filter(subject, filter) && index_.normalize(e)) visit(subject, state_of(index_, e));
+    ++index_.steps;
+    if (matches_filter(subject, filter) && index_.normalize(e))
+      visit(subject, state_of(index_, subject, e));
     return true;
   });
   return more;
@@ -96,48 +90,15 @@ std::optional<stream_seq> stream_store::last(std::string_view filter) const {
 }
 
 search_result stream_store::next(std::string_view filter, stream_seq from, size_t at_most) const {
-  const stream_marks& marks = index_.marks;
-  from = std::max(from, marks.live);
-  if (!has_wildcard(filter)) return next_literal(filter, from, at_most);
-  if (filter != any_tail)
-    return next_if([&](std::string_view s) { return matches_filter(s, filter); }, from, at_most);
   from = index_.next_live(from);
-  return from < marks.next ? search_result{outcome::found, from} : search_result{};
-}
-
-search_result stream_store::next_if(const std::function<bool(std::string_view subject)>& matches,
-                                    stream_seq from, size_t at_most) const {
-  for (; at_most > 0; --at_most) {
-    from = index_.next_live(from);
-    if (from >= index_.marks.next) return {};
-    const auto message = reader_->read(from);
-    if (!message && message.error().code != errc::malformed) return {outcome::needs_read, from};
-    if (message && matches(message->subject)) return {outcome::found, from};
-    ++from;
-  }
-  return {outcome::more, from};
-}
-
-search_result stream_store::next_literal(std::string_view subject, stream_seq from,
-                                         size_t at_most) const {
-  const auto known = index_.subject(subject);
-  if (!known) return {};
-  const subject_state state = state_of(index_, *known);
-  if (state.last < from) return {};
-  if (from <= state.first) return {outcome::found, state.first};
-
-  // Its messages lead from one to the next. Begin at the one before `from`, if it is of them.
-  stream_seq at{};
-  if (index_.find(from - 1))
-    if (const auto before = reader_->read(from - 1); before && before->subject == subject)
-      at = from - 1;
-  if (at == stream_seq{} && state.messages <= at_most) at = state.first;
-  if (at != stream_seq{}) {
-    while (at != stream_seq{} && (at < from || !index_.find(at)))
-      at = index_.next_of_subject(at);
-    return at == stream_seq{} ? search_result{} : search_result{outcome::found, at};
-  }
-  return next_if([&](std::string_view s) { return s == subject; }, from, at_most);
+  if (from >= index_.marks.next) return {};
+  if (filter == any_tail) return {outcome::found, from};
+  const subject_filters filters{{std::string{filter}}};
+  match_search search{1};
+  for (;;) // at a damaged message, the next call would begin anew
+    if (const search_result step = search.next(*this, filters, from, at_most);
+        step.what != outcome::more || step.sequence > from)
+      return step;
 }
 
 search_result stream_store::first_at(int64_t time) const {
@@ -177,57 +138,24 @@ search_result stream_store::first_in(const segment& in, int64_t time) const {
 
 // Counting.
 
-uint64_t stream_store::messages_from(stream_seq from) const {
-  from = std::max(from, index_.marks.live);
-  uint64_t count = 0;
-  for (auto at = index_.segments.rbegin(); at != index_.segments.rend(); ++at) {
-    const segment& in = **at;
-    if (in.index.first() >= from) {
-      count += in.messages;
-      continue;
-    }
-    if (in.messages == 0) break;
-    for (size_t slot = in.index.find_from(from); slot < in.index.slots(); ++slot)
-      count += in.index.live(slot) ? 1 : 0;
-    break;
-  }
-  return count;
-}
-
-void stream_store::count(count_request& request, size_t at_most) const {
-  if (request.filter == any_tail) {
-    request.messages = messages_from(request.from);
-    request.done = true;
-    return;
-  }
-  const auto add = [&](std::string_view, const subject_state& state) {
-    if (state.last < request.from) return;
-    if (state.messages == index_.messages()) {
-      request.messages += messages_from(request.from);
-      return;
-    }
-    request.messages += state.messages;
-    for (stream_seq at = state.first; at != stream_seq{} && at < request.from;
-         at = index_.next_of_subject(at))
-      if (index_.find(at)) --request.messages;
-  };
-  request.done = !subjects(request.filter, request.next_subject, at_most, add);
-}
+uint64_t stream_store::messages_from(stream_seq from) const { return index_.messages_from(from); }
 
 uint64_t stream_store::messages_from(std::string_view filter, stream_seq from) const {
-  count_request request{std::string{filter}, from};
-  count(request, ~size_t{0});
-  return request.messages;
+  message_count count{from};
+  count.advance(index_, subject_filters{{std::string{filter}}}, ~size_t{0});
+  return count.messages();
 }
 
-void stream_store::deleted(stream_seq from,
+bool stream_store::deleted(stream_seq& from, size_t at_most,
                            const std::function<bool(sequence_range)>& visit) const {
   const stream_marks& marks = index_.marks;
-  for (from = std::max(from, marks.live); from < marks.next; ++from) {
+  for (from = std::max(from, marks.live); from < marks.next; ++from, ++index_.steps) {
+    if (at_most-- == 0) return true;
     const stream_seq live = index_.next_live(from);
-    if (live > from && !visit({from, live - from})) return;
+    if (live > from && !visit({from, live - from})) break;
     from = live;
   }
+  return false;
 }
 
 // Reading.

@@ -15,9 +15,10 @@ namespace {
 constexpr size_t disk_segment_bytes = 32 << 20;
 constexpr size_t memory_segment_bytes = 1 << 20;
 
-/// Removing fewer messages than this from the front reads each one's subject, so that nothing is
-/// left to settle.
-constexpr size_t few_messages = 64;
+/// A removal from the front reads the subjects of its first messages, so that nothing is left to
+/// settle: those of a few, or of more if that costs less than a pass over all subjects.
+constexpr size_t few_messages = 64, some_messages = 2048, subjects_per_read = 16;
+constexpr size_t most_bytes_read = 4 << 20;
 
 uint64_t system_random() {
   uint64_t number;
@@ -106,8 +107,9 @@ removed stream_store::remove_known(stream_seq sequence, std::string_view subject
     writer_->erase(*at.in, at.slot);
   }
   if (sequence != index_.marks.live) writer_->removed(sequence);
+  if (observer_) subject = removed_subject_.assign(subject);
   const removed gone = index_.remove(sequence, subject);
-  if (observer_) observer_->on_remove(sequence, removed_subject_.assign(subject));
+  if (observer_) observer_->on_remove(sequence, subject);
   return gone;
 }
 
@@ -132,10 +134,14 @@ removed stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
   if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
-  for (size_t i = 0; i < few_messages && marks.live < sequence && sequence < marks.next; ++i) {
+  const stream_seq end = std::clamp(sequence, marks.live, marks.next);
+  const bool is_small =
+      end - marks.live <= std::min(some_messages, index_.subjects().size() / subjects_per_read);
+  while (marks.live < end && total.messages < (is_small ? some_messages : few_messages)
+         && total.bytes < most_bytes_read) {
     const auto message = reader_->read(marks.live);
     if (!message) break;
-    const removed one = index_.remove(marks.live, message->subject);
+    const removed one = remove_known(marks.live, message->subject, false);
     total.messages += one.messages;
     total.bytes += one.bytes;
   }

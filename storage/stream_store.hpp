@@ -91,27 +91,15 @@ struct purge_request {
   std::string next_subject; // where the next step begins
 };
 
-/// A count of messages in steps. Set the first two, call count() until `done`. What comes or goes
-/// between two steps is for the caller to add or subtract if its subject is_counted().
-struct count_request {
-  std::string filter = ">";
-  stream_seq from{};
-
-  uint64_t messages = 0;
-  bool done = false;
-  std::string next_subject{}; // where the next step begins
-
-  bool is_counted(std::string_view subject) const { return done || subject < next_subject; }
-};
-
-/// Follows the staged state of a store. It may read the store, but must not change it.
-class store_observer {
+/// Follows the staged state of a store. It may read the store, but must not change it. It hears of
+/// each removed message once: by on_remove(), or later as a settle_observer.
+class store_observer : public settle_observer {
 public:
   virtual ~store_observer() = default;
   virtual void on_append(stream_seq sequence, std::string_view subject) = 0;
   /// After each single removal, also within purge(). The subject of a damaged record is empty.
   virtual void on_remove(stream_seq sequence, std::string_view subject) = 0;
-  /// The messages before `sequence` are still there; no on_remove() follows for them.
+  /// The messages before `sequence` are still there.
   virtual void before_remove_before(stream_seq sequence) = 0;
 };
 
@@ -128,7 +116,7 @@ public:
 
   const recovery_report& recovery() const { return recovery_; }
   /// One at a time; null ends it.
-  void observe(store_observer* observer) { observer_ = observer; }
+  void observe(store_observer* observer) { index_.observer = observer_ = observer; }
 
   // Appending. Subjects and headers have at most 65,535 bytes each, a message 64 MiB and a little.
 
@@ -156,6 +144,8 @@ public:
 
   // State and lookup.
 
+  /// For the searches of index/index_searches.hpp and match_search.hpp.
+  const message_index& index() const { return index_; }
   store_state state() const;
   /// The same without `first_time`, which may take a read.
   store_state totals() const {
@@ -173,15 +163,13 @@ public:
   }
   /// The share of a message in `bytes`; 0 if it is not there.
   uint64_t size_of(stream_seq sequence) const;
-  /// Nothing if it has no messages. O(its messages) after its last one was removed.
+  /// Nothing if it has no messages. O(its messages) once after its last one was removed.
   std::optional<subject_state> subject(std::string_view subject) const;
   bool contains(stream_seq sequence) const;
-  /// The first message at or after `from` whose subject matches; looks at up to `at_most` messages.
-  /// At once if the message before `from` has the same literal subject, as when reading on.
+  /// The first message at or after `from` whose subject matches; at once for `>`. Otherwise it
+  /// takes about `at_most` steps of a match_search, which a caller with more to find keeps for
+  /// itself.
   search_result next(std::string_view filter, stream_seq from, size_t at_most) const;
-  /// The same for any test of the subject, which must not call the store.
-  search_result next_if(const std::function<bool(std::string_view subject)>& matches,
-                        stream_seq from, size_t at_most) const;
   /// O(matching subjects).
   std::optional<stream_seq> last(std::string_view filter) const;
   /// The first message that is not older than `time`.
@@ -193,14 +181,13 @@ public:
                 const std::function<void(std::string_view, const subject_state&)>& visit) const;
   /// The messages with this sequence or a higher one. O(segments + messages of one segment).
   uint64_t messages_from(stream_seq from) const;
-  /// Counts those whose subject matches. Looks at up to `at_most` subjects, and at those of their
-  /// messages that are before `from`; never needs a read.
-  void count(count_request& request, size_t at_most) const;
-  /// The same at once.
+  /// Those whose subject matches: a whole message_count at once.
   uint64_t messages_from(std::string_view filter, stream_seq from) const;
-  /// The sequences between first and last without a message, in order, from `from` on. The visitor
-  /// returns false to stop. O(messages).
-  void deleted(stream_seq from, const std::function<bool(sequence_range)>& visit) const;
+  /// The sequences between first and last without a message, in order, from `from` on; passes up to
+  /// `at_most` messages. True if there are more: `from` says where to go on. The visitor returns
+  /// false to stop.
+  bool deleted(stream_seq& from, size_t at_most,
+               const std::function<bool(sequence_range)>& visit) const;
 
   // Reading.
 
@@ -247,7 +234,6 @@ private:
   result<void> recover(const message_visitor& known);
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
   int64_t first_time() const;
-  search_result next_literal(std::string_view subject, stream_seq from, size_t at_most) const;
   search_result first_in(const segment& in, int64_t time) const;
 
   std::shared_ptr<const stream_files> files_;

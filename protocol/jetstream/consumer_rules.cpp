@@ -108,8 +108,6 @@ void set_inactive_threshold(consumer_config& c, bool durable) {
   if (!durable && c.inactive_threshold == 0ns) c.inactive_threshold = default_inactive_threshold;
 }
 
-bool is_limitable(const consumer_config& c) { return !c.direct && !c.sourcing; }
-
 /// Whether no other consumer of a work queue could get a message that passes `filters`.
 bool is_partition(std::string_view name, const std::vector<std::string>& filters,
                   std::span<const consumer_beside> others) {
@@ -220,9 +218,9 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
                            const stream_config& stream, std::span<const consumer_beside> others,
                            const consumer_rules_context& context) {
   if (action == consumer_action::update) return make_api_error(api_errc::consumer_does_not_exist);
-  const auto limitable = static_cast<size_t>(
-      std::count_if(others.begin(), others.end(),
-                    [](const consumer_beside& other) { return is_limitable(*other.config); }));
+  size_t limitable = context.unlisted_consumers;
+  for (const consumer_beside& other : others)
+    limitable += is_limitable(*other.config) ? 1 : 0;
   int64_t limit = stream.max_consumers;
   const int64_t of_account = context.account.max_consumers;
   if (limit <= 0 || (of_account > 0 && of_account < limit)) limit = of_account;

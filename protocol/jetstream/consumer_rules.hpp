@@ -24,7 +24,12 @@ struct consumer_rules_context {
   jetstream_server_limits server;
   bool clustered = false;
   bool pedantic = false;
+  /// Limitable consumers that `others` leaves out, since their filters cannot matter.
+  size_t unlisted_consumers = 0;
 };
+
+/// Whether it counts for `max_consumers`, and for the rules of a work queue.
+inline bool is_limitable(const consumer_config& c) { return !c.direct && !c.sourcing; }
 
 /// Whether the body fits the subject that it came with; takes the consumer's name from there.
 std::optional<api_error> check_consumer_request(const api_subject& subject,

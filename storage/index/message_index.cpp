@@ -64,9 +64,53 @@ stream_seq message_index::last_live() const {
   return {};
 }
 
-stream_seq message_index::next_of_subject(stream_seq sequence) const {
+uint64_t message_index::messages_from(stream_seq from) const {
+  constexpr size_t slots_per_step = 32;
+  if (from <= marks.live) return messages_;
+  uint64_t count = 0;
+  for (auto at = segments.rbegin(); at != segments.rend(); ++at) {
+    const segment& in = **at;
+    if (in.index.first() >= from) {
+      count += in.messages;
+      continue;
+    }
+    if (in.messages == 0) break;
+    const size_t first = in.index.find_from(from);
+    steps += (in.index.slots() - first) / slots_per_step;
+    for (size_t slot = first; slot < in.index.slots(); ++slot)
+      count += in.index.live(slot) ? 1 : 0;
+    break;
+  }
+  return count;
+}
+
+bool message_index::is_counted(stream_seq sequence) const {
   const spot at = slot_of(sequence);
-  return at ? at.in->index.next_of_subject(at.slot) : stream_seq{};
+  return at && at.in->index.live(at.slot);
+}
+
+stream_seq message_index::next_counted(stream_seq sequence) const {
+  const spot from = slot_of(sequence);
+  if (!from) return {};
+  for (stream_seq next = from.in->index.next_of_subject(from.slot); next != stream_seq{};) {
+    ++steps;
+    const spot at = slot_of(next);
+    if (!at) break;
+    if (at.in->index.live(at.slot)) return next;
+    next = at.in->index.next_of_subject(at.slot);
+    if (next == stream_seq{}) break; // the entry names it as `last`, so it stays
+    at.in->index.remove(at.slot, false);
+    from.in->index.lead(from.slot, next);
+  }
+  return {};
+}
+
+void message_index::end_chain(stream_seq last) const {
+  const spot at = slot_of(last);
+  if (!at) return;
+  if (const spot bridge = slot_of(at.in->index.next_of_subject(at.slot)))
+    bridge.in->index.remove(bridge.slot, false);
+  at.in->index.lead(at.slot, {});
 }
 
 void message_index::count_in(segment& in, const record_sums& records) {
@@ -92,31 +136,15 @@ void message_index::add(const message_view& message, uint64_t offset, size_t rec
   const entry alone{1, message.sequence, message.sequence};
   auto known = subjects_.insert(message.subject, alone);
   if (!known) return;
-  if (known->last < marks.live) {
+  const spot before = slot_of(known->last);
+  if (!before && known->last < marks.live) {
     subjects_.put(message.subject, alone);
     return;
   }
-  if (const spot before = slot_of(known->last))
-    before.in->index.lead(before.slot, message.sequence);
+  if (before) before.in->index.lead(before.slot, message.sequence);
   known->last = message.sequence;
   ++known->messages;
   subjects_.put(message.subject, *known);
-}
-
-bool message_index::normalize(entry& e, size_t& steps) const {
-  if (e.last < marks.live) e.messages = 0;
-  for (; e.messages > 0 && steps > 0; --steps) {
-    const spot at = slot_of(e.first);
-    if (!at) {
-      e.messages = 0;
-      break;
-    }
-    const bool counted = at.in->index.live(at.slot);
-    if (counted && e.first >= marks.live) break;
-    if (counted) --e.messages;
-    e.first = at.in->index.next_of_subject(at.slot);
-  }
-  return e.messages > 0;
 }
 
 bool message_index::normalize(entry& e) const {
@@ -125,8 +153,10 @@ bool message_index::normalize(entry& e) const {
     e.first = marks.live;
     return true;
   }
-  size_t steps = ~size_t{0};
-  return normalize(e, steps);
+  if (e.last < marks.live) return false;
+  for (; e.first != stream_seq{} && e.first < marks.live; e.first = next_counted(e.first))
+    --e.messages;
+  return e.first != stream_seq{};
 }
 
 std::optional<message_index::entry> message_index::subject(std::string_view subject) const {
@@ -135,10 +165,15 @@ std::optional<message_index::entry> message_index::subject(std::string_view subj
   return e;
 }
 
-void message_index::find_last(entry& e) const {
+void message_index::find_last(std::string_view subject, entry& e) const {
   if (find(e.last)) return;
-  for (stream_seq at = e.first; at != stream_seq{}; at = next_of_subject(at))
-    if (find(at)) e.last = at;
+  for (stream_seq at = e.first; at != stream_seq{}; at = next_counted(at))
+    e.last = at;
+  end_chain(e.last);
+  if (auto stored = subjects_.find(subject)) {
+    stored->last = e.last;
+    subjects_.put(subject, *stored);
+  }
 }
 
 void message_index::take_off(const spot& at) {
@@ -150,33 +185,74 @@ void message_index::take_off(const spot& at) {
   bytes_ -= size;
 }
 
+void message_index::drop_first(entry& e) {
+  const stream_seq next = next_counted(e.first);
+  if (next == stream_seq{}) end_chain(e.first);
+  e.messages = next == stream_seq{} ? 0 : e.messages - 1;
+  e.first = next;
+}
+
+void message_index::settle_entry(std::string_view subject, entry& e, size_t at_most) {
+  constexpr size_t reported_at_once = 2048;
+  while (e.messages > 0 && e.first < marks.live && at_most > 0) {
+    settled_.push_back(e.first);
+    drop_first(e);
+    if (--at_most > 0 && e.messages > 0 && e.first < marks.live
+        && settled_.size() < reported_at_once)
+      continue;
+    if (observer != nullptr) steps += observer->on_settled(subject, settled_);
+    settled_.clear();
+  }
+}
+
 removed message_index::remove(stream_seq sequence, std::string_view subject) {
+  constexpr size_t settled_beside = 64;
   const spot at = find(sequence);
   if (!at) return {};
+  auto e = subjects_.find(subject);
+  // Otherwise normalize() walks over the same messages again, unless there is only one subject.
+  if (e) settle_entry(subject, *e, subjects_.size() == 1 ? settled_beside : ~size_t{0});
   const uint64_t before = bytes_;
   take_off(at);
-  auto e = subjects_.find(subject);
-  if (e && !normalize(*e)) {
-    subjects_.erase(subject);
-    e.reset();
+  const bool is_bridge = e && e->first != sequence;
+  if (is_bridge || sequence != marks.live) at.in->index.remove(at.slot, is_bridge);
+  if (e && e->messages > 0) {
+    if (is_bridge) --e->messages;
+    else drop_first(*e);
   }
-  if (sequence == marks.live) {
-    marks.live = messages_ == 0 ? marks.next : next_live(sequence + 1);
-  } else {
-    at.in->index.remove(at.slot, e && e->first != sequence);
-    if (e) --e->messages;
-  }
-  // Its slot is dead or before the first message: the entry moves on from it.
-  if (e && normalize(*e)) subjects_.put(subject, *e);
+  if (e && e->messages > 0) subjects_.put(subject, *e);
   else if (e) subjects_.erase(subject);
+  if (sequence == marks.live) marks.live = messages_ == 0 ? marks.next : next_live(sequence + 1);
+  if (is_bridge) unlink_bridges();
   forget_if_empty();
   drop_ghosts();
   return {1, before - bytes_};
 }
 
+void message_index::unlink_bridges() {
+  constexpr size_t bridges_per_walk = 64, steps_per_bridge = 8;
+  if (++new_bridges_ < bridges_per_walk) return;
+  const uint64_t end = steps + std::exchange(new_bridges_, 0) * steps_per_bridge;
+  const std::string from = std::exchange(unlinked_to_, {});
+  subjects_.visit(from, [&](std::string_view subject, const entry& e) {
+    stream_seq at = e.first;
+    // If its place is lost, the rest of a subject waits for the next pass: the others get their
+    // turn.
+    if (subject == from)
+      at = unlinked_at_ >= e.first && is_counted(unlinked_at_) ? unlinked_at_ : stream_seq{};
+    for (++steps; at != stream_seq{} && at != e.last && steps < end;)
+      at = next_counted(at);
+    if (steps < end) return true;
+    unlinked_to_ = subject;
+    unlinked_at_ = at;
+    return false;
+  });
+}
+
 removed message_index::remove_before(stream_seq sequence) {
   if (sequence <= marks.live) return {};
   const removed before{messages_, bytes_};
+  if (!unsettled_) settled_before_ = marks.live;
   for (size_t i = 0; i < segments.size() && segments[i]->index.first() < sequence; ++i) {
     segment& in = *segments[i];
     const bool whole = i + 1 < segments.size() && segments[i + 1]->index.first() <= sequence;
@@ -204,23 +280,27 @@ void message_index::forget_if_empty() {
   if (messages_ > 0) return;
   subjects_.clear();
   settled_to_.clear();
-  unsettled_ = unsettled_again_ = false;
+  unsettled_again_ = false;
+  if (std::exchange(unsettled_, false) && observer != nullptr) observer->on_emptied();
 }
 
 bool message_index::settle(size_t at_most) {
   if (!unsettled_) return false;
   std::vector<std::pair<std::string, entry>> changed;
   bool more = false;
-  size_t steps = at_most;
+  const uint64_t began = steps;
+  if (settled_to_.empty()) settling_before_ = marks.live;
   subjects_.visit(settled_to_, [&](std::string_view subject, entry e) {
-    if (steps == 0) {
+    const uint64_t used = steps - began;
+    if (used >= at_most) {
       settled_to_ = subject;
       more = true;
       return false;
     }
-    --steps;
+    ++steps;
     if (e.first >= marks.live) return true;
-    more = normalize(e, steps) && e.first < marks.live;
+    settle_entry(subject, e, at_most - used);
+    more = e.messages > 0 && e.first < marks.live;
     changed.emplace_back(subject, e);
     if (more) settled_to_ = subject;
     return !more;
@@ -230,6 +310,8 @@ bool message_index::settle(size_t at_most) {
     else subjects_.erase(subject);
   if (more) return true;
   settled_to_.clear();
+  settled_before_ = settling_before_;
+  settled_.shrink_to_fit();
   unsettled_ = std::exchange(unsettled_again_, false);
   drop_ghosts();
   return unsettled_;

@@ -1,8 +1,12 @@
 // Which messages a stream has, where they stand, and how those of a subject follow each other.
 //
-// Removing from the front costs nothing per message: `marks.live` moves, and what a subject's entry
-// counts before it is taken off when the entry is next used, or by settle(). Until then the slots
-// of removed segments are kept, since they lead from message to message.
+// Removing from the front costs nothing per message: `marks.live` moves, and a subject's entry goes
+// on counting the messages before it until settle() or a removal in that subject takes them off.
+// Until then the slots of removed segments are kept, since they lead from message to message.
+//
+// A message that is removed behind an older one of its subject stays in the chain as a *bridge*.
+// Each walk along a chain unlinks the bridges that it crosses, and each new bridge pays for some
+// steps of a walk along all chains. So their number stays a fraction of the messages and subjects.
 //
 // Pure: no file is read here. Owned by its store.
 #pragma once
@@ -12,8 +16,10 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/index/subject_table.hpp"
 #include "storage/message.hpp"
@@ -29,6 +35,19 @@ struct removed {
   uint64_t bytes = 0;
 };
 
+/// Hears of the messages that were removed from the front without a look at their subjects. It must
+/// neither look subjects up nor change anything.
+class settle_observer {
+public:
+  /// `gone` ascends. Returns the steps that this has cost.
+  virtual size_t on_settled(std::string_view subject, std::span<const stream_seq> gone) = 0;
+  /// Instead of the rest of those calls: no message is left.
+  virtual void on_emptied() = 0;
+
+protected:
+  ~settle_observer() = default;
+};
+
 class message_index {
 public:
   using entry = subject_table::entry;
@@ -37,6 +56,9 @@ public:
 
   stream_marks marks;
   std::deque<std::shared_ptr<segment>> segments; // by sequence; the last one is written to
+  settle_observer* observer = nullptr;
+  /// The work of all searches so far: one for each subject, slot or small message looked at.
+  mutable uint64_t steps = 0;
 
   uint64_t messages() const { return messages_; }
   uint64_t bytes() const { return bytes_; }
@@ -56,12 +78,16 @@ public:
   stream_seq next_live(stream_seq from) const;
   /// 0 if there are no messages.
   stream_seq last_live() const;
-  /// The next one of the same subject, which may be removed; 0 if there is none.
-  stream_seq next_of_subject(stream_seq sequence) const;
+  /// O(segments + messages of one segment).
+  uint64_t messages_from(stream_seq from) const;
+  /// Of a sequence at or after its entry's `first`: the entry counts it.
+  bool is_counted(stream_seq sequence) const;
+  /// After a message that its entry counts, the next one; 0 if there is none.
+  stream_seq next_counted(stream_seq sequence) const;
 
   std::optional<entry> subject(std::string_view subject) const;
-  /// Its `last` is exact after this.
-  void find_last(entry& e) const;
+  /// The `last` of a normalized entry is exact after this. May be called during a visit.
+  void find_last(std::string_view subject, entry& e) const;
   /// What an entry says once messages that are gone have been taken off; false if none are left.
   bool normalize(entry& e) const;
 
@@ -72,6 +98,8 @@ public:
   /// True if there is more to do.
   bool settle(size_t at_most);
   bool is_unsettled() const { return unsettled_; }
+  /// No entry counts a message before it.
+  stream_seq settled_before() const { return unsettled_ ? settled_before_ : marks.live; }
 
   /// visit(segment, slot) for all slots in a range, also dead ones.
   template <class F>
@@ -111,8 +139,12 @@ private:
   void find_first();
   spot slot_of(stream_seq sequence) const;
   void take_off(const spot& at);
-  /// The same in steps: an entry that is not done yet begins before marks.live.
-  bool normalize(entry& e, size_t& steps) const;
+  /// The last message of its subject leads nowhere from now on.
+  void end_chain(stream_seq last) const;
+  void drop_first(entry& e);
+  /// Takes up to `at_most` messages before marks.live off the entry, and reports them.
+  void settle_entry(std::string_view subject, entry& e, size_t at_most);
+  void unlink_bridges();
   void forget_if_empty();
   void recount(entry& e);
 
@@ -123,6 +155,11 @@ private:
   bool unsettled_ = false;       // entries may begin before marks.live
   bool unsettled_again_ = false; // more of them since the pass over the subjects began
   std::string settled_to_;       // how far that pass is
+  stream_seq settled_before_{}, settling_before_{};
+  std::vector<stream_seq> settled_; // scratch
+  size_t new_bridges_ = 0;
+  std::string unlinked_to_;  // the subject at which unlink_bridges() has paused
+  stream_seq unlinked_at_{}; // and the message
 };
 
 } // namespace troupe::storage

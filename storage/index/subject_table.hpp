@@ -48,7 +48,7 @@ public:
   void clear();
 
   /// visit(subject, entry) -> bool for the subjects from `from` on, in the order of their bytes;
-  /// false ends it. The table must not change meanwhile.
+  /// false ends it. No subject may come or go meanwhile.
   template <class F>
   void visit(std::string_view from, F&& visit) const;
 

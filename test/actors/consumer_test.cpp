@@ -225,6 +225,8 @@ TEST_CASE("consumer: counts and deliveries agree with a model under random remov
                      some = value(state.first) + random() % (draw == 0 ? 3000 : 6);
       if (draw < 4 && some <= value(state.last)) {
         b.store().remove_before(stream_seq{some});
+        while (b.store().settle(100)) {
+        }
         for (auto* one : {&left, &pending})
           one->erase(one->begin(), one->lower_bound(some));
       } else if (draw < 15) {

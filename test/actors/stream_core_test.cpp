@@ -140,7 +140,7 @@ TEST_CASE("stream requests: long searches take several steps", "[jetstream]") {
     CHECK(pauses > 0);
     return answers.back();
   };
-  CHECK(has(in_steps(api_call::message_get, R"({"next_by_subj":"z.*"})"), R"("seq":6001)"));
+  CHECK(has(in_steps(api_call::message_get, R"({"next_by_subj":"*.z"})"), R"("seq":6001)"));
   CHECK(has(in_steps(api_call::message_get, R"({"last_by_subj":"odd.*"})"), R"("seq":5999)"));
   CHECK(has(in_steps(api_call::stream_info, R"({"subjects_filter":"odd.*"})"), R"("total":3000)"));
   CHECK(has(in_steps(api_call::direct_get, R"({"next_by_subj":"odd.*","seq":2,"batch":2500})"),

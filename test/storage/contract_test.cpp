@@ -32,6 +32,7 @@ int run_at_random(file_system& files, store_options options, uint64_t seed, int 
       driver.commit(driver.pick(4) == 0 ? stream_store::durability::later
                                         : stream_store::durability::now);
     if (driver.pick(30) == 0) driver.compare();
+    if (driver.pick(100) == 0) driver.search_beside_changes();
     if (driver.pick(50) == 0) driver.store->rest();
     if (driver.pick(20) == 0) driver.compact();
     if (driver.pick(100) == 0) {

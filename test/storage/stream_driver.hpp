@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/files/file_system.hpp"
+#include "storage/match_search.hpp"
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
 #include "test/storage/stream_model.hpp"
@@ -38,17 +39,33 @@ inline data_key_ptr test_key(uint64_t seed) {
   return std::make_shared<data_key>("key", seed % 5 == 3 ? cipher_kind::chacha : cipher_kind::aes);
 }
 
-/// Knows the messages of a store only from what it is told.
+/// Knows the messages of a store only from what it is told, and tells a count under way.
 struct following_observer final : store_observer {
   std::map<stream_seq, std::string> subjects;
+  const subject_filters* filters = nullptr;
+  message_count* count = nullptr;
+  bool was_emptied = false;
 
-  void on_append(stream_seq s, std::string_view subject) override { subjects[s] = subject; }
+  void on_append(stream_seq s, std::string_view subject) override {
+    subjects[s] = subject;
+    if (count != nullptr && filters->matches(subject)) count->on_append(s, subject);
+  }
   void on_remove(stream_seq s, std::string_view subject) override {
+    if (std::exchange(was_emptied, false) && subjects.empty()) return;
     REQUIRE(subjects.at(s) == subject);
     subjects.erase(s);
+    if (count != nullptr && filters->matches(subject)) count->on_remove(s, subject);
   }
-  void before_remove_before(stream_seq s) override {
-    subjects.erase(subjects.begin(), subjects.lower_bound(s));
+  void before_remove_before(stream_seq) override {}
+  size_t on_settled(std::string_view subject, std::span<const stream_seq> gone) override {
+    for (const stream_seq s : gone)
+      on_remove(s, subject);
+    return 0;
+  }
+  void on_emptied() override {
+    subjects.clear();
+    count = nullptr;
+    was_emptied = true;
   }
 };
 
@@ -188,6 +205,27 @@ public:
     store->compacted(*copy);
   }
 
+  /// Searches in small steps, with changes between them.
+  void search_beside_changes() {
+    std::vector<std::string> texts;
+    for (uint64_t n = 1 + pick(3); n > 0; --n)
+      texts.push_back(test_filters()[pick(test_filters().size())]);
+    const subject_filters filters{texts};
+    CAPTURE(texts);
+    count_beside_changes(filters);
+    find_beside_changes(filters);
+    std::map<std::string, stream_seq> lasts, expected;
+    const stream_seq up_to = some_sequence();
+    for (last_search search{up_to};
+         !search.advance(store->index(), filters, 1 + pick(4), [&](auto subject, stream_seq last) {
+           REQUIRE(lasts.emplace(subject, last).second);
+         });) {
+    }
+    for (const auto& [s, m] : model.messages)
+      if (s <= up_to && filters.matches(m.subject)) expected[m.subject] = s;
+    REQUIRE(lasts == expected);
+  }
+
   void compare() {
     while (store->settle(1 + pick(100))) {
     }
@@ -304,23 +342,58 @@ private:
       REQUIRE(store->last(filter) == model.last_match(filter));
       REQUIRE(store->messages_from(from) == model.count(">", from));
       REQUIRE(store->messages_from(filter, from) == model.count(filter, from));
-      count_request count{filter, from};
-      while (!count.done)
-        store->count(count, at_most);
-      REQUIRE(count.messages == model.count(filter, from));
     }
     const auto time = static_cast<int64_t>(pick(static_cast<uint64_t>(now_) + 2));
     REQUIRE(search([&](stream_seq) { return store->first_at(time); }) == model.first_at(time));
   }
 
+  void count_beside_changes(const subject_filters& filters) {
+    const stream_seq from = std::max(some_sequence(), store->totals().first);
+    message_count count{from};
+    observer_.filters = &filters;
+    observer_.count = &count;
+    while (observer_.count != nullptr && !count.advance(store->index(), filters, 1 + pick(4)))
+      change();
+    if (std::exchange(observer_.count, nullptr) == nullptr) return;
+    uint64_t expected = 0;
+    for (const auto& [s, subject] : observer_.subjects)
+      if (s >= from && filters.matches(subject)) {
+        ++expected;
+        REQUIRE(count.first() <= s);
+      }
+    REQUIRE(count.messages() == expected);
+  }
+
+  void find_beside_changes(const subject_filters& filters) {
+    match_search search{1 + pick(8)};
+    stream_seq from = some_sequence(), searched = from;
+    for (int steps = 0; steps < 30; ++steps) {
+      const search_result got = search.next(*store, filters, searched, 1 + pick(20));
+      const auto expected =
+          std::find_if(model.messages.lower_bound(from), model.messages.end(),
+                       [&](const auto& m) { return filters.matches(m.second.subject); });
+      if (got.what == search_result::outcome::none) REQUIRE(expected == model.messages.end());
+      else searched = got.sequence;
+      if (got.what == search_result::outcome::found) {
+        REQUIRE(expected != model.messages.end());
+        REQUIRE(got.sequence == expected->first);
+        if (pick(4) != 0) search.on_taken(*store, filters, got.sequence);
+        from = ++searched;
+      }
+      if (pick(2) == 0) change();
+    }
+  }
+
   void compare_deleted() {
     uint64_t count = 0;
-    store->deleted({}, [&](sequence_range range) {
+    const auto note = [&](sequence_range range) {
       for (uint64_t i = 0; i < range.count; ++i)
         REQUIRE_FALSE(model.messages.contains(range.first + i));
       count += range.count;
       return true;
-    });
+    };
+    for (stream_seq from{}; store->deleted(from, 1 + pick(20), note);) {
+    }
     REQUIRE(count == model.state().deleted);
   }
 

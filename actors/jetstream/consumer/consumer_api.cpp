@@ -18,7 +18,19 @@ consumer_answer refused(const consumer_call& call, const api_error& why) {
   return {error_response(call.subject.call, why)};
 }
 
-consumer_answer after_reading(stream_seq seq) { return {{}, false, {}, seq}; }
+consumer_answer later() { return {{}, false, {}, {request_step::outcome::again}}; }
+
+consumer_answer after(const answer<stream_seq>& unfinished) {
+  return {{}, false, {}, request_step::after(unfinished)};
+}
+
+bool make_exact(const consumer_call& call, consumer_set& consumers, consumer_core& consumer) {
+  stream_seq& front = call.progress.front;
+  // A consumer that is still counting may be overtaken until it is ready.
+  if (front == stream_seq{} || !consumer.cursor().is_ready())
+    front = consumers.stream().store().totals().first;
+  return consumers.make_exact(consumer, front);
+}
 
 api_error absence_of(std::string_view name, const consumer_set& consumers) {
   const auto offline = consumers.offline().find(name);
@@ -32,37 +44,36 @@ api_error absence_of(std::string_view name, const consumer_set& consumers) {
 stream_seq first_match(const consumer_config& config, const storage::stream_store& store,
                        stream_seq from) {
   constexpr uint64_t most_subjects = 4096;
-  if (store.totals().subjects > most_subjects) return from;
+  if (store.totals().subjects > most_subjects || config.filters().empty()) return from;
   const stream_seq last = store.totals().last;
-  stream_seq first = last;
-  for (const std::string& filter : config.filters())
-    for_each_subject(store, filter, [&](std::string_view, const storage::subject_state& one) {
-      first = std::min(first, one.first);
-    });
+  storage::message_count count{stream_seq{}};
+  const storage::subject_filters filters{config.filters()};
+  if (!count.advance(store.index(), filters, 2 * most_subjects)) return from;
+  const stream_seq first = count.first();
   return first > from && first < last ? first : from;
 }
 
-/// Found, or needs a read.
-storage::search_result start_of(const consumer_config& config, const stream_core& stream) {
+answer<stream_seq> start_of(const consumer_config& config, const stream_core& stream,
+                            consumer_progress& progress) {
   using outcome = storage::search_result::outcome;
   const storage::stream_store& store = stream.store();
   const storage::store_state state = store.totals();
+  const auto has_lasts = [&] {
+    if (!progress.lasts) progress.lasts.emplace(config.filters());
+    return progress.lasts->step(store);
+  };
   stream_seq start{};
   switch (config.deliver) {
   case deliver_policy::all:
     break;
   case deliver_policy::last_per_subject:
     if (stream.config().max_msgs_per_subject == 1) break;
-    start = state.last;
-    for (const std::string& filter : config.filters())
-      for_each_subject(store, filter, [&](std::string_view, const storage::subject_state& one) {
-        start = std::min(start, one.last);
-      });
+    if (!config.filters().empty() && !has_lasts()) return {};
+    start = progress.lasts ? std::min(state.last, progress.lasts->oldest()) : state.last;
     break;
   case deliver_policy::last:
-    if (config.filters().empty()) start = state.last;
-    for (const std::string& filter : config.filters())
-      start = std::max(start, store.last(filter).value_or(start));
+    if (!config.filters().empty() && !has_lasts()) return {};
+    start = progress.lasts ? progress.lasts->newest() : state.last;
     break;
   case deliver_policy::new_messages:
     start = state.last + 1;
@@ -72,12 +83,12 @@ storage::search_result start_of(const consumer_config& config, const stream_core
     break;
   case deliver_policy::by_start_time:
     const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
-    if (first.what == outcome::needs_read) return first;
+    if (first.what == outcome::needs_read) return {{}, {}, first.sequence};
     start =
         first.what == outcome::found ? first_match(config, store, first.sequence) : state.last + 1;
     break;
   }
-  return {outcome::found, std::max(start, state.first)};
+  return {std::max(start, state.first)};
 }
 
 /// A mirror or a source does not know its origin's retention. Where acks remove messages it gets a
@@ -103,20 +114,39 @@ void fit_sourcing(consumer_config& config, consumer_set& consumers) {
 }
 
 std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
-                                     const consumer_set& consumers, const consumer_core* old) {
+                                     consumer_set& consumers, const consumer_core* old) {
   const stream_config& stream = consumers.stream().config();
   consumer_rules_context context{call.limits.account, call.limits.server, false, asked.pedantic};
   if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
     context.account.max_consumers = call.limits.default_max_consumers;
   if (auto why = check_consumer_config(asked.config, stream, context)) return why;
   std::vector<consumer_beside> others;
-  others.reserve(consumers.all().size());
-  for (const auto& [name, other] : consumers.all())
-    others.push_back({name, &other.config()});
+  if (stream.retention == retention_policy::workqueue) {
+    std::vector<const consumer_core*> near = consumers.colliding(asked.config.filters());
+    std::ranges::sort(near);
+    near.erase(std::unique(near.begin(), near.end()), near.end());
+    for (const consumer_core* other : near)
+      if (is_limitable(other->config())) others.push_back({other->name(), &other->config()});
+  }
+  context.unlisted_consumers = consumers.limitable_count() - others.size();
   if (old == nullptr)
     return check_new_consumer(asked.config, asked.action, stream, others, context);
   return check_consumer_update(old->config(), asked.config, asked.action, stream, others,
                                old->is_bound() && !asked.config.sourcing);
+}
+
+/// The answer to a create or a reset, once the consumer knows how many messages it has left.
+consumer_answer confirm_change(const consumer_call& call, consumer_set& consumers) {
+  consumer_progress& progress = call.progress;
+  consumer_core* consumer = consumers.find(progress.changed);
+  const bool waits = consumer != nullptr && !make_exact(call, consumers, *consumer);
+  consumers.delay_answer(waits ? consumer : nullptr);
+  if (waits) return later();
+  if (consumer == nullptr) return refused(call, absence_of(progress.changed, consumers));
+  const consumer_info info = consumer->info(call.now);
+  if (call.subject.call == api_call::consumer_reset)
+    return {consumer_reset_response(info, value(progress.reset_to)), true, progress.headers};
+  return {consumer_response(call.subject.call, info), consumer->is_stored(), progress.headers};
 }
 
 consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
@@ -124,14 +154,13 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
   if (auto why = check_consumer_request(call.subject, asked, false)) return refused(call, *why);
   consumer_config& config = asked.config;
-  std::string headers;
   if (config.direct || config.sourcing) {
     const std::string identity = stream_identity(call.facts.created);
     const std::string_view expected =
         find_header(call.headers, stream_identity_header).value_or("");
     if (!expected.empty() && expected != identity)
       return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
-    headers = header_builder{}.add(stream_identity_header, identity).finish();
+    call.progress.headers = header_builder{}.add(stream_identity_header, identity).finish();
   }
   if (config.sourcing) fit_sourcing(config, consumers);
   if (consumers.offline().contains(config.name))
@@ -142,33 +171,48 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     consumers.update(*consumer, config);
     if (config.sourcing) consumers.reset(*consumer, consumer->ack_floor() + 1);
   } else {
-    const storage::search_result start = start_of(config, consumers.stream());
-    if (start.what != storage::search_result::outcome::found) return after_reading(start.sequence);
+    const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
+    if (!start.value) return after(start);
     if (config.name.empty()) config.name = consumers.unused_name();
-    consumer = &consumers.create(config.name, config, start.sequence);
+    consumer = &consumers.create(config.name, config, *start.value);
   }
-  return {consumer_response(call.subject.call, consumer->info(call.now)), consumer->is_stored(),
-          std::move(headers)};
+  call.progress.changed = consumer->name();
+  return confirm_change(call, consumers);
+}
+
+/// Of the consumers that clients see, in order; copies only those of the page.
+std::vector<std::string> names_on(const api_page& page, const consumer_set& consumers) {
+  std::vector<std::string> names;
+  auto online = consumers.all().begin();
+  auto offline = consumers.offline().begin();
+  for (std::int64_t n = 0; n < page.total && n < page.offset + page.limit; ++n) {
+    while (online != consumers.all().end() && online->second.config().direct)
+      ++online;
+    const bool is_online = offline == consumers.offline().end()
+                           || (online != consumers.all().end() && online->first < offline->first);
+    const std::string& name = is_online ? (online++)->first : (offline++)->first;
+    if (n >= page.offset) names.push_back(name);
+  }
+  return names;
 }
 
 consumer_answer list_consumers(const consumer_call& call, consumer_set& consumers) {
   consumer_list_request asked;
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
   const bool names_only = call.subject.call == api_call::consumer_names;
-  std::vector<std::string> names;
-  std::map<std::string, std::string> offline;
-  for (const auto& [name, one] : consumers.all())
-    if (!one.config().direct) names.push_back(name);
-  for (const auto& [name, one] : consumers.offline()) {
-    offline[name] = one.reason;
-    names.insert(std::ranges::lower_bound(names, name), name);
-  }
-  const auto total = static_cast<std::int64_t>(names.size());
+  const auto total = static_cast<std::int64_t>(consumers.public_count());
   const api_page page{total, std::min(asked.page.offset, total),
                       names_only ? names_per_page : infos_per_page};
-  const auto shown =
-      std::span(names).subspan(page.offset, std::min(page.limit, total - page.offset));
+  const std::vector<std::string> shown = names_on(page, consumers);
   if (names_only) return {consumer_names_response(shown, page)};
+  const std::uint64_t& steps = consumers.stream().store().index().steps;
+  const std::uint64_t end = steps + items_per_step;
+  for (const std::string& name : shown)
+    if (consumer_core* one = consumers.find(name))
+      if (steps >= end || !make_exact(call, consumers, *one)) return later();
+  std::map<std::string, std::string> offline;
+  for (const auto& [name, one] : consumers.offline())
+    offline[name] = one.reason;
   std::vector<consumer_info> infos;
   for (const std::string& name : shown)
     if (consumer_core* one = consumers.find(name)) infos.push_back(one->info(call.now));
@@ -211,18 +255,19 @@ consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumer
   } else if (config.deliver == deliver_policy::by_start_sequence) {
     if (asked.seq < config.opt_start_seq) return invalid("below start seq");
   } else if (config.deliver == deliver_policy::by_start_time) {
-    const storage::search_result start = start_of(config, consumers.stream());
-    if (start.what != storage::search_result::outcome::found) return after_reading(start.sequence);
-    if (from < start.sequence) return invalid("below start time");
+    const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
+    if (!start.value) return after(start);
+    if (from < *start.value) return invalid("below start time");
   } else if (config.deliver != deliver_policy::all) {
     return invalid("not allowed");
   }
   consumers.reset(consumer, from);
-  consumer_answer out{consumer_reset_response(consumer.info(call.now), value(from)), true};
+  call.progress.changed = consumer.name();
+  call.progress.reset_to = from;
   if (find_header(call.headers, stream_identity_header))
-    out.headers =
+    call.progress.headers =
         header_builder{}.add(stream_identity_header, stream_identity(call.facts.created)).finish();
-  return out;
+  return confirm_change(call, consumers);
 }
 
 } // namespace
@@ -230,6 +275,7 @@ consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumer
 consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& consumers) {
   if (auto why = check_required_api_level(call.headers, config::jetstream_api_level))
     return refused(call, *why);
+  if (!call.progress.changed.empty()) return confirm_change(call, consumers);
   const api_call what = call.subject.call;
   if (what == api_call::consumer_create || what == api_call::consumer_durable_create)
     return create_consumer(call, consumers);
@@ -246,6 +292,7 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
   if (what == api_call::consumer_pause) return pause_consumer(call, consumers, *consumer);
   if (what == api_call::consumer_unpin) return unpin_consumer(call, *consumer);
   if (what == api_call::consumer_reset) return reset_consumer(call, consumers, *consumer);
+  if (!make_exact(call, consumers, *consumer)) return later();
   return {consumer_response(what, consumer->info(call.now))};
 }
 

@@ -12,12 +12,22 @@
 
 namespace troupe::jetstream {
 
+/// How far a call has come that takes several steps.
+struct consumer_progress {
+  std::optional<lasts_range_search> lasts; // for the start of a new consumer
+  std::string changed;                     // this consumer is changed, and only the answer is left
+  std::string headers;                     // of that answer
+  stream_seq reset_to{};
+  stream_seq front{}; // of the stream, when the call first waited for an exact count
+};
+
 struct consumer_call {
   api_subject subject;
   std::string_view headers, body;
   const stream_facts& facts;
   const consumer_limits& limits;
   std::int64_t now;
+  consumer_progress& progress;
 };
 
 struct consumer_answer {
@@ -25,8 +35,8 @@ struct consumer_answer {
   /// It confirms a change, so it waits until the consumer log is committed.
   bool confirms_change = false;
   std::string headers{};
-  /// Nothing has changed; repeat the call once another thread has read this message.
-  std::optional<stream_seq> needs_read{};
+  /// Unless it is `done`, there is no answer yet: repeat the call with the same progress.
+  request_step step{};
 };
 
 inline bool is_consumer_call(api_call call) {

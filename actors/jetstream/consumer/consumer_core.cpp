@@ -19,6 +19,7 @@ using namespace std::chrono_literals;
 using step = delivery_step::outcome;
 
 constexpr std::size_t expiries_at_once = 4096;
+constexpr std::int64_t cost_of_step = consumer_core::cost_of_message / 4; // of a search
 constexpr std::int64_t all_percent = 100;
 /// A client needs a moment between two pull requests, however short the threshold is.
 constexpr auto grace_between_pulls = 100ms;
@@ -285,31 +286,34 @@ void consumer_core::on_deleted(std::int64_t now) {
 
 // The stream.
 
-bool consumer_core::on_append(stream_seq seq) {
-  cursor_.on_append(seq);
+bool consumer_core::on_append(stream_seq seq, std::string_view subject) {
+  cursor_.on_append(seq, subject);
   const bool has_thresholds = config_.priority == priority_policy::overflow;
   // With more messages left, it is awake or waits for something else.
   if (cursor_.remaining() == 1 || has_thresholds) wake();
   return has_thresholds;
 }
 
-void consumer_core::on_remove(stream_seq seq, bool advise, std::int64_t now) {
-  if (seq >= cursor_.position()) return cursor_.on_remove(seq);
+void consumer_core::on_remove(stream_seq seq, std::string_view subject, bool advise,
+                              std::int64_t now) {
+  cursor_.on_remove(seq, subject);
+  if (seq < cursor_.position()) drop_pending(seq, advise, now);
+}
+
+void consumer_core::drop_pending(stream_seq seq, bool advise, std::int64_t now) {
   if (const message* m = ledger_.pending().find(seq); m != nullptr && advise)
     events(now).terminated(*m, "Unacknowledged message was deleted");
   if (ledger_.ack(seq)) wake();
 }
 
-void consumer_core::on_remove_before(stream_seq seq) {
-  cursor_.on_remove_before(seq);
+void consumer_core::on_remove_before(stream_seq seq, bool advise, std::int64_t now) {
   while (ledger_.first_unacked() < seq)
-    ledger_.ack(ledger_.first_unacked());
-  wake();
+    drop_pending(ledger_.first_unacked(), advise, now);
 }
 
 void consumer_core::on_purged(std::string_view filter) {
   const storage::store_state left = host_.store.totals();
-  on_remove_before(left.first);
+  on_remove_before(left.first, false, 0);
   const auto is_purged = [filter](const std::string& own) { return is_subset_match(own, filter); };
   const bool has_nothing_left = cursor_.remaining() == 0 && ledger_.first_unacked() > left.last
                                 && std::ranges::all_of(cursor_.filters(), is_purged);
@@ -410,10 +414,12 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
     deliveries = std::max(again->deliveries, again->deliveries + 1); // never wraps to a first one
   } else {
     if (has_most_pending()) return delivery_step{};
+    const std::uint64_t steps = host_.store.index().steps;
     const storage::search_result next = cursor_.peek();
+    budget -= static_cast<std::int64_t>(host_.store.index().steps - steps) * cost_of_step;
     if (next.what == found::needs_read) return delivery_step{step::needs_read, next.sequence};
     if (next.what == found::more) {
-      budget = 0;
+      budget = std::min<std::int64_t>(budget, 0);
       return std::nullopt;
     }
     if (next.what == found::none) {

@@ -111,12 +111,18 @@ public:
 
   // The stream. Calls about one message come for matching subjects only.
 
+  message_cursor& cursor() { return cursor_; }
   void count_by(std::shared_ptr<append_count> appends) { cursor_.count_by(std::move(appends)); }
   /// As message_cursor::on_append(). True if it has to hear of the next one in any case.
-  bool on_append(stream_seq seq);
+  bool on_append(stream_seq seq, std::string_view subject);
   /// `advise`: a pending message is reported as terminated.
-  void on_remove(stream_seq seq, bool advise, std::int64_t now);
-  void on_remove_before(stream_seq seq);
+  void on_remove(stream_seq seq, std::string_view subject, bool advise, std::int64_t now);
+  /// Drops the pending messages before `seq`.
+  void on_remove_before(stream_seq seq, bool advise, std::int64_t now);
+  /// Its info may count messages that are gone, until the store has settled.
+  bool may_count_removed() const {
+    return cursor_.may_count_removed() || ledger_.first_unacked() < host_.store.totals().first;
+  }
   /// Messages that match `filter` were purged.
   void on_purged(std::string_view filter);
   /// For retention.
@@ -132,6 +138,7 @@ public:
 private:
   using message = storage::pending_message;
 
+  void drop_pending(stream_seq seq, bool advise, std::int64_t now);
   void apply_config(std::int64_t now);
   void seek(stream_seq from);
   bool may_deliver(std::int64_t now) const;

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/jetstream/consumer_rules.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
-/// Up to so many removed messages are told one by one; for more, consumers count anew.
-constexpr std::uint64_t removals_told_singly = 1024;
-constexpr std::size_t cleaned_at_once = 2048;
+/// Pending messages that go with a removal of more messages are not reported as terminated.
+constexpr std::uint64_t most_advised_removals = 1024;
+constexpr std::size_t consumers_per_step = 4;
 constexpr std::size_t generated_name_bytes = 8;
 
 } // namespace
@@ -45,6 +47,19 @@ std::vector<storage::stored_consumer> consumer_set::stored() const {
   return out;
 }
 
+std::vector<const consumer_core*> consumer_set::colliding(const std::vector<std::string>& filters) {
+  std::vector<const consumer_core*> found;
+  for (const std::string& filter : filters) {
+    by_filter_.for_colliding(filter, [&](const consumer_core* one) { found.push_back(one); });
+    if (found.size() <= consumers_.size()) continue;
+    found.clear();
+    for (const auto& [name, one] : consumers_)
+      found.push_back(&one);
+    break;
+  }
+  return found;
+}
+
 std::string consumer_set::unused_name() {
   for (;;) {
     std::string name = host_.ids.next();
@@ -58,6 +73,7 @@ consumer_core& consumer_set::add(consumer_config&& config, const storage::stored
   consumer_core& added =
       consumers_.try_emplace(from.name, host_, log, std::move(config), from, now_).first->second;
   if (added.config().direct) ++direct_;
+  if (is_limitable(added.config())) ++limitable_;
   by_filter_.add(added);
   listener_.on_added(added);
   return added;
@@ -67,6 +83,7 @@ void consumer_set::erase(consumer_core& consumer) {
   listener_.on_removed(consumer);
   by_filter_.remove(consumer);
   if (consumer.config().direct) --direct_;
+  if (is_limitable(consumer.config())) --limitable_;
   consumers_.erase(consumers_.find(consumer.name()));
 }
 
@@ -75,6 +92,8 @@ void consumer_set::load(const storage::stored_consumer& from) {
   result<consumer_config> config = read_consumer_config(from.config);
   if (config) add(std::move(*config), from);
   else offline_[from.name] = {from, "unsupported configuration: " + config.error().context};
+  if (const consumer_core* one = find(from.name); one != nullptr && !one->cursor().is_ready())
+    unready_.push_back(from.name);
 }
 
 consumer_core& consumer_set::create(const std::string& name, consumer_config config,
@@ -134,6 +153,15 @@ void consumer_set::end_requests(const status_line& why) {
     consumer.end_requests(why);
 }
 
+bool consumer_set::make_exact(consumer_core& consumer, stream_seq front) {
+  if (!consumer.cursor().prepare(items_per_step)) return false;
+  const auto is_exact = [&] {
+    return stream_.store().index().settled_before() >= front || !consumer.may_count_removed();
+  };
+  if (!is_exact()) stream_.store().settle(items_per_step);
+  return is_exact();
+}
+
 // Changes of the store.
 
 void consumer_set::on_append(stream_seq seq, std::string_view subject) {
@@ -143,34 +171,46 @@ void consumer_set::on_append(stream_seq seq, std::string_view subject) {
 void consumer_set::on_remove(stream_seq seq, std::string_view subject) {
   if (consumers_.empty()) return;
   by_filter_.any_of(subject, [&](consumer_core* one) {
-    one->on_remove(seq, !purging_, now_);
+    one->on_remove(seq, subject, !purging_, now_);
     return false;
   });
 }
 
 void consumer_set::before_remove_before(stream_seq seq) {
+  const storage::message_index& index = stream_.store().index();
   if (consumers_.empty()) return;
-  const storage::stream_store& store = stream_.store();
-  const auto next_from = [&](stream_seq from) {
-    const storage::search_result next = store.next(any_tail, from, 1);
-    return next.what == storage::search_result::outcome::found ? next.sequence : seq;
-  };
-  // Each message is told once, so all of them have to be readable before the first one is.
-  std::uint64_t count = 0;
-  stream_seq at = next_from({});
-  while (at < seq && ++count <= removals_told_singly && store.read(at))
-    at = next_from(at + 1);
-  if (at < seq) {
-    for (auto& [name, consumer] : consumers_)
-      consumer.on_remove_before(seq);
-    return;
+  if (!purging_) {
+    if (seq - index.marks.live <= most_advised_removals) return;
+    stream_seq at = index.marks.live;
+    for (std::uint64_t n = 0; n < most_advised_removals && at < seq; ++n)
+      at = index.next_live(at + 1);
+    if (at >= std::min(seq, index.marks.next)) return;
   }
-  for (at = next_from({}); at < seq; at = next_from(at + 1))
-    if (const auto message = store.read(at)) on_remove(at, message->subject);
+  for (auto& [name, consumer] : consumers_)
+    consumer.on_remove_before(seq, false, now_);
 }
 
-void consumer_set::end_purge(std::string_view filter) {
-  purging_ = false;
+std::size_t consumer_set::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
+  if (consumers_.empty()) return 0;
+  const stream_seq front = stream_.store().index().marks.live;
+  std::size_t told = 0;
+  by_filter_.any_of(subject, [&](consumer_core* one) {
+    one->cursor().on_settled(subject, gone);
+    one->on_remove_before(front, true, now_);
+    ++told;
+    return false;
+  });
+  return told / consumers_per_step;
+}
+
+void consumer_set::on_emptied() {
+  for (auto& [name, consumer] : consumers_) {
+    consumer.cursor().on_emptied();
+    consumer.on_remove_before(stream_.store().index().marks.live, true, now_);
+  }
+}
+
+void consumer_set::on_purged(std::string_view filter) {
   for (auto& [name, consumer] : consumers_)
     consumer.on_purged(filter);
 }
@@ -189,8 +229,7 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
   const auto message = stream_.store().read(seq);
   if (!message) return !would_wait(message);
   subject_ = message->subject;
-  if (!by_filter_.any_of(subject_, [seq](const consumer_core* one) { return one->needs(seq); }))
-    stream_.remove_acked(seq, subject_);
+  if (!by_filter_.is_needed(subject_, seq)) stream_.remove_acked(seq, subject_);
   return true;
 }
 
@@ -201,8 +240,19 @@ void consumer_set::sweep() {
 }
 
 request_step consumer_set::clean() {
+  const std::uint64_t& steps = stream_.store().index().steps;
+  for (const std::uint64_t end = steps + items_per_step; !unready_.empty() && steps < end;) {
+    consumer_core* consumer = find(unready_.front());
+    if (consumer == nullptr || consumer->cursor().prepare(end - steps)) unready_.pop_front();
+  }
+  const request_step step = retain();
+  if (step.what != request_step::outcome::done || unready_.empty()) return step;
+  return {request_step::outcome::again};
+}
+
+request_step consumer_set::retain() {
   using outcome = request_step::outcome;
-  std::size_t left = cleaned_at_once;
+  std::size_t left = removals_per_step(consumers_.size());
   for (; !released_.empty(); released_.pop_front()) {
     if (--left == 0) return {outcome::again};
     if (!remove_if_unneeded(released_.front())) return {outcome::needs_read, released_.front()};
@@ -213,9 +263,10 @@ request_step consumer_set::clean() {
     stream_.store().remove_before(sweep_end_);
     stream_.note_removals();
   }
-  for (const auto& [name, consumer] : consumers_)
-    if (consumer.cursor().takes_all())
-      sweep_end_ = std::min(sweep_end_, consumer.cursor().position());
+  by_filter_.any_of({}, [this](const consumer_core* takes_all) {
+    sweep_end_ = std::min(sweep_end_, takes_all->cursor().position());
+    return false;
+  });
   for (; left > 0; --left) {
     const storage::search_result next = stream_.store().next(any_tail, sweep_from_, 1);
     if (next.what != storage::search_result::outcome::found || next.sequence >= sweep_end_) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,8 @@ public:
   virtual void on_added(consumer_core& consumer) = 0;
   virtual void on_updated(consumer_core& consumer) = 0;
   virtual void on_removed(consumer_core& consumer) = 0;
+  /// The answer to this consumer's creation takes more turns; nullptr: it is given now.
+  virtual void on_answer_delayed(consumer_core*) {}
 
 protected:
   ~consumer_listener() = default;
@@ -55,6 +58,9 @@ public:
   consumer_core* find(std::string_view name);
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
+  std::size_t limitable_count() const { return limitable_; }
+  /// At least the consumers that may take a subject of these filters, some of them twice.
+  std::vector<const consumer_core*> colliding(const std::vector<std::string>& filters);
   std::uint64_t wanted_messages() const { return by_filter_.wanted(); }
   std::vector<storage::stored_consumer> stored() const;
   /// Eight characters that no consumer has as its name.
@@ -77,25 +83,34 @@ public:
   /// The stream ends: waiting clients hear why.
   void end_requests(const status_line& why);
 
-  /// Removals in between are no terminations, and consumers move to the first message that is left.
-  void begin_purge() { purging_ = true; }
-  void end_purge(std::string_view filter);
+  /// One step towards an exact info; true once the consumer is ready, and counts no message before
+  /// `front` that is gone.
+  bool make_exact(consumer_core& consumer, stream_seq front);
+  void delay_answer(consumer_core* created) { listener_.on_answer_delayed(created); }
+
+  /// Removals are no terminations while this is set.
+  void set_purging(bool purging) { purging_ = purging; }
+  /// The purge has ended and is settled: consumers move to the first message that is left.
+  void on_purged(std::string_view filter);
 
   /// Interest may have ended for any message: clean() looks at all of them.
   void sweep();
-  /// A bounded part of the removals that retention has left.
+  /// A bounded part of the removals that retention has left, and of the counts of loaded consumers.
   request_step clean();
 
 private:
   consumer_core& add(consumer_config&& config, const storage::stored_consumer& from);
   void erase(consumer_core& consumer);
   void release(stream_seq seq);
+  request_step retain();
   /// False if the message has to be read first.
   bool remove_if_unneeded(stream_seq seq);
 
   void on_append(stream_seq seq, std::string_view subject) override;
   void on_remove(stream_seq seq, std::string_view subject) override;
   void before_remove_before(stream_seq seq) override;
+  std::size_t on_settled(std::string_view subject, std::span<const stream_seq> gone) override;
+  void on_emptied() override;
 
   stream_core& stream_;
   storage::consumer_log* log_;
@@ -104,10 +119,11 @@ private:
   by_name<consumer_core> consumers_;
   by_name<offline_consumer> offline_;
   filter_groups by_filter_;
-  std::size_t direct_ = 0;
+  std::size_t direct_ = 0, limitable_ = 0;
   std::int64_t now_ = 0;
   bool purging_ = false;
 
+  std::deque<std::string> unready_; // names
   std::deque<stream_seq> released_; // their subjects are on the disk only
   stream_seq sweep_from_{}, sweep_end_{};
   std::string subject_; // scratch

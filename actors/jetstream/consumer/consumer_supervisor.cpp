@@ -48,6 +48,7 @@ void consumer_supervisor::on_added(consumer_core& consumer) {
 
 void consumer_supervisor::on_answered(std::uint64_t taken, std::uint64_t finished) {
   for (auto& [actor, unit] : unanswered_) {
+    if (unit == UINT64_MAX && &actor->core() == delayed_) continue;
     unit = std::min(unit, taken);
     if (unit <= finished) actor->release();
   }
@@ -59,6 +60,7 @@ void consumer_supervisor::on_updated(consumer_core& consumer) {
 }
 
 void consumer_supervisor::on_removed(consumer_core& consumer) {
+  if (delayed_ == &consumer) delayed_ = nullptr;
   const auto at = children_.find(&consumer);
   if (at == children_.end()) return;
   consumer_actor* actor = at->second.actor;
@@ -74,6 +76,7 @@ void consumer_supervisor::stop_all() {
     one.actor->stop();
   ready_.clear();
   unanswered_.clear();
+  delayed_ = nullptr;
   awaiting_commit_.clear();
 }
 

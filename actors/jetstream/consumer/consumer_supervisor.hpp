@@ -38,6 +38,7 @@ public:
   void on_added(consumer_core& consumer) override;
   void on_updated(consumer_core& consumer) override;
   void on_removed(consumer_core& consumer) override;
+  void on_answer_delayed(consumer_core* consumer) override { delayed_ = consumer; }
 
 private:
   struct child {
@@ -57,6 +58,7 @@ private:
   std::deque<consumer_actor*> ready_;
   std::vector<consumer_actor*> awaiting_commit_;
   std::map<consumer_actor*, std::uint64_t> unanswered_; // with the unit that each waits for
+  const consumer_core* delayed_ = nullptr;              // does not wait for a unit yet
   restart_budget restarts_;
 };
 

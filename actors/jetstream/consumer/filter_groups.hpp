@@ -43,7 +43,7 @@ public:
       wanted_ += one->members.size();
       if (!std::exchange(one->appends->is_awaited, false)) continue;
       for (consumer_core* consumer : one->members)
-        if (consumer->on_append(seq)) one->appends->is_awaited = true;
+        if (consumer->on_append(seq, subject)) one->appends->is_awaited = true;
     }
   }
 
@@ -58,9 +58,25 @@ public:
     });
   }
 
+  /// Asks first the consumer that needed the last message: the acks of n consumers then cost O(n).
+  bool is_needed(std::string_view subject, stream_seq seq) {
+    for (group* one : index_.match(subject))
+      for (std::size_t left = one->members.size(); left > 0; --left, ++one->slowest)
+        if (one->members[one->slowest % one->members.size()]->needs(seq)) return true;
+    return false;
+  }
+
+  /// Calls `visit` at least for the consumers that may take a subject of the filter.
+  template <class F>
+  void for_colliding(std::string_view filter, F visit) {
+    for (const group* one : index_.colliding(filter))
+      std::ranges::for_each(one->members, visit);
+  }
+
 private:
   struct group {
     std::vector<consumer_core*> members;
+    std::size_t slowest = 0; // modulo their number
     std::shared_ptr<append_count> appends = std::make_shared<append_count>();
   };
 

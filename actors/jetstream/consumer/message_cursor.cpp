@@ -1,138 +1,173 @@
 #include "actors/jetstream/consumer/message_cursor.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
-#include "protocol/subject/subject.hpp"
+#include "actors/jetstream/stream/due_work.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::size_t searched_per_peek = 4096;
+/// Little, since a stream seeks for all its consumers when it opens.
+constexpr std::size_t steps_of_seek = 128;
 
 } // namespace
 
 using search_outcome = storage::search_result::outcome;
 
 message_cursor::message_cursor(const storage::stream_store& store, std::vector<std::string> filters)
-    : store_(&store), filters_(std::move(filters)) {
-  if (filters_.empty()) filters_.emplace_back(any_tail);
-  takes_all_ = filters_.front() == any_tail;
-  for (const std::string& filter : filters_)
-    set_.add(filter);
-}
-
-/// Visits each matching subject once, although filters such as `a.*` and `*.b` may share some.
-template <class F>
-void message_cursor::for_each_match(F&& visit) const {
-  filter_set earlier;
-  for (const std::string& filter : filters_) {
-    std::string from;
-    store_->subjects(filter, from, SIZE_MAX,
-                     [&](std::string_view subject, const storage::subject_state& state) {
-                       if (earlier.empty() || !earlier.contains(subject)) visit(subject, state);
-                     });
-    earlier.add(filter);
-  }
-}
+    : store_(&store), filters_(std::move(filters)) {}
 
 void message_cursor::seek(stream_seq from, bool last_per_subject) {
-  position_ = search_ = from;
-  search_is_match_ = false;
-  listed_.clear();
-  if (!last_per_subject) return count_from_search();
-  for_each_match([&](std::string_view, const storage::subject_state& state) {
-    if (state.last >= from) listed_.push_back(state.last);
-  });
-  std::sort(listed_.begin(), listed_.end(), std::greater<>{});
-  set_remaining(listed_.size());
-  search_ = std::max(from, store_->totals().last + 1);
+  const storage::stream_marks& marks = store_->index().marks;
+  on_emptied();
+  matches_ = storage::match_search{};
+  ahead_ = {};
+  position_ = from;
+  search_ = std::max(from, last_per_subject ? marks.next : marks.live);
+  listed_before_ = marks.next;
+  if (last_per_subject) listing_.emplace();
+  else count_.emplace(search_);
+  prepare(steps_of_seek);
 }
 
-void message_cursor::set_remaining(std::uint64_t count) {
+bool message_cursor::prepare(std::size_t at_most) {
+  if (count_ && count_->advance(store_->index(), filters_, at_most)) {
+    set_counted(count_->messages());
+    search_ = count_->first();
+    count_.reset();
+  }
+  // A subject that has got a message meanwhile needs no older one.
+  const auto list = [this](std::string_view, stream_seq last) {
+    if (last >= position_ && last < listed_before_) listed_.insert(last);
+  };
+  if (listing_ && listing_->advance(store_->index(), filters_, at_most, list)) listing_.reset();
+  return is_ready();
+}
+
+void message_cursor::set_counted(std::uint64_t count) {
   passed_ = appends_->messages - count;
-  if (count == 0) appends_->is_awaited = true;
+  if (count > 0) return;
+  appends_->is_awaited = true;
+  overtaken_.clear();
 }
 
-void message_cursor::count_from_search() {
-  search_is_match_ = false;
-  const std::uint64_t all = store_->messages_from(search_);
-  if (takes_all_ || all == 0) return set_remaining(all);
-  std::uint64_t count = 0;
-  stream_seq first{UINT64_MAX};
-  std::vector<std::string> partly;
-  for_each_match([&](std::string_view subject, const storage::subject_state& state) {
-    if (state.last < search_) return;
-    first = std::min(first, state.first);
-    if (state.first >= search_) count += state.messages;
-    else partly.emplace_back(subject);
-  });
-  for (const std::string& subject : partly)
-    count += store_->messages_from(subject, search_);
-  set_remaining(count);
-  if (count > 0) search_ = std::max(search_, first);
+bool message_cursor::may_count_removed() const {
+  const storage::message_index& index = store_->index();
+  if (!index.is_unsettled()) return false;
+  if (!listed_.empty() && listed_.first() < index.marks.live) return true;
+  if (takes_all() || counted() == 0) return false;
+  return search_ < index.marks.live
+         || (!overtaken_.empty() && end_of(overtaken_.back()) > index.settled_before());
+}
+
+void message_cursor::follow_front() {
+  const storage::message_index& index = store_->index();
+  const stream_seq front = index.marks.live;
+  listed_.erase_before(front);
+  if (search_ < front) {
+    if (takes_all()) set_counted(index.messages());
+    else if (index.is_unsettled()) overtaken_.push_back({search_, front - search_});
+    search_ = front;
+    search_is_match_ = false;
+  }
+  if (!overtaken_.empty() && end_of(overtaken_.front()) <= index.settled_before())
+    std::erase_if(overtaken_,
+                  [&](const auto& range) { return end_of(range) <= index.settled_before(); });
 }
 
 storage::search_result message_cursor::peek() {
-  for (; !listed_.empty(); listed_.pop_back())
-    if (store_->contains(listed_.back())) return {search_outcome::found, listed_.back()};
-  if (search_is_match_) return {search_outcome::found, search_};
-  const storage::search_result next = remaining() == 0 ? storage::search_result{} : search();
-  if (next.what == search_outcome::none) {
-    set_remaining(0); // damaged messages are counted, but never found
-    position_ = search_ = std::max(search_, store_->totals().last + 1);
-    listed_.shrink_to_fit();
-  } else {
+  if (!is_ready() && !prepare(items_per_step)) return {search_outcome::more, search_};
+  follow_front();
+  for (; !listed_.empty(); listed_.erase(listed_.first()))
+    if (store_->contains(listed_.first())) return {search_outcome::found, listed_.first()};
+  if (!search_is_match_) {
+    const storage::search_result next =
+        counted() == 0
+            ? storage::search_result{}
+            : matches_.next(*store_, filters_, std::max(search_, ahead_), items_per_step);
+    if (next.what == search_outcome::none) {
+      set_counted(0);
+      position_ = search_ = std::max(search_, store_->index().marks.next);
+      return next;
+    }
     search_ = next.sequence;
     search_is_match_ = next.what == search_outcome::found;
+    if (!search_is_match_) return next;
   }
-  return next;
+  return overtaken_.empty() ? storage::search_result{search_outcome::found, search_} : look_ahead();
 }
 
-storage::search_result message_cursor::search() {
-  if (filters_.size() == 1) return store_->next(filters_.front(), search_, searched_per_peek);
-  return store_->next_if([this](std::string_view subject) { return set_.contains(subject); },
-                         search_, searched_per_peek);
+storage::search_result message_cursor::look_ahead() {
+  matches_.on_taken(*store_, filters_, search_);
+  const storage::search_result next =
+      matches_.next(*store_, filters_, std::max(search_ + 1, ahead_), items_per_step);
+  if (next.what == search_outcome::none) {
+    ahead_ = store_->index().marks.next;
+    overtaken_.clear();
+    set_counted(1);
+  } else {
+    ahead_ = next.sequence;
+    if (next.what != search_outcome::found) return next;
+  }
+  return {search_outcome::found, search_};
 }
 
 void message_cursor::pass(stream_seq seq) {
   position_ = seq + 1;
-  if (remaining() > 0) set_remaining(remaining() - 1);
-  if (!listed_.empty()) return listed_.pop_back();
-  search_ = position_;
+  if (listed_.erase(seq)) return;
+  uncount(1);
+  if (counted() > 0) matches_.on_taken(*store_, filters_, seq);
+  search_ = std::max(position_, ahead_);
   search_is_match_ = false;
 }
 
 void message_cursor::count_by(std::shared_ptr<append_count> appends) {
-  const std::uint64_t count = remaining();
+  const std::uint64_t count = counted();
   appends_ = std::move(appends);
   appends_->is_awaited = true;
-  set_remaining(count);
+  set_counted(count);
 }
 
-void message_cursor::on_append(stream_seq seq) {
-  if (seq < search_) return set_remaining(remaining() - 1);
-  if (remaining() > 1) return;
+void message_cursor::on_append(stream_seq seq, std::string_view subject) {
+  if (count_) count_->on_append(seq, subject);
+  if (count_ || seq < search_) return uncount(1);
+  if (counted() > 1) return;
   search_ = seq;
   search_is_match_ = true;
 }
 
-void message_cursor::on_remove(stream_seq seq) {
+void message_cursor::on_remove(stream_seq seq, std::string_view subject) {
+  if (count_) return count_->on_remove(seq, subject);
   if (seq == search_) search_is_match_ = false;
-  const bool was_left =
-      seq >= search_ || std::binary_search(listed_.begin(), listed_.end(), seq, std::greater<>{});
-  if (was_left && remaining() > 0) set_remaining(remaining() - 1);
+  if (seq >= search_) uncount(1);
+  else listed_.erase(seq);
 }
 
-void message_cursor::on_remove_before(stream_seq seq) {
-  while (!listed_.empty() && listed_.back() < seq) {
-    if (store_->contains(listed_.back())) on_remove(listed_.back());
-    listed_.pop_back();
+void message_cursor::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
+  if (count_) {
+    for (const stream_seq seq : gone)
+      count_->on_remove(seq, subject);
+    return;
   }
-  if (search_ >= seq || remaining() == 0) return;
-  search_ = seq;
-  count_from_search();
+  listed_.erase_before(store_->index().marks.live);
+  const auto from = [gone](stream_seq seq) {
+    return static_cast<std::uint64_t>(gone.end() - std::ranges::lower_bound(gone, seq));
+  };
+  std::uint64_t messages = from(search_);
+  for (auto range = std::ranges::upper_bound(overtaken_, gone.front(), {},
+                                             [](const auto& one) { return end_of(one); });
+       range != overtaken_.end() && range->first <= gone.back(); ++range)
+    messages += from(range->first) - from(end_of(*range));
+  uncount(messages);
+}
+
+void message_cursor::on_emptied() {
+  count_.reset();
+  listing_.reset();
+  listed_ = {};
+  search_is_match_ = false;
+  set_counted(0);
 }
 
 } // namespace troupe::jetstream

@@ -82,24 +82,28 @@ struct direct_get_step {
   }
 
   request_step send_batch(direct_batch_progress& batch) {
-    storage::count_request& count = batch.count;
-    if (batch.next == stream_seq{}) {
+    if (!batch.matches) {
       const answer<stream_seq> start = what.start_time ? sequence_at(store, *what.start_time)
                                                        : answer<stream_seq>{stream_seq{what.seq}};
       if (!start.value) return request_step::after(start);
-      count.from = batch.next = std::max(*start.value, stream_seq{1});
-      if (!what.next_by_subj.empty()) count.filter = what.next_by_subj;
+      batch.next = *start.value;
+      batch.count.emplace(batch.next);
+      batch.matches.emplace(what.next_by_subj.empty() ? std::string(any_tail) : what.next_by_subj,
+                            static_cast<std::size_t>(std::max<std::int64_t>(what.batch, 1)));
     }
-    if (!count.done) {
-      store.count(count, items_per_step);
-      batch.pending = count.messages;
+    if (batch.count) {
+      if (!batch.count->advance(store.index(), batch.matches->filters(), items_per_step))
+        return {request_step::outcome::again};
+      batch.pending = batch.count->messages();
+      batch.next = batch.count->first();
+      batch.count.reset();
     }
-    while (!count.done || (what.batch > 0 && batch.pending > 0 && !is_full(batch))) {
-      if (!count.done || !budget) return {request_step::outcome::again};
-      const stream_seq from = batch.next;
-      const answer<stream_seq> next = seek_match(store, count.filter, batch.next);
+    while (what.batch > 0 && batch.pending > 0 && !is_full(batch)) {
+      if (!budget) return {request_step::outcome::again};
+      const std::uint64_t steps = store.index().steps;
+      const answer<stream_seq> next = batch.matches->step(store, batch.next);
       if (!next.value) return request_step::after(next);
-      budget.spend(std::min<std::uint64_t>(batch.next - from, items_per_step / 4));
+      budget.spend(static_cast<std::size_t>(store.index().steps - steps));
       if (*next.value == stream_seq{}) batch.pending = 0;
       else if (const auto stop = send(batch.next, &batch)) return *stop;
       ++batch.next;

@@ -1,80 +1,129 @@
 #include "actors/jetstream/requests/request_server.hpp"
 
-#include "actors/jetstream/consumer/consumer_api.hpp"
+#include <utility>
 
 namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t most_stream_requests = 64 * 1024, most_request_bytes = 64 << 20;
-// A slice has so many direct gets, or fewer requests of other kinds.
-constexpr int request_slice = 1024, weight_of_api_call = 16;
+// A slice has so many small direct gets, or fewer requests that search, answer much or are of other
+// kinds.
+constexpr std::int64_t request_slice = 1024, weight_of_api_call = 16;
+constexpr std::int64_t steps_per_weight = 4, json_per_weight = 256, payload_per_weight = 4096;
+
+bool is_removal(api_call call) {
+  return call == api_call::stream_purge || call == api_call::message_delete;
+}
 
 } // namespace
 
-bool request_server::take_api_request(const api_request_ptr& request) {
-  if (requests_.size() >= most_stream_requests || waiting_bytes_ > most_request_bytes) return false;
-  stream_request& added = requests_.emplace_back();
-  added.call = parse_api_subject(request->subject).call;
-  added.reply = request->reply;
-  added.headers = request->headers;
-  added.body = request->body;
-  added.key.clear();
-  waiting_bytes_ += added.headers.size() + added.body.size();
-  origins_.push_back(request);
+stream_request* request_server::add(lane& to, std::size_t bytes) {
+  if (gets_.requests.size() + calls_.requests.size() >= most_stream_requests
+      || waiting_bytes_ > most_request_bytes)
+    return nullptr;
+  stream_request& added = to.requests.emplace_back();
+  added.number = ++arrived_;
+  waiting_bytes_ += bytes;
   turns_.soon();
+  return &added;
+}
+
+bool request_server::take_api_request(const api_request_ptr& request) {
+  stream_request* added = add(calls_, request->headers.size() + request->body.size());
+  if (added == nullptr) return false;
+  added->call = parse_api_subject(request->subject).call;
+  added->reply = request->reply;
+  added->headers = request->headers;
+  added->body = request->body;
+  added->key.clear();
+  origins_.push_back(request);
+  if (is_removal(added->call)) removals_.push_back(added->number);
   return true;
 }
 
 void request_server::take_direct_get(const routing::message& m) {
   if (m.reply.empty()) return;
-  if (requests_.size() >= most_stream_requests || waiting_bytes_ > most_request_bytes)
+  stream_request* added = add(gets_, m.payload.size());
+  if (added == nullptr)
     return bus_.post({std::string(m.reply), status_headers({429, "Too Many Requests"})});
-  stream_request& added = requests_.emplace_back();
-  added.call = api_call::direct_get;
-  added.reply = m.reply;
-  added.headers = m.headers();
-  added.body = m.payload.substr(m.headers().size());
-  added.key = parse_api_subject(m.subject).rest;
-  waiting_bytes_ += m.payload.size();
-  origins_.emplace_back();
-  turns_.soon();
+  added->call = api_call::direct_get;
+  added->reply = m.reply;
+  added->headers = m.headers();
+  added->body = m.payload.substr(m.headers().size());
+  added->key = parse_api_subject(m.subject).rest;
 }
 
-void request_server::pop() {
-  waiting_bytes_ -= requests_.front().headers.size() + requests_.front().body.size();
-  requests_.pop_front();
+void request_server::pop(lane& from) {
+  const stream_request& request = from.requests.front();
+  waiting_bytes_ -= request.headers.size() + request.body.size();
+  if (is_removal(request.call)) removals_.pop_front();
+  from.requests.pop_front();
+  from.missing.reset();
+  if (&from == &gets_) return;
   origins_.pop_front();
+  progress_ = {};
 }
 
 request_step request_server::serve_some(stream_core& core, consumer_set& consumers,
                                         commit_core& commits, std::int64_t now) {
   commits_ = &commits;
-  for (int left = request_slice; !requests_.empty(); pop()) {
-    left -= origins_.front() ? weight_of_api_call : 1;
-    if (left < 0) return {request_step::outcome::again};
+  const bool has_no_gets = serve_lane(gets_, core, consumers, now);
+  if (serve_lane(calls_, core, consumers, now) && has_no_gets) return {};
+  const bool is_for_call =
+      calls_.missing
+      && (!gets_.missing || calls_.requests.front().number < gets_.requests.front().number);
+  const auto missing = std::exchange((is_for_call ? calls_ : gets_).missing, std::nullopt);
+  if (missing) return {request_step::outcome::needs_read, *missing};
+  return {request_step::outcome::again};
+}
+
+bool request_server::is_held_up(const lane& one) {
+  if (one.missing) return true;
+  if (removals_.empty() || gets_.requests.empty()) return false;
+  const bool is_get_first = gets_.requests.front().number < removals_.front();
+  if (&one == &gets_) return !is_get_first;
+  return is_get_first && is_removal(calls_.requests.front().call);
+}
+
+bool request_server::serve_lane(lane& from, stream_core& core, consumer_set& consumers,
+                                std::int64_t now) {
+  const std::uint64_t& steps = core.store().index().steps;
+  serving_ = &from;
+  for (left_ = request_slice; !from.requests.empty(); pop(from)) {
+    left_ -= &from == &calls_ ? weight_of_api_call : 1;
+    if (left_ < 0 || is_held_up(from)) return false;
+    const std::uint64_t before = steps;
     const request_step step = serve_first(core, consumers, now);
-    if (step.what != request_step::outcome::done) return step;
+    if (step.what == request_step::outcome::needs_read) from.missing = step.sequence;
+    if (step.what != request_step::outcome::done) return false;
+    left_ -= static_cast<std::int64_t>(steps - before) / steps_per_weight;
   }
-  return {};
+  return true;
 }
 
 request_step request_server::serve_first(stream_core& core, consumer_set& consumers,
                                          std::int64_t now) {
-  stream_request& request = requests_.front();
+  stream_request& request = serving_->requests.front();
   setup_.facts.consumers = static_cast<std::int64_t>(consumers.public_count());
   if (!is_consumer_call(request.call)) {
-    const bool purges = request.call == api_call::stream_purge;
-    if (purges) consumers.begin_purge();
+    consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);
-    if (purges) consumers.end_purge(request.purge ? request.purge->removal.filter : "");
+    consumers.set_purging(false);
+    if (step.what == request_step::outcome::done && request.purge && request.purge->removal.done) {
+      consumers.on_purged(request.purge->removal.filter);
+      left_ -= setup_.facts.consumers / steps_per_weight;
+    }
     return step;
   }
   const consumer_answer said =
       serve_consumer_call({parse_api_subject(origins_.front()->subject), request.headers,
-                           request.body, setup_.facts, setup_.limits, now},
+                           request.body, setup_.facts, setup_.limits, now, progress_},
                           consumers);
-  if (said.needs_read) return {request_step::outcome::needs_read, *said.needs_read};
   setup_.manager->set_consumers(consumers.public_count());
+  if (said.step.what != request_step::outcome::done) return said.step;
+  left_ -= std::ssize(said.body) / json_per_weight;
+  if (request.call == api_call::consumer_names || request.call == api_call::consumer_list)
+    left_ -= setup_.facts.consumers / steps_per_weight;
   setup_.manager->answered(origins_.front(), said.body);
   commits_->touch_log(turns_.home().now());
   held_answers& out =
@@ -85,24 +134,22 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
 
 void request_server::answer(std::string_view headers, std::string_view body,
                             stream_seq depends_on) {
-  stream_request& request = requests_.front();
-  if (origins_.front()) setup_.manager->answered(origins_.front(), body);
+  stream_request& request = serving_->requests.front();
+  if (serving_ == &calls_) setup_.manager->answered(origins_.front(), body);
+  left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
-  request.is_held = request.is_held || depends_on > commits_->committed()
-                    || request.call == api_call::stream_purge
-                    || request.call == api_call::message_delete;
+  request.is_held =
+      request.is_held || depends_on > commits_->committed() || is_removal(request.call);
   if (request.is_held)
     commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body);
   else bus_.answer(request.reply, headers, body);
 }
 
 void request_server::refuse_all(const api_error& why) {
-  for (; !requests_.empty(); pop()) {
-    const stream_request& request = requests_.front();
-    if (!origins_.front()) {
-      bus_.post({request.reply, status_headers({500, "Stream Offline"})});
-      continue;
-    }
+  for (; !gets_.requests.empty(); pop(gets_))
+    bus_.post({gets_.requests.front().reply, status_headers({500, "Stream Offline"})});
+  for (; !calls_.requests.empty(); pop(calls_)) {
+    const stream_request& request = calls_.requests.front();
     const std::string response = error_response(request.call, why);
     setup_.manager->answered(origins_.front(), response);
     if (!request.reply.empty()) bus_.post({request.reply, {}, response});
@@ -110,8 +157,10 @@ void request_server::refuse_all(const api_error& why) {
 }
 
 void request_server::give_back_all() {
-  for (; !requests_.empty(); pop())
-    if (origins_.front()) setup_.manager->give_back(origins_.front());
+  while (!gets_.requests.empty())
+    pop(gets_);
+  for (; !calls_.requests.empty(); pop(calls_))
+    setup_.manager->give_back(origins_.front());
 }
 
 } // namespace troupe::jetstream

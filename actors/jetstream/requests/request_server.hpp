@@ -1,12 +1,15 @@
-// Works off the API requests and the direct gets that wait at a stream, in their order and a slice
-// per turn. Part of the stream's actor.
+// Works off the API requests and the direct gets that wait at a stream, a slice of each kind per
+// turn. Each kind keeps its order. One overtakes the other, so that a long search for a new
+// consumer delays no get, but gets keep their order with purges and deletions. Part of the stream's
+// actor.
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <string_view>
 
 #include "actors/jetstream/commit/commit_core.hpp"
-#include "actors/jetstream/consumer/consumer_set.hpp"
+#include "actors/jetstream/consumer/consumer_api.hpp"
 #include "actors/jetstream/requests/request_queue.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
@@ -30,17 +33,33 @@ public:
   void give_back_all();
 
 private:
+  struct lane {
+    request_queue requests;
+    std::optional<stream_seq> missing; // the first request waits until this read has been ordered
+  };
+
+  /// Nothing if there is no room.
+  stream_request* add(lane& to, std::size_t bytes);
+  /// False if requests are left.
+  bool serve_lane(lane& from, stream_core& core, consumer_set& consumers, std::int64_t now);
+  bool is_held_up(const lane& one);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
   void answer(std::string_view headers, std::string_view body, stream_seq depends_on) override;
-  void pop();
+  void pop(lane& from);
 
   stream_setup& setup_;
   stream_bus& bus_;
   stream_turns& turns_;
-  request_queue requests_;
-  std::deque<api_request_ptr> origins_; // one for each request; nullptr for a direct get
+  lane gets_, calls_;
+  std::deque<api_request_ptr> origins_; // one for each of calls_
+  std::deque<std::uint64_t> removals_;  // the numbers of its purges and deletions
+  consumer_progress progress_;          // of its first one
+  std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
-  commit_core* commits_ = nullptr; // during serve_some()
+  // During serve_some().
+  commit_core* commits_ = nullptr;
+  lane* serving_ = nullptr;
+  std::int64_t left_ = 0; // of the slice
 };
 
 } // namespace troupe::jetstream

@@ -47,16 +47,21 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
         && std::ssize(progress.subjects) < subjects_per_page)
       progress.subjects.emplace_back(subject, of.messages);
   };
-  if (!asked.subjects_filter.empty()
+  if (!progress.has_subjects && !asked.subjects_filter.empty()
       && store.subjects(asked.subjects_filter, progress.next_subject, items_per_step, note))
+    return {request_step::outcome::again};
+  progress.has_subjects = true;
+  const auto list = [&](storage::sequence_range gap) {
+    return list_sequences(gap, max_listed_deleted, progress.deleted);
+  };
+  if (asked.deleted_details && store.totals().deleted > 0
+      && store.deleted(progress.next_deleted, 8 * items_per_step, list))
     return {request_step::outcome::again};
 
   stream_info info = make_stream_info(core, facts, now);
   info.state.subjects = std::move(progress.subjects);
-  if (asked.deleted_details && info.state.num_deleted > 0)
-    store.deleted({}, [&](storage::sequence_range gap) {
-      return list_sequences(gap, max_listed_deleted, info.state.deleted);
-    });
+  info.state.deleted.assign(std::ranges::lower_bound(progress.deleted, info.state.first_seq),
+                            progress.deleted.end());
   api_page page;
   page.total = progress.matches;
   if (page.total > 0) page.offset = asked.page.offset, page.limit = subjects_per_page;
@@ -89,7 +94,7 @@ request_step serve_purge(stream_request& request, stream_core& core, const strea
                          answer_sink& out) {
   if (!request.purge)
     if (const auto why = begin_purge(request, core, facts)) return refuse(request, *why, out);
-  auto& [kept, removal] = *request.purge;
+  auto& [kept, removal, front] = *request.purge;
   storage::stream_store& store = core.store();
   if (kept) {
     const answer<stream_seq> oldest = kept->step(store, removal.filter);
@@ -97,13 +102,18 @@ request_step serve_purge(stream_request& request, stream_core& core, const strea
     removal.before = *oldest.value;
     kept.reset();
   }
-  removal.done = removal.filter == any_tail || removal.before <= store.totals().first;
-  if (!removal.done) store.purge(removal, items_per_step);
-  else if (removal.before > store.totals().first)
-    removal.total = store.remove_before(removal.before);
-  core.note_removals();
-  if (!removal.done) return {request_step::outcome::again};
+  if (!removal.done) {
+    removal.done = removal.filter == any_tail || removal.before <= store.totals().first;
+    if (!removal.done)
+      store.purge(removal, removals_per_step(static_cast<std::size_t>(facts.consumers)));
+    else if (removal.before > store.totals().first)
+      removal.total = store.remove_before(removal.before);
+    core.note_removals();
+    if (!removal.done) return {request_step::outcome::again};
+    front = store.totals().first;
+  }
   store.settle(items_per_step);
+  if (store.index().settled_before() < front) return {request_step::outcome::again};
   out.answer({}, stream_purge_response(removal.total.messages), store.totals().last);
   return done;
 }

@@ -5,6 +5,7 @@
 // and one that removes or sends much must not hold up others. Pure: answers go into a sink.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -49,16 +50,21 @@ struct info_progress {
   std::string next_subject;
   std::int64_t matches = 0;
   std::vector<std::pair<std::string, std::uint64_t>> subjects; // of the page
+  bool has_subjects = false;
+  stream_seq next_deleted{};
+  std::vector<std::uint64_t> deleted;
 };
 
 struct purge_progress {
   std::optional<keep_search> kept; // comes first, and sets `removal.before`
   storage::purge_request removal;
+  stream_seq front{}; // after the removal; the answer waits until all before it is settled
 };
 
 /// Of a direct get with `batch` or `multi_last`.
 struct direct_batch_progress {
-  storage::count_request count;
+  std::optional<next_search> matches;
+  std::optional<storage::message_count> count; // until `pending` is known
   last_per_subject_search lasts;
   std::optional<stream_seq> up_to;
   stream_seq next{}, last{};
@@ -68,6 +74,7 @@ struct direct_batch_progress {
 
 struct stream_request {
   api_call call = api_call::unknown;
+  std::uint64_t number = 0; // in the order of arrival
   std::string reply;
   std::string headers;
   std::string body;
@@ -99,6 +106,12 @@ struct request_step {
     return {outcome::again};
   }
 };
+
+/// Each of them may concern all consumers.
+inline std::size_t removals_per_step(std::size_t consumers) {
+  constexpr std::size_t consumers_per_item = 32, fewest = 32;
+  return std::max(fewest, items_per_step / (1 + consumers / consumers_per_item));
+}
 
 /// One step. `now`: nanoseconds since 1970.
 request_step serve(stream_request& request, stream_core& core, const stream_facts& facts,

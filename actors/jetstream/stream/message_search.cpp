@@ -23,14 +23,31 @@ answer<stream_seq> sequence_at(const storage::stream_store& store, const api_tim
   return {first.what == search_outcome::found ? first.sequence : store.totals().last + 1};
 }
 
-answer<stream_seq> seek_match(const storage::stream_store& store, std::string_view filter,
-                              stream_seq& from) {
-  const storage::search_result next = store.next(filter, from, items_per_step);
+answer<stream_seq> next_search::step(const storage::stream_store& store, stream_seq& from) {
+  const storage::search_result next = matches_.next(store, filters_, from, items_per_step);
   if (next.what == search_outcome::none) return {stream_seq{}};
   from = next.sequence;
   if (next.what == search_outcome::needs_read) return {{}, {}, from};
   if (next.what == search_outcome::more) return {};
+  matches_.on_taken(store, filters_, from);
   return {from};
+}
+
+bool lasts_range_search::step(const storage::stream_store& store) {
+  const auto note = [this](std::string_view subject, stream_seq last) {
+    oldest_ = std::min(oldest_, last);
+    if (last <= newest_) return;
+    newest_ = last;
+    newest_subject_ = subject;
+  };
+  if (!lasts_.advance(store.index(), filters_, items_per_step, note)) return false;
+  if (newest_ == stream_seq{} || store.contains(newest_)) return true;
+  // It was replaced or removed between the steps.
+  const stream_seq successor = store.last(newest_subject_).value_or(stream_seq{});
+  const bool is_replaced = successor > newest_;
+  newest_ = is_replaced ? successor : stream_seq{};
+  if (!is_replaced) lasts_ = storage::last_search{};
+  return is_replaced;
 }
 
 answer<stream_seq> single_search::step(const storage::stream_store& store,
@@ -38,12 +55,9 @@ answer<stream_seq> single_search::step(const storage::stream_store& store,
   if (const std::string& filter = what.last_by_subj; !filter.empty()) {
     if (filter == any_tail || !has_wildcard(filter))
       return {store.last(filter).value_or(stream_seq{})};
-    const auto note = [this](std::string_view, const storage::subject_state& of) {
-      at_ = std::max(at_, of.last);
-    };
-    if (store.subjects(filter, next_subject_, items_per_step, note)) return {};
-    if (at_ == stream_seq{} || store.contains(at_)) return {at_};
-    return {store.last(filter).value_or(stream_seq{})}; // it was replaced between the steps
+    if (!lasts_) lasts_ = std::make_unique<lasts_range_search>(std::vector{filter});
+    if (!lasts_->step(store)) return {};
+    return {lasts_->newest()};
   }
   if (at_ == stream_seq{} && what.start_time) {
     answer<stream_seq> start = sequence_at(store, *what.start_time);
@@ -51,41 +65,23 @@ answer<stream_seq> single_search::step(const storage::stream_store& store,
     at_ = *start.value;
   }
   at_ = std::max(at_, stream_seq{what.seq});
-  if (!what.next_by_subj.empty()) return seek_match(store, what.next_by_subj, at_);
-  return {store.contains(at_) ? at_ : stream_seq{}};
+  if (what.next_by_subj.empty()) return {store.contains(at_) ? at_ : stream_seq{}};
+  if (!next_) next_ = std::make_unique<next_search>(what.next_by_subj, 1);
+  return next_->step(store, at_);
 }
 
 answer<bool> last_per_subject_search::step(const storage::stream_store& store,
                                            const std::vector<std::string>& filters,
                                            stream_seq up_to, std::size_t at_most) {
-  constexpr std::size_t cost_of_search = items_per_step / 16;
-  step_budget budget;
-  const auto note = [&](std::string_view subject, const storage::subject_state& of) {
-    if (of.first <= up_to) candidates_.emplace(subject, of.last <= up_to ? of.last : of.first);
-  };
-  for (; filter_ < filters.size(); ++filter_, next_subject_.clear()) {
-    if (!budget) return {};
-    const bool has_more = store.subjects(filters[filter_], next_subject_, items_per_step, note);
-    if (candidates_.size() > at_most) return {false};
-    if (has_more) return {};
-    budget.spend(has_wildcard(filters[filter_]) ? cost_of_search : 1);
+  if (!filters_) {
+    filters_.emplace(filters);
+    lasts_ = storage::last_search{up_to};
   }
-  while (!candidates_.empty()) {
-    if (!budget) return {};
-    auto& [subject, best] = *candidates_.begin();
-    from_ = std::max(from_, best + 1);
-    const answer<stream_seq> next = seek_match(store, subject, from_);
-    if (!next.value && from_ <= up_to) return {{}, {}, next.needs_read};
-    budget.spend(std::min<std::uint64_t>(from_ - best, cost_of_search));
-    if (next.value != stream_seq{} && from_ <= up_to) {
-      best = from_;
-      continue;
-    }
-    found.push_back(best);
-    candidates_.erase(candidates_.begin());
-    from_ = {};
-  }
-  return {true};
+  const bool is_done =
+      lasts_.advance(store.index(), *filters_, items_per_step,
+                     [this](std::string_view, stream_seq last) { found.push_back(last); });
+  if (found.size() > at_most) return {false};
+  return is_done ? answer<bool>{true} : answer<bool>{};
 }
 
 void keep_search::move_window(const storage::stream_store& store) {
@@ -115,6 +111,7 @@ answer<stream_seq> keep_search::step(const storage::stream_store& store, std::st
       const auto m = store.read(at_);
       if (would_wait(m)) return {{}, {}, at_};
       budget.spend(m);
+      ++store.index().steps;
       if (m && matches_filter(m->subject, filter)) matches_.push_back(at_);
     }
     ++at_;

@@ -5,15 +5,17 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/jetstream/stream/due_work.hpp"
 #include "protocol/jetstream/api_error.hpp"
 #include "protocol/jetstream/message_requests.hpp"
+#include "storage/match_search.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
@@ -31,19 +33,43 @@ inline stored_message as_stored_message(const storage::message_view& m) {
   return {m.subject, value(m.sequence), m.headers, m.body, api_time::at(m.time)};
 }
 
-/// visit(subject, state) for each that matches, in one step; the visitor must not change the store.
-template <class F>
-void for_each_subject(const storage::stream_store& store, std::string_view filter, F&& visit) {
-  std::string from;
-  store.subjects(filter, from, SIZE_MAX, visit);
-}
-
 /// The first message that is not older than `time`; behind the last one if there is none.
 answer<stream_seq> sequence_at(const storage::stream_store& store, const api_time& time);
 
-/// Moves `from` to the next message that matches. The value is 0 if there is none.
-answer<stream_seq> seek_match(const storage::stream_store& store, std::string_view filter,
-                              stream_seq& from);
+/// The messages that match a filter, in ascending order.
+class next_search {
+public:
+  /// `wanted`: about how many.
+  next_search(std::string filter, std::size_t wanted)
+      : filters_({std::move(filter)}), matches_(std::min(wanted, items_per_step)) {}
+
+  const storage::subject_filters& filters() const { return filters_; }
+  /// Moves `from` to the next message that matches. The value is 0 if there is none.
+  answer<stream_seq> step(const storage::stream_store& store, stream_seq& from);
+
+private:
+  storage::subject_filters filters_;
+  storage::match_search matches_;
+};
+
+/// The oldest and the newest among the last messages of the matching subjects.
+class lasts_range_search {
+public:
+  explicit lasts_range_search(std::vector<std::string> filters) : filters_(std::move(filters)) {}
+  /// True at the end.
+  bool step(const storage::stream_store& store);
+
+  /// The highest number if no subject matches.
+  stream_seq oldest() const { return oldest_; }
+  /// 0 if no subject matches. It is in the store when step() ends.
+  stream_seq newest() const { return newest_; }
+
+private:
+  storage::subject_filters filters_;
+  storage::last_search lasts_;
+  stream_seq oldest_{UINT64_MAX}, newest_{};
+  std::string newest_subject_;
+};
 
 /// The one message that a get request names; 0 if there is none.
 class single_search {
@@ -52,7 +78,8 @@ public:
 
 private:
   stream_seq at_{};
-  std::string next_subject_;
+  std::unique_ptr<lasts_range_search> lasts_;
+  std::unique_ptr<next_search> next_;
 };
 
 /// The last message up to a sequence of each subject that matches one of several filters.
@@ -65,10 +92,8 @@ public:
   std::vector<stream_seq> found; // in no order
 
 private:
-  std::size_t filter_ = 0;
-  std::string next_subject_;
-  std::map<std::string, stream_seq, std::less<>> candidates_; // the best message so far
-  stream_seq from_{};                                         // in the first candidate's subject
+  std::optional<storage::subject_filters> filters_;
+  storage::last_search lasts_;
 };
 
 /// The oldest of the `keep` newest messages that match; 0 if there are fewer. Searches from the

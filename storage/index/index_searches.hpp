@@ -1,0 +1,74 @@
+// Searches that the index answers without a read. Each keeps its progress: call advance() with the
+// same filters until it returns true. The index may change between the calls.
+//
+// Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "storage/index/subject_walk.hpp"
+
+namespace troupe::storage {
+
+/// Counts the matching messages from a sequence on, in O(matching subjects + their messages before
+/// it). With each change reported, it is exact at its end, but for the messages that
+/// settle_observer has yet to hear of.
+class message_count {
+public:
+  explicit message_count(stream_seq from) : from_(from) {}
+
+  bool advance(const message_index& index, const subject_filters& filters, size_t at_most);
+  // Changes of matching subjects since the first call of advance().
+  void on_append(stream_seq sequence, std::string_view subject);
+  void on_remove(stream_seq sequence, std::string_view subject);
+
+  uint64_t messages() const { return messages_; }
+  /// None of them is before it.
+  stream_seq first() const { return first_; }
+
+private:
+  subject_walk walk_;
+  stream_seq from_, first_{};
+  uint64_t messages_ = 0;
+  uint64_t earlier_ = 0; // visited messages before from_, in the subject of the pause
+};
+
+/// Finds the last message up to a sequence of each matching subject.
+class last_search {
+public:
+  using finding = std::function<void(std::string_view subject, stream_seq last)>;
+
+  explicit last_search(stream_seq up_to = stream_seq{UINT64_MAX}) : up_to_(up_to) {}
+  bool advance(const message_index& index, const subject_filters& filters, size_t at_most,
+               const finding& found);
+
+private:
+  subject_walk walk_;
+  stream_seq up_to_, best_{};
+};
+
+/// Finds the first `most` matching messages of those that the stream has at its beginning.
+class first_search {
+public:
+  first_search(const message_index& index, size_t most) : end_(index.marks.next), most_(most) {}
+  /// Passes over messages before `from`, which may grow from call to call.
+  bool advance(const message_index& index, const subject_filters& filters, stream_seq from,
+               size_t at_most);
+
+  /// At the end, each match before it has been found. Until then it may fall.
+  stream_seq end() const { return end_; }
+  /// Descending. Some may be removed, or there twice.
+  std::vector<stream_seq> take();
+
+private:
+  subject_walk walk_;
+  std::vector<stream_seq> found_; // a heap, the highest first
+  stream_seq end_;
+  size_t most_;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,94 @@
+#include "storage/match_search.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::storage {
+namespace {
+
+/// A read counts as one step, and one more for so many bytes.
+constexpr size_t bytes_per_step = 512;
+/// So many reads in vain for each match cost less than a look into the table.
+constexpr size_t cheap_misses = 8;
+
+} // namespace
+
+search_result match_search::next(const stream_store& store, const subject_filters& filters,
+                                 stream_seq from, size_t at_most) {
+  using enum search_result::outcome;
+  const message_index& index = store.index();
+  from = std::max(from, index.marks.live);
+  if (const auto known = next_of_subject(index, filters, from)) return *known;
+  const uint64_t began = index.steps;
+  if (!filters.has_wildcards() && !pass_ && ahead_end_ == stream_seq{}) credit_ = highest_price;
+  bool has_read = false, was_unread = false;
+  for (;;) {
+    for (; !ahead_.empty(); ahead_.pop_back(), ++index.steps)
+      if (ahead_.back() >= from && index.find(ahead_.back())) return {found, ahead_.back()};
+    ahead_.shrink_to_fit();
+    from = index.next_live(std::max(from, ahead_end_));
+    if (from >= index.marks.next) return {};
+    if (filters.takes_all()) return {found, from};
+    if (credit_ >= price_) {
+      search_table(index, filters, from, at_most);
+      continue;
+    }
+    if (std::exchange(has_read, true) && index.steps - began >= at_most) return {more, from};
+    const auto message = store.read(from);
+    if (!message) {
+      // Only the table knows the subject of a damaged message, and it may spare the wait for
+      // others.
+      if (message.error().code != errc::malformed && std::exchange(was_unread, true))
+        return {needs_read, from};
+      credit_ = highest_price;
+      has_read = message.error().code == errc::malformed;
+      continue;
+    }
+    if (filters.matches(message->subject)) {
+      credit_ -= std::min(credit_, cheap_misses);
+      return {found, from};
+    }
+    const size_t cost = 1 + (message->headers.size() + message->body.size()) / bytes_per_step;
+    index.steps += cost;
+    credit_ += cost;
+    ++from;
+  }
+}
+
+std::optional<search_result> match_search::next_of_subject(const message_index& index,
+                                                           const subject_filters& filters,
+                                                           stream_seq from) const {
+  using enum search_result::outcome;
+  if (!filters.is_one_subject()) return std::nullopt;
+  if (taken_ < from && from <= following_ && index.find(following_))
+    return search_result{found, following_};
+  const auto e = index.subjects().find(filters.texts().front());
+  if (!e || e->last < from) return search_result{};
+  if (e->first >= from) return search_result{found, e->first};
+  return std::nullopt;
+}
+
+void match_search::on_taken(const stream_store& store, const subject_filters& filters,
+                            stream_seq sequence) {
+  if (!filters.is_one_subject() || !store.contains(sequence)) return;
+  taken_ = sequence;
+  following_ = store.index().next_counted(sequence);
+}
+
+void match_search::search_table(const message_index& index, const subject_filters& filters,
+                                stream_seq from, size_t at_most) {
+  constexpr size_t least_steps = 32;
+  if (!pass_ || pass_->end() <= from) {
+    wanted_ahead_ = std::min(most_ahead_, 4 * wanted_ahead_);
+    pass_.emplace(index, wanted_ahead_);
+  }
+  const size_t steps = std::min(at_most, least_steps + 2 * std::exchange(credit_, 0));
+  price_ = std::min(2 * price_, highest_price);
+  if (!pass_->advance(index, filters, from, steps)) return;
+  ahead_end_ = pass_->end();
+  ahead_ = pass_->take();
+  pass_.reset();
+  price_ = first_price;
+}
+
+} // namespace troupe::storage

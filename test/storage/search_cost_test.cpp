@@ -1,0 +1,123 @@
+// The costs of searches and removals, in steps of the index and in reads.
+#include <string>
+
+#include "storage/match_search.hpp"
+#include "test/catch.hpp"
+#include "test/storage/faulty_file_system.hpp"
+
+using namespace troupe;
+using namespace troupe::storage;
+
+namespace {
+
+struct searched_store {
+  searched_store() {
+    files.is_cached = true;
+    REQUIRE(files.make_directory("s"));
+    store_options options;
+    options.directory = "s";
+    options.segment_bytes = 16 * 1024;
+    options.recent_bytes = 0;
+    store = std::move(*stream_store::open(files, options));
+  }
+  stream_seq add(const std::string& subject) { return store->append(subject, "", "x", 1); }
+  void compact() {
+    REQUIRE(store->commit_here());
+    while (const auto work = store->plan_compaction()) {
+      REQUIRE(work->run());
+      store->compacted(*work);
+      REQUIRE(store->commit_here());
+    }
+  }
+  uint64_t steps() const { return store->index().steps; }
+  size_t slots() const {
+    size_t sum = 0;
+    for (const auto& in : store->index().segments)
+      sum += in->index.slots();
+    return sum;
+  }
+  /// All matches. No call may take more than a few times the steps that it was given.
+  std::vector<stream_seq> find(std::vector<std::string> texts) const {
+    const subject_filters filters{std::move(texts)};
+    match_search search;
+    std::vector<stream_seq> found;
+    for (stream_seq from{};;) {
+      const uint64_t before = steps();
+      const search_result next = search.next(*store, filters, from, 100);
+      REQUIRE(steps() - before < 400);
+      if (next.what == search_result::outcome::none) return found;
+      from = next.sequence;
+      if (next.what != search_result::outcome::found) continue;
+      found.push_back(from);
+      search.on_taken(*store, filters, from);
+      ++from;
+    }
+  }
+
+  storage::test::faulty_file_system files{1};
+  std::unique_ptr<stream_store> store;
+};
+
+} // namespace
+
+TEST_CASE_METHOD(searched_store, "search: a few subjects are found without reading the others") {
+  for (const char* event : {"placed", "paid", "sent"}) {
+    add(std::string("orders.7.") + event);
+    for (int i = 0; i < 3000; ++i)
+      add("orders.other." + std::to_string(i));
+  }
+  const auto filters =
+      GENERATE(std::vector<std::string>{"orders.7.>"},
+               std::vector<std::string>{"orders.7.*", "orders.7.paid"},
+               std::vector<std::string>{"orders.7.sent", "orders.7.placed", "orders.7.paid"});
+  CHECK(find(filters) == std::vector{stream_seq{1}, stream_seq{3002}, stream_seq{6003}});
+  CHECK(steps() < 200);
+}
+
+TEST_CASE_METHOD(searched_store, "search: it costs a small multiple of the cheaper way") {
+  const int subjects = GENERATE(20, 10'000);
+  for (int i = 0; i < 10'000; ++i)
+    add("orders." + std::to_string(i % subjects) + (i % 500 == 0 ? ".eu" : ".us"));
+  CHECK(find({"orders.*.eu"}).size() == 20);
+  CHECK(steps() < (subjects == 20 ? 1000 : 40'000));
+  const uint64_t before = steps();
+  CHECK(find({"orders.*.us"}).size() == 9980);
+  CHECK(steps() - before <= 20);
+}
+
+TEST_CASE_METHOD(searched_store, "search: a damaged message is found if it matches") {
+  for (const char* subject : {"a.1", "b.1", "a.2"})
+    add(subject);
+  compact();
+  const auto in = store->index().find(stream_seq{2});
+  files.flip("s/1.seg", 8 * (in.in->index.offset(in.slot) + in.in->index.size(in.slot) - 1));
+  store->rest();
+  REQUIRE(store->read(stream_seq{2}).error().code == errc::malformed);
+  CHECK(find({"b.*"}) == std::vector{stream_seq{2}});
+  CHECK(find({"a.*"}) == std::vector{stream_seq{1}, stream_seq{3}});
+}
+
+TEST_CASE_METHOD(searched_store,
+                 "search: stuck messages cost later ones neither steps nor memory") {
+  const int stuck = GENERATE(1, 300);
+  const int subjects = GENERATE(1, 7);
+  const auto subject_of = [&](int i) { return "jobs." + std::to_string(i % subjects); };
+  for (int i = 0; i < stuck; ++i)
+    add(subject_of(i));
+  constexpr int jobs = 20'000, backlog = 50;
+  for (int done = 0; done < jobs; done += backlog) {
+    const stream_seq first = store->totals().last + 1;
+    for (int i = 0; i < backlog; ++i)
+      add(subject_of(i));
+    for (int i = 0; i < backlog; ++i)
+      if (!store->remove(first + i, subject_of(i))) FAIL("a job is missing");
+    if (done % 1000 == 0) compact();
+  }
+  compact();
+  CHECK(steps() < 12 * jobs);
+  CHECK(slots() < jobs / 5);
+  const stream_seq job = add("jobs.0");
+  const uint64_t before = steps();
+  CHECK(store->next("jobs.0", stream_seq{1} + stuck, 1000).sequence == job);
+  CHECK(steps() - before < 1000);
+}
