@@ -76,6 +76,12 @@ class Refusals(ToolCase):
         self.assertRegex(self.refused("--server", "/nowhere/troupe"), "/nowhere/troupe is missing.*--server BINARY")
         self.assertRegex(self.refused("--server", self.folder), "is not an executable file")
 
+    def test_a_server_in_path(self) -> None:
+        self.script("some-server", "echo found me; exit 1")
+        start = ("cluster", "--dir", self.cluster_folder, "--port", "0", "--server", "some-server")
+        self.assertIn("is neither here nor in PATH", self.run_tool(*start, code=2).stderr)
+        self.assertIn("found me", self.run_tool(*start, code=2, PATH=self.folder).stderr)
+
     def test_a_port_that_is_taken(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             port = taken.getsockname()[1]

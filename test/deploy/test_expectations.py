@@ -10,7 +10,7 @@ from tools import TREE, ToolCase
 sys.path.insert(0, f"{TREE}/deploy/lib")
 
 from faults.expectations import Event, Verdict, judge  # noqa: E402
-from faults.scenario import read  # noqa: E402
+from faults.scenario import load, read  # noqa: E402
 from faults.text import Problem, plain, seconds  # noqa: E402
 from faults.workload import Path  # noqa: E402
 
@@ -118,6 +118,22 @@ class Scenarios(ToolCase):
     def test_files(self) -> None:
         self.assertIn("No such file", self.run_tool("faults", "nowhere.toml", code=2).stderr)
         self.assertIn("is no TOML", self.run_tool("faults", self.write("s.toml", "nodes ="), code=2).stderr)
+        for empty in ("", "# later\n", "\ufeff"):
+            self.assertIn("s.toml is empty", self.run_tool("faults", self.write("s.toml", empty), code=2).stderr)
+        self.assertIn("more than 4 MiB", self.run_tool("faults", self.write("s.toml", "#" * (5 << 20)), code=2).stderr)
+
+    def test_byte_order_marks(self) -> None:
+        self.assertEqual(load(self.write("s.toml", "\ufeffnodes = 2")).nodes, ["n1", "n2"])
+        with open(self.path("s.toml"), "w", encoding="utf-16") as f:
+            f.write("nodes = 2")
+        with self.assertRaisesRegex(Problem, "is UTF-16: save it as UTF-8"):
+            load(self.path("s.toml"))
+
+    def test_kinds_of_messages(self) -> None:
+        self.assertEqual(read({"workload": {"core": 7}}).load, read({"workload": {"stream": 7}}).load)
+        self.refused("stream is another name for core", workload={"core": 1, "stream": 1})
+        self.assertEqual([read({"workload": table}, flag).load.jetstream
+                          for table, flag in (({"core": 1}, False), ({"core": 1}, True), ({"jetstream": 7}, True))], [0, 100, 7])
 
 
 if __name__ == "__main__":

@@ -44,6 +44,13 @@ class OneNode(UpgradeCase):
         self.assertRegex(done.stderr, "(?s)nothing was changed.*I want another one")
         self.assertTrue(cluster.nodes[0].alive())
 
+    def test_a_stopped_node_is_named(self) -> None:
+        self.start(server_binary(), 1)
+        self.cluster("stop")
+        upgrade = ("rolling-upgrade", "--dir", self.cluster_folder, "--server", server_binary())
+        self.assertRegex(self.run_tool(*upgrade, code=2).stderr, "n1 takes no client at nats://.*: nothing listens there. --repair starts")
+        self.assertIn("n1: down -> ", self.run_tool(*upgrade, "--repair").stderr)
+
     def test_nothing_to_do(self) -> None:
         self.start(server_binary(), 1)
         done = self.run_tool("rolling-upgrade", "--dir", self.cluster_folder, "--server", server_binary())

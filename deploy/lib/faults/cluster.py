@@ -5,8 +5,10 @@ import fcntl
 import json
 import os
 import secrets
+import shutil
 import signal
 import socket
+import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -45,6 +47,7 @@ class Node:
     # In a super-cluster, for "gateways" and "leaf nodes": where it listens, and where the others find that.
     link_ports: dict[str, int] = field(default_factory=dict)
     link_advertised: dict[str, int] = field(default_factory=dict)
+    jetstream: bool = False
 
     @property
     def address(self) -> Address:
@@ -103,12 +106,30 @@ def one_for_each(servers: list[str], number: int) -> list[str]:
 
 
 def executable(server: str) -> str:
+    """A name without a slash is looked up in PATH, unless the current folder has such a program."""
     path = os.path.abspath(server)
-    if os.path.isfile(path) and os.access(path, os.X_OK):
-        return path
-    what = "is not an executable file" if os.path.exists(path) else "is missing"
+    if found := shutil.which(path) or shutil.which(server):
+        return os.path.abspath(found)
+    what = "is not an executable file" if os.path.exists(path) else "is missing" if "/" in server else "is neither here nor in PATH"
     hint = "; ./deploy/run builds it" if path.endswith("build/release/troupe") else ""
     raise Problem(f"the server {plain(server)} {what}{hint}. --server BINARY names another one")
+
+
+def is_nats_server(server: str) -> bool:
+    """False also where that is not known."""
+    try:
+        said = subprocess.run([server, "-v"], stdin=subprocess.DEVNULL, capture_output=True, timeout=START_SECONDS).stdout
+    except (OSError, subprocess.TimeoutExpired):
+        return False
+    return said.startswith(b"nats-server") and b"troupe" not in said
+
+
+def give_jetstream(nodes: list[Node]) -> None:
+    """To the first node alone: Troupe does not replicate streams."""
+    if is_nats_server(nodes[0].server):
+        raise Problem(f"JetStream would run on {nodes[0].name} alone, and {plain(nodes[0].server)} is nats-server, which needs it on "
+                      "several nodes of a cluster. Name Troupe as the first --server; the others may be nats-server")
+    nodes[0].jetstream = True
 
 
 class Cluster:
@@ -146,6 +167,9 @@ class Cluster:
 
     def log(self, node: Node) -> str:
         return os.path.join(self.folder, f"{node.name}.log")
+
+    def store(self, node: Node) -> str:
+        return os.path.join(self.folder, f"{node.name}.store")
 
     def last_words(self, node: Node, lines: int = 15) -> str:
         """What it printed, which is how servers crash or refuse to start, or else the end of its log."""
@@ -213,7 +237,10 @@ logfile_size_limit: 20MB
 lame_duck_grace_period: "1s"
 lame_duck_duration: "30s"
 accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
-""" + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node))
+""" + self._jetstream(node) + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node))
+
+    def _jetstream(self, node: Node) -> str:
+        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)} }}\n" if node.jetstream else ""
 
     def _seeds(self, cluster: str) -> list[Node]:
         return [n for n in self.nodes if n.cluster == cluster][:self.seeds]

@@ -9,7 +9,7 @@ from typing import Protocol
 from local_process import free_port
 
 from .address import Address
-from .cluster import Cluster, Node, create, executable, plan, plan_super
+from .cluster import Cluster, Node, create, executable, give_jetstream, plan, plan_super
 from .proxy import Proxies
 from .scenario import LINK_FAULTS, UNDO, Fault, Scenario
 from .text import Problem, plain
@@ -36,6 +36,8 @@ class Nodes(Protocol):
 class LocalNodes:
     def __init__(self, scenario: Scenario, servers: list[str], folder: str) -> None:
         nodes = plan_super(servers, scenario.nodes, 0) if scenario.is_super else plan(servers, len(scenario.nodes), 0)
+        if scenario.load.jetstream:
+            give_jetstream(nodes)
         self.cluster: Cluster = create(folder, nodes, own_session=False, seeds=scenario.seeds)
         self.addresses = {n.name: n.address for n in nodes}
         self.proxies = Proxies(lambda: {n.process.pid: n.name for n in nodes if n.process})

@@ -3,10 +3,27 @@
 import time
 
 from . import pages
-from .address import Address
+from .address import FAILURES, Address, connect
 from .mesh import silent_pairs
+from .text import plain
 
 PROBE_SECONDS = 2
+
+
+def unreachable(nodes: dict[str, Address]) -> list[str]:
+    """The nodes that take no client after a moment's grace, each with the cause."""
+    end = time.monotonic() + PROBE_SECONDS
+    while True:
+        found = []
+        for name, address in nodes.items():
+            try:
+                connect(address, "probe").close()
+            except FAILURES as e:
+                cause = "nothing listens there" if isinstance(e, ConnectionRefusedError) else plain(str(e))
+                found.append(f"{name} takes no client at {address}: {cause}")
+        if not found or time.monotonic() > end:
+            return found
+        time.sleep(0.2)
 
 
 def cluster_of(monitor: str | None) -> str | None:

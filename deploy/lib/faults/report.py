@@ -22,13 +22,20 @@ def check(scenario: Scenario, result: Result) -> list[str]:
             ("out_of_order", verdict.out_of_order, expect.out_of_order),
             ("lost_without_fault", {p: x.lost for p, x in verdict.outcomes[-1].losses.items()}, expect.lost_without_fault),
             ("lost", every, expect.lost)]
-    failed = [f"{name} = {limit}: there were {sum(paths.values()):,}, most on {max(paths, key=lambda p: paths[p])}"
+    failed = [f"{name} = {limit}: there were {sum(paths.values()):,}, most on {named(max(paths, key=lambda p: paths[p]))}"
               for name, paths, limit in seen if limit is not None and sum(paths.values()) > limit]
     if expect.recovery_within is not None:
         limit = expect.recovery_within
         failed += [f"recovery_within = {seconds(limit)}: after {o.event.name} it took {recovery(o)}"
                    for o in verdict.outcomes if o.event and (o.recovery > limit or not o.recovered)]
+    if result.pubacks and len(result.pubacks.lost) > expect.lost_pubacks:
+        failed.append(f"lost_pubacks = {expect.lost_pubacks}: there were {len(result.pubacks.lost):,}")
     return failed + result.failures
+
+
+def named(path: str) -> str:
+    """For people, who would take "stream" for JetStream. The JSON keeps that word."""
+    return "core" + path.removeprefix("stream") if path.startswith("stream ") else path
 
 
 def recovery(outcome: Outcome) -> str:
@@ -60,7 +67,7 @@ def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
                 after = "no loss after it" if event.ended else "the others go on"
             lines.append(f"\n{event.began - verdict.began:.1f} s  {event.name}{length}: {outcome.lost:,} lost, {after}")
         lines += losses(outcome)
-    lines.append("")
+    lines += ["", str(result.pubacks), ""] if result.pubacks else [""]
     lines += [f"FAILED  {failure}" for failure in failed] or ["all expectations hold"]
     return plain("\n".join(lines))
 
@@ -68,7 +75,7 @@ def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
 def upgrade_text(verdict: Verdict) -> str:
     """Each step of an upgrade, and what its clients noticed."""
     lines = [f"{count(verdict.sent, 'message')} meanwhile, {verdict.lost:,} lost; longest gap {seconds(verdict.gap.seconds)}"
-             + (f" ({verdict.gap.path})" if verdict.gap.path else "")]
+             + (f" ({named(verdict.gap.path)})" if verdict.gap.path else "")]
     for outcome in verdict.outcomes:
         if outcome.lost:
             lines.append(f"  {outcome.event.name if outcome.event else 'between the steps'}: {outcome.lost:,} lost, "
@@ -84,7 +91,7 @@ def losses(outcome: Outcome) -> list[str]:
     for loss in found[:PATHS_SHOWN]:
         parts = [f"{loss.lost:,} lost (numbers {ranges(loss)})"] if loss.lost else []
         parts += [f"{loss.late:,} more than a second late"] if loss.late else []
-        lines.append(f"       {loss.path}: {', '.join(parts)}")
+        lines.append(f"       {named(loss.path)}: {', '.join(parts)}")
     if len(found) > PATHS_SHOWN:
         lines.append(f"       and {len(found) - PATHS_SHOWN} more paths; --out has all")
     return lines
@@ -102,10 +109,13 @@ def to_json(scenario: Scenario, result: Result, failed: list[str]) -> dict[str, 
                 "paths": [{"path": p.path, "lost": p.lost, "while_reconnecting": p.away, "late": p.late, "ranges": p.ranges}
                           for p in o.losses.values()]}
 
+    acks = result.pubacks
+    stored = {"jetstream": {"messages": acks.published, "pubacks": acks.acknowledged, "lost_pubacks": len(acks.lost),
+                            "longest_gap_seconds": round(acks.gap, 3)}} if acks else {}
     return {"ok": not failed, "failed": failed, "seconds": scenario.seconds, "messages": verdict.sent, "lost": verdict.lost,
             "duplicates": verdict.duplicates, "out_of_order": verdict.out_of_order,
             "longest_gap": {"seconds": round(verdict.gap.seconds, 3), "path": verdict.gap.path},
-            "faults": [outcome(o) for o in verdict.outcomes[:-1]], "without_fault": outcome(verdict.outcomes[-1])}
+            "faults": [outcome(o) for o in verdict.outcomes[:-1]], "without_fault": outcome(verdict.outcomes[-1]), **stored}
 
 
 def write(path: str, report: dict[str, Any]) -> None:

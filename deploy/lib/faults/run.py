@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 from .expectations import Event, Verdict, judge
 from .injector import Nodes
+from .pubacks import AckedStream, Tally
+from .readiness import unreachable
 from .scenario import Fault, Scenario
 from .text import Problem
 from .workload import FLOW_SECONDS, Workload
@@ -15,16 +17,37 @@ from .workload import FLOW_SECONDS, Workload
 class Result:
     verdict: Verdict
     failures: list[str]  # other than the scenario's expectations
+    pubacks: Tally | None = None
 
 
 def run(scenario: Scenario, nodes: Nodes, note: Callable[[str], None]) -> Result:
+    if down := unreachable(nodes.addresses):
+        raise Problem(f"before any fault, {'; '.join(down[:5])}")
     load = Workload(nodes.addresses, scenario.load)
+    if not scenario.load.jetstream:
+        return under_load(scenario, nodes, load, None, note)
+    stream = AckedStream(load, scenario.load.jetstream)
+    try:
+        result = under_load(scenario, nodes, load, stream, note)
+        try:
+            result.pubacks = stream.tally()
+        except Problem as problem:
+            result.failures.append(str(problem))
+        return result
+    finally:
+        stream.remove()
+
+
+def under_load(scenario: Scenario, nodes: Nodes, load: Workload, stream: AckedStream | None, note: Callable[[str], None]) -> Result:
     events: dict[Fault, Event] = {}
     try:
         if silent := load.start():
             raise Problem(f"before any fault, {len(silent)} paths carry no message after {FLOW_SECONDS} s, for example "
                           f"{silent[0]}: are the nodes one cluster, and may the clients publish and subscribe to "
                           f"{scenario.load.subject}.>?")
+        if stream:
+            stream.start()
+            stream.wait_for_pubacks()
         began = time.monotonic()
         note(f"messages pass on all paths; {scenario.seconds:g} s with {len(scenario.faults)} faults begin")
         play(scenario, nodes, began, events, note)

@@ -1,5 +1,6 @@
 """Scenario files: which nodes, which load, which faults when, and what is expected. docs/cluster-tools.md describes them."""
 
+import codecs
 import re
 import tomllib
 from dataclasses import dataclass, field, replace
@@ -8,7 +9,7 @@ from typing import Any
 from .address import Address, parse
 from .cluster import CLUSTERS, NODES_MAX, super_names
 from .text import Problem, plain
-from .workload import MESSAGES_MAX, Load
+from .workload import JETSTREAM_RATE, MESSAGES_MAX, Load
 
 NODE_FAULTS = ("kill", "pause", "lame_duck", "restart")
 LINK_FAULTS = ("cut", "silence", "delay", "slow")
@@ -16,6 +17,7 @@ LINK_FAULTS = ("cut", "silence", "delay", "slow")
 UNDO = {"kill": "start", "lame_duck": "start", "pause": "resume", **dict.fromkeys(LINK_FAULTS, "heal")}
 COMMANDS = (*NODE_FAULTS, *LINK_FAULTS, "start", "resume", "heal")
 FAULTS_MAX = 1000
+FILE_MAX = 4 << 20
 SECONDS_MAX = 4 * 3600
 DELAY_MAX = 10
 RATE_MAX = 20_000
@@ -59,6 +61,7 @@ class Expect:
     lost_without_fault: int
     lost: int | None
     recovery_within: float | None
+    lost_pubacks: int = 0
 
 
 @dataclass(frozen=True)
@@ -123,32 +126,41 @@ class Reader:
             raise Problem(f"{self.where} has no {plain(key)!r}, only {', '.join(self.known)}")
 
 
-def load(path: str) -> Scenario:
-    return read(parse_file(path))
+def load(path: str, jetstream: bool = False) -> Scenario:
+    return read(parse_file(path), jetstream)
 
 
-def load_upgrade(path: str) -> Scenario:
+def load_upgrade(path: str, jetstream: bool = False) -> Scenario:
     """A file of the user's own nodes; faults and expectations in it do not matter."""
     table = parse_file(path)
     names = list(table["node"]) if isinstance(table.get("node"), dict) else []
     if not names:
         raise Problem(f"{plain(path)} has no [node.NAME]")
     read_only = {key: table[key] for key in ("node", "system", "workload") if key in table}
-    scenario = read({**read_only, "fault": [{"restart": name, "at": 0} for name in names]})
+    scenario = read({**read_only, "fault": [{"restart": name, "at": 0} for name in names]}, jetstream)
     return replace(scenario, load=replace(scenario.load, clients_move=True))
 
 
 def parse_file(path: str) -> dict[str, Any]:
     try:
         with open(path, "rb") as f:
-            return tomllib.load(f)
+            text = f.read(FILE_MAX + 1)
+        if len(text) > FILE_MAX:
+            raise Problem(f"{plain(path)} is no scenario: it has more than {FILE_MAX >> 20} MiB")
+        if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            raise Problem(f"{plain(path)} is UTF-16: save it as UTF-8")
+        table = tomllib.loads(text.decode("utf-8-sig"))
     except OSError as e:
         raise Problem(f"the scenario {plain(path)} cannot be read: {e.strerror}") from None
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as e:
         raise Problem(f"{plain(path)} is no TOML: {plain(str(e))}") from None
+    if not table:
+        raise Problem(f"{plain(path)} is empty: docs/cluster-tools.md has an example")
+    return table
 
 
-def read(table: dict[str, Any]) -> Scenario:
+def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
+    """`jetstream` adds that kind of messages to a workload that has none."""
     top = Reader(table, "the scenario")
     own = own_nodes(top.take("node", dict, {}))
     is_super = top.take("super", bool, False)
@@ -163,7 +175,7 @@ def read(table: dict[str, Any]) -> Scenario:
     seeds = top.take("seeds", int, number)
 
     system = top.take("system", str)
-    load = read_load(Reader(top.take("workload", dict, {"stream": 300, "requests": 60, "queue": 60}), "workload"))
+    load = read_load(Reader(top.take("workload", dict, {"core": 300, "requests": 60, "queue": 60}), "workload"), jetstream)
     faults = read_faults(top.take("fault", list, []), nodes, CLUSTERS if is_super else ())
     expect = read_expect(Reader(top.take("expect", dict, {}), "expect"))
     last = max((f.at + (f.lasts or 0) for f in faults), default=0.0)
@@ -171,27 +183,31 @@ def read(table: dict[str, Any]) -> Scenario:
     top.done()
     if seconds <= last:
         raise Problem(f"duration: the last fault begins or ends after {last:g} s; leave time to recover from it")
-    if (load.stream + load.requests + load.queue) * seconds > MESSAGES_MAX:
+    if (load.stream + load.requests + load.queue + load.jetstream) * seconds > MESSAGES_MAX:
         raise Problem(f"that load for {seconds:g} s is more than {MESSAGES_MAX:,} messages: lower its rates")
     login = parse(f"{system}@localhost").login if system else None
     return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds, is_super)
 
 
-def read_load(load: Reader) -> Load:
-    stream, requests, queue = (load.number(kind, 0, RATE_MAX) for kind in ("stream", "requests", "queue"))
+def read_load(load: Reader, jetstream: bool) -> Load:
+    if {"core", "stream"} <= load.table.keys():
+        raise Problem("workload: stream is another name for core; JetStream's messages are jetstream = N")
+    plain_kind = "stream" if "stream" in load.table else "core"
+    stream, requests, queue, stored = (load.number(kind, 0, RATE_MAX) for kind in (plain_kind, "requests", "queue", "jetstream"))
+    stored = stored or (JETSTREAM_RATE if jetstream else 0)
     clients = load.take("clients", str, "stay")
     subject = load.take("subject", str, "_troupe")
     size = load.size("size", "0", 0, 512 << 10)
     load.done()
     if (stream + requests + queue) * size > BYTES_MAX:
         raise Problem(f"workload: at most {BYTES_MAX / 1e6:.0f} MB a second")
-    if not stream + requests + queue:
-        raise Problem("workload needs messages: stream, requests or queue")
+    if not stream + requests + queue + stored:
+        raise Problem("workload needs messages: core, requests, queue or jetstream")
     if clients not in ("stay", "move"):
         raise Problem('workload: clients is "stay" (each at its node) or "move" (to the next node when theirs is gone)')
     if not re.fullmatch(r"[\w-]+(\.[\w-]+)*", subject) or len(subject) > 100:
         raise Problem("workload: subject is the beginning of a subject, without wildcards")
-    return Load(stream, requests, queue, clients == "move", subject, size)
+    return Load(stream, requests, queue, clients == "move", subject, size, stored)
 
 
 def read_expect(expect: Reader) -> Expect:
@@ -199,8 +215,9 @@ def read_expect(expect: Reader) -> Expect:
         expect.take(key, int, 0) for key in ("duplicates", "out_of_order", "lost_without_fault"))
     lost = expect.take("lost", int)
     recovery = expect.span("recovery_within")
+    lost_pubacks = expect.take("lost_pubacks", int, 0)
     expect.done()
-    return Expect(duplicates, out_of_order, lost_without_fault, lost, recovery)
+    return Expect(duplicates, out_of_order, lost_without_fault, lost, recovery, lost_pubacks)
 
 
 def own_nodes(tables: dict[str, Any]) -> dict[str, OwnNode]:

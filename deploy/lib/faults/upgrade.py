@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from .address import FAILURES, Address, connect
-from .cluster import Cluster, Node
+from .cluster import Cluster, Node, is_nats_server
 from .expectations import Event
 from .injector import OwnNodes
 from .jetstreams import REMEDY, sharing, survey
@@ -53,6 +53,9 @@ class LocalUpgrade:
     def try_out(self, node: Node) -> None:
         """Whether the new version takes the node's configuration, before the node is touched."""
         server = self.after[node.name]
+        if node.jetstream and is_nats_server(server):
+            raise Problem(f"nothing was changed: {node.name} has JetStream, and {server} is nats-server, which cannot read its streams. "
+                          f"Name Troupe as the --server of {node.name}")
         try:
             done = subprocess.run([server, "-t", "-c", self.cluster.config_file(node)], stdin=subprocess.DEVNULL, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TRY_SECONDS, errors="replace")
@@ -69,11 +72,7 @@ class LocalUpgrade:
         return [n.name for n in sorted(nodes, key=Node.alive)]
 
     def becomes_troupe(self, name: str) -> bool:
-        try:
-            said = subprocess.run([self.after[name], "-v"], stdin=subprocess.DEVNULL, capture_output=True, timeout=TRY_SECONDS).stdout
-        except (OSError, subprocess.TimeoutExpired):
-            return True
-        return b"troupe" in said or not said.startswith(b"nats-server")
+        return not is_nats_server(self.after[name])
 
     def replace(self, name: str) -> None:
         node = self.cluster.node(name)

@@ -25,6 +25,7 @@ MESSAGES_MAX = 3_000_000  # each takes 8 bytes for each node that may get it
 SETTLE_SECONDS = 2  # for the last messages to arrive
 SEND_SECONDS = 10  # a server may make publishers wait
 JOIN_SECONDS = SEND_SECONDS + 1
+JETSTREAM_RATE = 100  # messages a second of --jetstream
 FLOW_SECONDS = 15  # until messages pass on all paths
 
 
@@ -69,6 +70,7 @@ class Load:
     clients_move: bool = False
     subject: str = "_troupe"
     size: int = 0  # bytes that each message has more than it needs
+    jetstream: float = 0  # to a file stream; pubacks.py sends these
 
 
 @dataclass(frozen=True)
