@@ -62,10 +62,10 @@ class Unreadable(ConsumerCase):
         self.restart()
 
         def outage() -> bool:
-            """A search gives up after 2 s. False if an occurrence has opened the file just before it was moved."""
+            """A search by time gives up after 2 s. False if an occurrence has opened the file just before it was moved."""
             segment = self.closed_segment()
             away = segment.rename(segment.with_name("away"))
-            answer = self.a.api("STREAM.MSG.GET.S", {"seq": 1, "next_by_subj": "*.plan"})
+            answer = self.a.api("STREAM.MSG.GET.S", {"start_time": "2001-01-01T00:00:00Z"})
             away.rename(segment)
             return bool(answer.get("error", {}).get("err_code") == GENERAL_ERROR)
 
