@@ -77,6 +77,11 @@ bool stream_store::subjects(
 }
 
 std::optional<stream_seq> stream_store::last(std::string_view filter) const {
+  if (!has_wildcard(filter)) {
+    const auto e = index_.subjects().find(filter);
+    if (!e) return std::nullopt;
+    if (index_.find(e->last)) return e->last; // without a walk over the messages left to settle
+  }
   stream_seq found{};
   if (filter == any_tail) {
     found = index_.last_live();

@@ -121,3 +121,13 @@ TEST_CASE_METHOD(searched_store,
   CHECK(store->next("jobs.0", stream_seq{1} + stuck, 1000).sequence == job);
   CHECK(steps() - before < 1000);
 }
+
+TEST_CASE_METHOD(searched_store, "search: a subject's last message is at hand after a removal") {
+  for (int i = 0; i < 4000; ++i)
+    add(i % 2 == 0 ? "a" : "b");
+  store->remove_before(stream_seq{3000});
+  REQUIRE(store->index().is_unsettled());
+  const uint64_t before = steps();
+  CHECK(store->last("a") == stream_seq{3999});
+  CHECK(steps() == before);
+}
