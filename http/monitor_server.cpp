@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/descriptor_reserve.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "http/monitor_connection.hpp"
 #include "protocol/host_port.hpp"
@@ -116,8 +117,7 @@ bool monitor_server::impl::contained(F&& part) {
 void monitor_server::impl::accept() {
   for (int i = 0; i < accepts_per_round; ++i) {
     sockaddr_storage from{};
-    socklen_t size = sizeof from;
-    const int fd = ::accept4(listener.fd, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    const int fd = accept_outside_reserve(listener.fd, from, accepted_for::monitoring);
     if (fd < 0) {
       const bool lasting = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
       if (lasting) accepts_from = clock::now() + accept_pause;

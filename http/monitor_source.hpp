@@ -66,6 +66,7 @@ struct certificate_facts {
 /// What is known without asking a reactor. A limit or size of 0 is unknown.
 struct process_facts {
   uint64_t descriptors = 0, descriptors_max = 0;
+  uint64_t descriptors_reserved = 0; // for JetStream: no connection gets them
   uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
   uint64_t log_lines_lost = 0;
   std::vector<certificate_facts> certificates;

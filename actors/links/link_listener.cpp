@@ -9,6 +9,7 @@
 #include <cerrno>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/descriptor_reserve.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "protocol/system_error.hpp"
 
@@ -37,9 +38,7 @@ void link_listener::on_io(uint32_t) {
   constexpr int accepts_per_event = 16;
   for (int i = 0; i < accepts_per_event && home_ != nullptr; ++i) {
     sockaddr_storage from{};
-    socklen_t bytes = sizeof from;
-    const int fd =
-        ::accept4(fd_, reinterpret_cast<sockaddr*>(&from), &bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    const int fd = accept_outside_reserve(fd_, from, accepted_for::messaging);
     if (fd < 0) {
       if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED) return;
       log::error("Temporary {} Accept Error({}), sleeping 1000ms", kind_, system_error_text(errno));

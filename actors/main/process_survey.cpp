@@ -10,6 +10,7 @@
 #include <ctime>
 
 #include "actors/observe/log_sink.hpp"
+#include "actors/reactor/descriptor_reserve.hpp"
 #include "actors/reactor/tls_files.hpp"
 
 namespace troupe {
@@ -66,6 +67,7 @@ http::process_facts survey_process(const std::string& store_directory) {
   http::process_facts out;
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) out.descriptors_max = limit.rlim_cur;
   out.descriptors = count_descriptors(out.descriptors_max);
+  out.descriptors_reserved = reserved_descriptors();
   if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
     out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
     out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;

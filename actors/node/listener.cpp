@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/descriptor_reserve.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
@@ -140,9 +141,7 @@ void listener_actor::on_io(uint32_t) {
 
 bool listener_actor::accept_one() {
   sockaddr_storage from{};
-  socklen_t len = sizeof from;
-  int fd = ::accept4(socket_.fd, reinterpret_cast<sockaddr*>(&from), &len,
-                     SOCK_NONBLOCK | SOCK_CLOEXEC);
+  int fd = accept_outside_reserve(socket_.fd, from, accepted_for::messaging);
   if (fd < 0) {
     if (errno == EAGAIN || errno == EWOULDBLOCK) return false;
     if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO || errno == EPERM) return true;

@@ -80,9 +80,12 @@ private:
     const process_facts& p = node_.process;
     if (!node_.failure.empty())
       add(kind::unresponsive, "A part of the server does not answer", node_.failure);
-    if (nine_tenths_used(p.descriptors, p.descriptors_max))
+    if (nine_tenths_used(p.descriptors + p.descriptors_reserved, p.descriptors_max))
       add(kind::descriptors_low, "File descriptors are running out",
-          fmt::format("{} of {} are open", p.descriptors, p.descriptors_max));
+          fmt::format("{} of {} are open", p.descriptors, p.descriptors_max)
+              + (p.descriptors_reserved == 0
+                     ? ""
+                     : fmt::format("; {} are reserved for JetStream", p.descriptors_reserved)));
     if (p.log_lines_lost > 0)
       add_counter(kind::log_lines_lost, p.log_lines_lost, "The log loses lines",
                   "its queue was full, or its file or syslog server did not take them");
