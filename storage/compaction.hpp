@@ -30,9 +30,10 @@ struct copy_options {
   uint64_t salt = 0;
   size_t segment_bytes = 0;
   bool compress = false;
+  unsigned parts = 2; // see space_rule
 };
 
-/// Null if no copy would free half of what it replaces, and nothing is left to compress.
+/// Null if no copy would free enough of what it replaces, and nothing is left to compress.
 std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_index& index,
                                       const copy_options& options);
 /// Null if all full segments have their summaries.

@@ -13,7 +13,7 @@ namespace troupe::storage {
 // Jobs.
 
 result<void> consumer_job::write() {
-  auto done = file_->write(record_);
+  auto done = file_->write(record_, shrinks_);
   if (!done) return done.error();
   written_ = std::move(*done);
   return {};
@@ -43,6 +43,7 @@ result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
   std::unique_ptr<consumer_log> log{new consumer_log};
   log->file_ = std::move(opened->file);
   log->consumers_ = std::move(opened->consumers);
+  log->may_shrink_ = opened->may_shrink;
   log->notes_ = std::move(opened->notes);
   for (const stored_consumer& consumer : log->consumers_) {
     log->changes_.know(consumer.number, consumer.state.delivered);
@@ -87,14 +88,24 @@ void consumer_log::reset(consumer_number number, const consumer_state& state) {
 std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability when) {
   const bool sync = when == stream_store::durability::now;
   std::string record = changes_.take(std::move(spare_));
-  if (record.empty() && !(sync && unsynced_)) return nullptr;
+  if (record.empty() && !(sync && unsynced_) && shrinks_ == consumer_file::shrinking::none)
+    return nullptr;
   auto job = std::make_shared<consumer_job>();
+  job->has_changes_ = !record.empty();
+  job->shrinks_ = std::exchange(shrinks_, consumer_file::shrinking::none);
+  may_shrink_ = may_shrink_ || job->has_changes_;
   job->file_ = file_;
   job->record_ = std::move(record);
   job->sync_ = sync;
   job->number_ = ++jobs_;
   unsynced_ = !sync;
   return job;
+}
+
+void consumer_log::shrink(bool is_stream_empty) {
+  if (!may_shrink_) return;
+  shrinks_ = is_stream_empty ? consumer_file::shrinking::fully : consumer_file::shrinking::lightly;
+  may_shrink_ = !is_stream_empty;
 }
 
 void consumer_log::committed(consumer_job& job) {

@@ -43,6 +43,9 @@ public:
   /// After write(): there is no room. The changes wait in memory, and each later job tries again;
   /// until one is not full, do not confirm what has to survive.
   bool disk_is_full() const { return written_.full; }
+  /// Acks free messages. Call write() again once there is space.
+  bool may_use_reserve() const { return true; }
+  bool has_changes() const { return has_changes_; }
 
 private:
   friend class consumer_log;
@@ -50,7 +53,8 @@ private:
   std::shared_ptr<consumer_file> file_;
   std::string record_;
   uint64_t number_ = 0;
-  bool sync_ = false;
+  bool sync_ = false, has_changes_ = false;
+  consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
   consumer_file::written written_;
 };
 
@@ -102,6 +106,8 @@ public:
   take_job(stream_store::durability when = stream_store::durability::now);
   /// All jobs up to this one have succeeded. After one that failed, open the log anew instead.
   void committed(consumer_job& job);
+  /// The stream is quiet: the next job frees what the file does not need.
+  void shrink(bool is_stream_empty);
 
 private:
   consumer_log() = default;
@@ -114,6 +120,8 @@ private:
   consumer_number last_{};
   uint64_t jobs_ = 0;
   bool unsynced_ = false; // an earlier job left something to do
+  bool may_shrink_ = false;
+  consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
 };
 
 } // namespace troupe::storage

@@ -109,9 +109,16 @@ void journal::commit() {
   std::sort(offered_.begin(), offered_.end(),
             [](const shared_file* a, const shared_file* b) { return a->path < b->path; });
   offered_.erase(std::unique(offered_.begin(), offered_.end()), offered_.end());
-  if (offered_.size() > 1 && health_)
-    if (auto done = write_offered(); !done && done.error().code == errc::io_failed) health_ = done;
+  // The files of a failed attempt get their own syncs, and the journal's space is freed.
+  if (offered_.size() > 1 && health_ && !is_distrusted_ && !noted(write_offered())) (void)clear();
   offered_.clear();
+}
+
+result<void> journal::noted(result<void> how) {
+  if (how || !health_) return how;
+  failure_ = how.error();
+  if (how.error().code == errc::io_failed) health_ = how;
+  return how;
 }
 
 result<void> journal::write_offered() {
@@ -178,8 +185,11 @@ result<void> journal::retire(part& full, size_t left) {
   for (; full.unsynced.size() > left; full.unsynced.pop_back()) {
     const auto opened = files_.open(full.unsynced.back());
     if (!opened && opened.error().code != errc::not_found) return opened.error();
-    if (opened) health_ = (*opened)->sync_data();
-    if (!health_) return health_;
+    if (!opened) continue;
+    if (auto done = (*opened)->sync_data(); !done) {
+      distrust_files();
+      return done;
+    }
   }
   if (!full.unsynced.empty()) return {};
   if (auto done = remove_file(files_, full.log.path); !done) return done;
@@ -188,8 +198,28 @@ result<void> journal::retire(part& full, size_t left) {
 }
 
 result<void> journal::clear() {
-  if (auto done = retire(previous_, 0); !done) return done;
-  return retire(current_, 0);
+  if (!health_) return health_;
+  result<void> done;
+  for (part* one : {&previous_, &current_})
+    if (done && !is_distrusted_) done = noted(retire(*one, 0));
+  return health_ && is_distrusted_ ? noted(replay()) : done;
+}
+
+result<void> journal::replay() {
+  current_.log.close();
+  previous_.log.close();
+  if (auto done = replay_journal(files_, root_); !done) return done.error();
+  current_ = previous_ = {};
+  is_distrusted_ = false;
+  return {};
+}
+
+bool journal::retire_some(size_t files) {
+  if (is_distrusted_) return clear() && !is_empty();
+  // A part that takes entries must keep all of its files in `unsynced`.
+  if (previous_.log.path.empty()) previous_ = std::exchange(current_, {});
+  const size_t left = previous_.unsynced.size() - std::min(files, previous_.unsynced.size());
+  return noted(retire(previous_, left)) && !is_empty();
 }
 
 result<void> journal::forget(const std::string& directory) {

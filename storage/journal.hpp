@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,7 +37,16 @@ public:
   void commit();
   /// Syncs all files that rely on the journal, then removes it.
   result<void> clear();
-  /// The same if it has bytes of a file in this directory.
+  /// A step towards that: syncs up to `files` of them. True if there is more to do.
+  bool retire_some(size_t files);
+  bool is_empty() const { return current_.log.path.empty() && previous_.log.path.empty(); }
+  /// A sync has failed, after which Linux takes the pages for written. The journal writes its bytes
+  /// to their files again before it drops them.
+  void distrust_files() { is_distrusted_ = !is_empty(); }
+  bool is_distrusted() const { return is_distrusted_; }
+  /// The last failure that nobody has been told of, for the log.
+  std::optional<error> take_failure() { return std::exchange(failure_, std::nullopt); }
+  /// clear() if it has bytes of a file in this directory.
   result<void> forget(const std::string& directory);
 
 private:
@@ -53,6 +63,8 @@ private:
   result<void> write_offered();
   /// Syncs files until `left` rely on the part; with none left it is removed.
   result<void> retire(part& full, size_t left);
+  result<void> replay();
+  result<void> noted(result<void> how);
 
   file_system& files_;
   std::string root_;
@@ -62,6 +74,8 @@ private:
   std::vector<shared_file*> offered_;
   std::string entries_;
   result<void> health_; // after an I/O error the journal stays as it is, for the next start
+  bool is_distrusted_ = false;
+  std::optional<error> failure_;
 };
 
 } // namespace troupe::storage

@@ -58,7 +58,7 @@ result<void> stream_store::recover(const message_visitor& known) {
   recovery_ = std::move(*report);
   writer_.emplace(files_,
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
-                                 options_.random},
+                                 options_.random, options_.kind},
                   index_);
   if (recovery_.needs_new_segment) writer_->begin_segment();
   if (!recovery_.is_vouched) writer_->vouch();
@@ -192,6 +192,7 @@ std::shared_ptr<write_job> stream_store::take_job(durability when) {
 void stream_store::committed(write_job& job) {
   writer_->committed(job);
   reader_->close_removed();
+  if (job.removes_files()) reader_->forget_removed();
 }
 
 result<void> stream_store::commit_here() {
@@ -207,11 +208,17 @@ void stream_store::rest() {
   reader_.emplace(*files_, index_, *writer_);
 }
 
+void stream_store::set_space_rule(const space_rule& rule) {
+  rule_ = rule;
+  writer_->set_slack(rule.slack);
+}
+
 std::shared_ptr<compaction> stream_store::plan_compaction() {
   if (writer_->is_replacing()) return nullptr;
   if (index_.segments.size() < 2) return nullptr;
+  const size_t most = std::min(space().segment_bytes, rule_.most_copied);
   auto copy = plan_copy(*files_, index_,
-                        {options_.stream_id, options_.random(), options_.segment_bytes, compress_});
+                        {options_.stream_id, options_.random(), most, compress_, rule_.parts});
   if (copy || options_.kind == medium::memory) return copy;
   return plan_summaries(*files_, index_);
 }

@@ -33,6 +33,7 @@
 #include "storage/segment/stream_recovery.hpp"
 #include "storage/segment/stream_writer.hpp"
 #include "storage/sequence_range.hpp"
+#include "storage/store_space.hpp"
 #include "storage/write_job.hpp"
 
 namespace troupe::storage {
@@ -213,10 +214,18 @@ public:
   /// Call it after a second without use: lets go of memory and files, and has the next job note
   /// that the last one is durable, so that damage to it is told from a torn write.
   void rest();
-  /// From a job that found no room ahead until one finds plenty.
-  bool is_disk_full() const { return writer_->is_disk_full(); }
-  /// Takes the disk for full. The next job looks for room, even if it has nothing to write.
-  void probe_disk() { writer_->probe_disk(); }
+
+  // Freeing space. The next job and the compactions after it carry these calls out.
+
+  /// O(1), but O(segments) after one has come or gone.
+  store_space space() const { return writer_->space(); }
+  void set_space_rule(const space_rule& rule);
+  /// Ends the last segment if it has `least_waste` bytes of waste, and is worth a copy by the rule.
+  void tidy(uint64_t least_waste) { writer_->close_if_wasted(least_waste, rule_.parts); }
+  /// The stream is quiet: gives back space that was allocated ahead, and all of an empty stream.
+  void shrink() { writer_->shrink(); }
+  /// False while plan_compaction() has to wait for a job, or for settle().
+  bool can_plan_compaction() const { return !writer_->is_replacing() && !index_.is_unsettled(); }
 
   /// Full segments are compressed from now on, by compactions; those that are stay so.
   void set_compression(bool on) { compress_ = on && options_.kind == medium::disk; }
@@ -238,6 +247,7 @@ private:
 
   std::shared_ptr<const stream_files> files_;
   bool compress_ = false;
+  space_rule rule_;
   store_options options_;
   message_index index_;
   std::optional<stream_writer> writer_;

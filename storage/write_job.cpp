@@ -9,31 +9,40 @@
 namespace troupe::storage {
 namespace {
 
-/// Space is asked for this much earlier than it is needed, so that removals can be written when the
-/// disk is full.
+/// Space is asked for this much earlier than it is needed, so that a full disk shows before a write
+/// fails.
 constexpr uint64_t reserved_bytes = 32 * 1024;
-/// A disk that was full counts as full until it has room for a large message.
-constexpr uint64_t probed_bytes = 2 * 1024 * 1024;
+constexpr uint64_t least_step_bytes = 64 * 1024;
 
 } // namespace
 
 result<void> write_job::allocate(shared_file& target, uint64_t end) {
-  const uint64_t ahead = probes_ ? probed_bytes : reserved_bytes;
-  if (end + ahead <= target.allocated) return {};
-  const uint64_t step = std::clamp<uint64_t>(end, 64 * 1024, 4 * 1024 * 1024);
-  const uint64_t wanted = std::max(end + ahead, std::min(end + step, limit_));
-  auto done = target.handle->allocate(target.allocated, wanted - target.allocated);
-  if (done) {
-    target.allocated = wanted;
+  if (end + reserved_bytes <= target.allocated) return {};
+  const auto allocate_to = [&](uint64_t size) -> result<void> {
+    if (size <= target.allocated) return {};
+    auto done = target.handle->allocate(target.allocated, size - target.allocated);
+    if (done) target.allocated = size;
+    else (void)target.handle->truncate(target.allocated); // a failed call keeps what it has got
     return done;
-  }
-  if (done.error().code != errc::limit_exceeded) return done;
+  };
+  const uint64_t step = std::max(least_step_bytes, std::min(end, most_ahead_));
+  auto done = allocate_to(std::max(end + reserved_bytes, std::min(end + step, limit_)));
+  if (is_no_space(done) && step > least_step_bytes) done = allocate_to(end + least_step_bytes);
+  if (!is_no_space(done)) return done;
   full_ = true;
-  if (has_messages_) end += reserved_bytes / 2;
-  if (end <= target.allocated) return {};
-  done = target.handle->allocate(target.allocated, end - target.allocated);
-  if (done) target.allocated = end;
-  return done;
+  return allocate_to(end);
+}
+
+/// The sync of a block that was written before changes no metadata, which on a journaling file
+/// system saves a second flush.
+result<void> write_job::write_zeros_ahead(shared_file& target) {
+  static const std::string zeros(least_step_bytes, '\0');
+  const uint64_t from = std::max(target.zeroed, target.end);
+  if (from >= target.end + zeros.size() / 8 || from >= target.allocated) return {};
+  const auto part = std::string_view{zeros}.substr(0, target.allocated - from);
+  target.zeroed = from + part.size();
+  const auto done = write_part(*target.handle, from, part);
+  return is_no_space(done) ? result<void>{} : done;
 }
 
 result<void> write_job::write(const write_step& step) {
@@ -42,18 +51,17 @@ result<void> write_job::write(const write_step& step) {
     auto created = files_->system->create(target.path);
     if (!created) return created.error();
     target.handle = std::move(*created);
+    target.allocated = 0;
   }
   if (auto done = target.open(*files_->system); !done) return done;
-  if (!step.seal)
+  if (has_messages_ && step.most_ahead > 0)
     if (auto done = allocate(target, step.end); !done) return done;
   if (!step.pieces.empty())
     if (auto done = target.handle->write_at(step.pieces, step.offset); !done) return done;
   target.end = step.end;
-  if (step.seal) {
-    target.allocated = step.end;
-    return target.handle->truncate(step.end);
-  }
-  return {};
+  target.allocated = std::max(target.allocated, target.end);
+  if (target.allocated - target.end > step.most_ahead) return target.cut();
+  return zeros_ahead_ && &target == active_ ? write_zeros_ahead(target) : result<void>{};
 }
 
 result<void> write_job::write() {
@@ -63,7 +71,6 @@ result<void> write_job::write() {
 }
 
 void write_job::offer(journal& shared) {
-  journal_ = &shared;
   for (const auto& target : syncs_)
     if (target.get() == active_) shared.offer(*target);
 }

@@ -1,6 +1,6 @@
 // What a store wants written: an ordered list of disk work that needs nothing of the store.
 //
-// A disk thread takes the jobs of many streams and runs them in three phases: write() of all,
+// commit_group() takes the jobs of many streams and runs them in three phases: write() of all,
 // sync() of all, finish() of all. The jobs of one stream keep their order in each phase. If a phase
 // fails, the later ones and all later jobs of that stream are left out; its owner opens the store
 // anew.
@@ -34,6 +34,8 @@ public:
   result<void> write();
   /// Optional, before the journal's commit() and sync(): lets the journal take over small syncs.
   void offer(journal& shared);
+  /// finish() removes erased messages from this journal too.
+  void erase_from(journal& shared) { journal_ = &shared; }
   /// Makes durable what was written. Does nothing for a job that may be synced later.
   result<void> sync();
   /// What had to wait for the sync: overwrites erased messages, removes superfluous files.
@@ -46,9 +48,11 @@ public:
   /// The stream's last sequence once this job is committed.
   stream_seq last() const { return last_; }
   size_t bytes() const { return bytes_; }
-  /// After write(): there was room for this job, but there is none ahead. Refuse new messages;
-  /// removals still have space. Each later job tries again.
+  bool removes_files() const { return !removals_.empty(); }
+  /// After write(): there was room for this job's messages, but there is none ahead.
   bool disk_is_full() const { return full_; }
+  /// It only removes. If write() found no space, call it again once there is some.
+  bool may_use_reserve() const { return !has_messages_; }
 
 private:
   friend class stream_writer;
@@ -60,12 +64,14 @@ private:
     uint64_t offset = 0;
     uint64_t end = 0; // of the file's content after this step
     bool create = false;
-    bool seal = false; // nothing follows: gives back the space behind the end
+    /// If more than this is allocated behind the end, that is given back.
+    uint64_t most_ahead = UINT64_MAX;
   };
 
   result<void> write(const write_step& step);
   void close_files();
   result<void> allocate(shared_file& target, uint64_t end);
+  static result<void> write_zeros_ahead(shared_file& target);
 
   std::shared_ptr<const stream_files> files_;
   journal* journal_ = nullptr;
@@ -79,9 +85,10 @@ private:
   stream_seq last_{};
   size_t bytes_ = 0;
   uint64_t limit_ = 0;                  // no file grows much beyond it
+  uint64_t most_ahead_ = 0;             // space is allocated in such steps at most
   const shared_file* active_ = nullptr; // the others are closed at the end
   bool has_messages_ = false;
-  bool probes_ = false; // whether a full disk has room again
+  bool zeros_ahead_ = false;
   bool full_ = false;
 };
 

@@ -62,6 +62,10 @@ make_stream_tools(const config::server_options& options, node_context& node,
   tools.commits = storage->commits.get();
   tools.readers = storage->readers.get();
   tools.compactors = storage->compactors.get();
+  tools.memory_compactors = storage->memory_compactors.get();
+  tools.reserve = storage->reserve.get();
+  tools.disk_space = &storage->disk_space;
+  tools.memory_space = &storage->memory_space;
   tools.next_id = &node.next_client_id;
   tools.max_payload = options.max_payload;
   apply_feature_flags(*tools.formats, options);

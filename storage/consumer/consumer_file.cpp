@@ -19,6 +19,9 @@ namespace {
 /// Space is allocated in such steps. No smaller log is replaced.
 constexpr uint64_t step_bytes = 64 * 1024;
 
+/// A smaller log takes no less of the disk.
+constexpr uint64_t one_block_bytes = 4096;
+
 uint64_t limit_after(uint64_t snapshot_bytes) { return std::max(step_bytes, 4 * snapshot_bytes); }
 
 /// A snapshot's records end here, so that damage to one costs one consumer.
@@ -35,8 +38,6 @@ bool forget_after(consumer_state& state, stream_seq last) {
   if (state.pending.empty()) state.ack_floor = state.delivered;
   return true;
 }
-
-bool is_full(const result<void>& how) { return !how && how.error().code == errc::limit_exceeded; }
 
 } // namespace
 
@@ -104,6 +105,7 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
   if (auto done = replay.run(*log, key_.get()); !done)
     return error{done.error().code, path_ + ": " + done.error().context};
   into.consumers = replay.take();
+  into.may_shrink = log->size() > one_block_bytes;
   for (const std::string& note : replay.notes())
     into.notes.push_back(path_ + ": " + note);
 
@@ -119,11 +121,17 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
   now_->durable = replay.durable();
   now_->allocated = replay.is_torn() ? now_->end : log->size();
   now_->limit = limit_after(header.snapshot_bytes);
+  now_->snapshot_bytes = header.snapshot_bytes;
   now_->salt = header.salt;
   now_->named = true;
-  if (!replay.is_torn()) return {};
+  if (!replay.is_torn() && now_->durable >= now_->end) return {};
   const auto handle = files_.open(path_);
   if (!handle) return handle.error();
+  // After a failed sync these bytes are readable, but only a new write brings them to the disk.
+  const auto unsynced =
+      std::string_view{*log}.substr(0, now_->end).substr(std::min(now_->durable, now_->end));
+  if (auto done = write_part(**handle, now_->durable, unsynced); !done || !replay.is_torn())
+    return done;
   if (auto done = (*handle)->truncate(now_->end); !done) return done;
   return (*handle)->sync_data();
 }
@@ -131,7 +139,7 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
 result<void> consumer_file::replace(std::span<const stored_consumer> consumers) {
   const std::string snapshot = encode_snapshot(consumers, now_->salt, key_.get());
   if (auto done = replace_file(files_, path_, snapshot); !done) return done;
-  now_->end = now_->durable = now_->allocated = snapshot.size();
+  now_->end = now_->durable = now_->allocated = now_->snapshot_bytes = snapshot.size();
   now_->limit = limit_after(snapshot.size());
   now_->named = true;
   return {};
@@ -139,23 +147,33 @@ result<void> consumer_file::replace(std::span<const stored_consumer> consumers) 
 
 // Jobs.
 
-result<consumer_file::written> consumer_file::write(std::string& record) {
+bool consumer_file::wants_snapshot(shrinking shrinks) const {
+  const uint64_t size = now_->end + waiting_.size();
+  if (size > now_->limit) return true;
+  if (shrinks == shrinking::none || size <= one_block_bytes) return false;
+  return size > now_->snapshot_bytes * (shrinks == shrinking::fully ? 1 : 2);
+}
+
+result<consumer_file::written> consumer_file::write(std::string& record, shrinking shrinks) {
   if (!record.empty()) {
     format::seal_log_record(record, now_->salt, now_->durable, key_.get());
     waiting_ += record;
+    record.clear();
   }
   if (now_->named)
     if (auto done = now_->open(files_); !done) return done.error();
   // One that has no name yet is still to replace the last one.
-  if (now_->named && now_->end + waiting_.size() > now_->limit) {
+  if (now_->named && wants_snapshot(shrinks)) {
     const auto done = write_snapshot();
-    if (!done && !is_full(done)) return done.error();
+    if (!done && !is_no_space(done)) return done.error();
     if (!done) now_->limit = 2 * now_->end;
   }
   const auto done = append();
-  if (is_full(done)) return written{nullptr, true};
+  if (is_no_space(done)) return written{nullptr, true};
   if (!done) return done.error();
-  return written{now_, false};
+  if (shrinks != shrinking::none && now_->allocated > now_->end)
+    if (auto cut = now_->cut(); !cut) return cut.error();
+  return written{now_, false, shrinks != shrinking::none};
 }
 
 result<std::vector<stored_consumer>> consumer_file::read_again() {
@@ -178,7 +196,7 @@ result<void> consumer_file::write_snapshot() {
   if (!consumers) return consumers.error();
   auto next = new_life();
   const std::string snapshot = encode_snapshot(*consumers, next->salt, key_.get());
-  next->end = next->allocated = snapshot.size();
+  next->end = next->allocated = next->snapshot_bytes = snapshot.size();
   next->limit = limit_after(snapshot.size());
   auto created = files_.create(path_ + ".new");
   if (!created) return created.error();
@@ -203,8 +221,9 @@ result<void> consumer_file::append() {
   const uint64_t end = now_->end + waiting_.size();
   if (end > now_->allocated) {
     const uint64_t wanted = (end / step_bytes + 1) * step_bytes;
-    if (auto done = now_->handle->allocate(now_->allocated, wanted - now_->allocated); !done)
-      return done;
+    // Without room for a whole step there may be room for these bytes.
+    auto done = now_->handle->allocate(now_->allocated, wanted - now_->allocated);
+    if (!done && !is_no_space(done)) return done;
     now_->allocated = wanted;
   }
   const iovec piece{waiting_.data(), waiting_.size()};
@@ -221,6 +240,7 @@ result<void> consumer_file::sync(const written& what, bool now) {
 
 result<void> consumer_file::finish(const written& what) {
   if (!what.in) return {};
+  if (what.closes) what.in->close();
   what.in->close_unless_permitted(files_, file_use::consumers);
   if (what.in->named) return {};
   if (auto done = files_.rename(path_ + ".new", path_); !done) return done;

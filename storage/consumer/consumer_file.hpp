@@ -33,6 +33,7 @@ public:
     std::shared_ptr<consumer_file> file;
     std::vector<stored_consumer> consumers;
     std::vector<std::string> notes;
+    bool may_shrink = false;
   };
   /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
   static result<opened> open(file_system& files, const std::string& directory, stream_seq last,
@@ -41,16 +42,20 @@ public:
   /// One life of the file, from a snapshot to the next.
   struct life : shared_file {
     uint64_t limit = 0; // a log of this size is replaced
+    uint64_t snapshot_bytes = 0;
     uint32_t salt = 0;
     bool named = false; // false while it stands beside the one that it replaces
   };
   struct written {
     std::shared_ptr<life> in; // null if nothing was written
     bool full = false;
+    bool closes = false;
   };
+  /// How a job frees space. A log is replaced once it has doubled, or `fully` if it has changed.
+  enum class shrinking : uint8_t { none, lightly, fully };
 
   /// Appends a record of changes, if there are any, or puts a snapshot in place of all.
-  result<written> write(std::string& record);
+  result<written> write(std::string& record, shrinking shrinks = shrinking::none);
   /// `now`: also if it need not be durable yet.
   result<void> sync(const written& what, bool now);
   /// Gives a new file its name.
@@ -63,6 +68,7 @@ private:
   result<void> recover(opened& into, stream_seq last);
   result<void> replace(std::span<const stored_consumer> consumers);
   result<std::vector<stored_consumer>> read_again();
+  bool wants_snapshot(shrinking shrinks) const;
   result<void> write_snapshot();
   result<void> append();
 

@@ -26,7 +26,8 @@ namespace troupe::storage {
 
 enum class wait_mode : uint8_t {
   may_wait,
-  no_wait, // only what is in memory; for reactors
+  no_wait,  // only what is in memory; for reactors
+  prefetch, // may wait; a read with no_wait finds the bytes afterwards
 };
 
 class file {
@@ -51,7 +52,9 @@ struct directory_entry {
   bool is_directory = false;
 };
 
-/// How many files may be kept open at most when one more of this use wants to be.
+/// The descriptors that a store needs to work at its best.
+inline constexpr size_t ample_descriptors = 1024;
+/// How many of these may be kept open at most when one more of this use wants to be.
 enum class file_use : uint16_t { consumers = 128, appending = 256, reading = 384 };
 using open_permit = std::shared_ptr<const void>;
 
@@ -75,15 +78,25 @@ public:
   /// Nobody else gets the lock until the returned value is gone; the error is
   /// `unavailable` if somebody has it.
   virtual result<std::shared_ptr<void>> lock(const std::string& path) = 0;
+  /// UINT64_MAX if it is not known.
+  virtual uint64_t free_bytes(const std::string& /*directory*/) { return UINT64_MAX; }
 
+  /// Before the first use: fewer than `ample_descriptors` mean fewer permits.
+  void set_descriptors(size_t count) { descriptors_ = count; }
   /// A file stays open between its uses only with a permit; null if too many are out.
   open_permit permit(file_use use) const {
-    return permits_.use_count() <= static_cast<long>(use) ? permits_ : nullptr;
+    const size_t most = static_cast<size_t>(use) * descriptors_ / ample_descriptors;
+    return permits_.use_count() <= static_cast<long>(most) ? permits_ : nullptr;
   }
 
 private:
   open_permit permits_ = std::make_shared<char>();
+  size_t descriptors_ = ample_descriptors;
 };
+
+inline bool is_no_space(const result<void>& how) {
+  return !how && how.error().code == errc::limit_exceeded;
+}
 
 /// Fewer bytes only at the end of the file.
 result<std::string> read_part(file& from, uint64_t offset, size_t size);

@@ -3,14 +3,17 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <mutex>
 #include <span>
 #include <string>
 #include <utility>
@@ -61,24 +64,19 @@ struct descriptor {
 
 class posix_file final : public file {
 public:
-  posix_file(int fd, std::string path) : own_(fd), path_(std::move(path)) {}
+  posix_file(int fd, std::string path, std::shared_ptr<blind_reads> blind)
+      : own_(fd), path_(std::move(path)), blind_(std::move(blind)) {}
 
   result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
-    size_t got = 0;
-    while (got < size) {
-      const iovec piece{to + got, size - got};
-      const ssize_t n = read_once(piece, offset + got, mode);
-      if (n == 0) break;
-      if (n > 0) {
-        got += static_cast<size_t>(n);
-      } else if (errno == EAGAIN) {
-        if (got == 0) return error{errc::unavailable, "would wait"};
-        break;
-      } else {
-        return failure("reading", path_);
-      }
-    }
-    return got;
+    if (mode == wait_mode::may_wait || !blind_->are_needed) return read(to, size, offset, mode);
+    if (mode == wait_mode::prefetch)
+      return blind_->cache.fetch(id(), to, size, offset, [&](char* into, size_t bytes) {
+        return read(into, bytes, offset, mode);
+      });
+    if (const size_t got = blind_->cache.copy(id(), to, size, offset); got > 0) return got;
+    const auto end = this->size();
+    if (end && offset >= *end) return size_t{0};
+    return error{errc::unavailable, "would wait"};
   }
 
   result<void> write_at(std::span<const iovec> pieces, uint64_t offset) override {
@@ -88,6 +86,7 @@ public:
       const ssize_t n = uninterrupted(
           [&] { return ::pwritev(own_.fd, &rest[first], count, static_cast<off_t>(offset)); });
       if (n < 0) return failure("writing", path_);
+      on_change(offset, offset + static_cast<uint64_t>(n));
       offset += static_cast<uint64_t>(n);
       auto left = static_cast<size_t>(n);
       while (first < rest.size() && left >= rest[first].iov_len)
@@ -110,13 +109,15 @@ public:
       return ::fallocate(own_.fd, 0, static_cast<off_t>(offset), static_cast<off_t>(size));
     });
     // Some file systems cannot: then a full disk shows when the data are written.
-    if (done != 0 && errno != EOPNOTSUPP) return failure("allocating space for", path_);
+    if (done != 0 && errno != EOPNOTSUPP && errno != ENOSYS && errno != EINVAL)
+      return failure("allocating space for", path_);
     return {};
   }
 
   result<void> truncate(uint64_t size) override {
     if (uninterrupted([&] { return ::ftruncate(own_.fd, static_cast<off_t>(size)); }) != 0)
       return failure("truncating", path_);
+    on_change(size, UINT64_MAX);
     return {};
   }
 
@@ -126,36 +127,85 @@ public:
     return static_cast<uint64_t>(about.st_size);
   }
 
+  void on_change(uint64_t from, uint64_t to) {
+    if (blind_->are_needed) blind_->cache.forget(id(), from, to);
+  }
+
 private:
+  read_cache::file_id id() {
+    std::call_once(has_id_, [this] {
+      struct stat about {};
+      ::fstat(own_.fd, &about);
+      id_ = {about.st_dev, about.st_ino};
+    });
+    return id_;
+  }
+
+  bool is_in_memory() const {
+    struct statfs about {};
+    return ::fstatfs(own_.fd, &about) == 0
+           && (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC);
+  }
+
+  result<size_t> read(char* to, size_t size, uint64_t offset, wait_mode mode) {
+    size_t got = 0;
+    while (got < size) {
+      const iovec piece{to + got, size - got};
+      const ssize_t n = read_once(piece, offset + got, mode);
+      if (n == 0) break;
+      if (n > 0) {
+        got += static_cast<size_t>(n);
+      } else if (errno == EAGAIN) {
+        if (got == 0) return error{errc::unavailable, "would wait"};
+        break;
+      } else {
+        return failure("reading", path_);
+      }
+    }
+    return got;
+  }
+
   ssize_t read_once(const iovec& piece, uint64_t offset, wait_mode mode) {
     const auto at = static_cast<off_t>(offset);
-    if (mode == wait_mode::no_wait) {
+    if (mode == wait_mode::no_wait && !never_waits_) {
       const ssize_t n =
           uninterrupted([&] { return ::preadv2(own_.fd, &piece, 1, at, RWF_NOWAIT); });
       if (n >= 0 || errno != EOPNOTSUPP) return n;
-      // A file system that does not know the flag: most of them are in memory anyway.
+      never_waits_ = is_in_memory();
+      if (!never_waits_) {
+        blind_->are_needed = true;
+        errno = EAGAIN;
+        return -1;
+      }
     }
     return uninterrupted([&] { return ::preadv(own_.fd, &piece, 1, at); });
   }
 
   descriptor own_;
   std::string path_;
+  std::shared_ptr<blind_reads> blind_;
+  std::atomic<bool> never_waits_{false};
+  std::once_flag has_id_;
+  read_cache::file_id id_;
 };
 
-result<std::shared_ptr<file>> open_file(const std::string& path, int flags) {
+result<std::shared_ptr<file>> open_file(const std::string& path, int flags,
+                                        const std::shared_ptr<blind_reads>& blind) {
   const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
   if (fd < 0) return failure((flags & O_CREAT) != 0 ? "creating" : "opening", path);
-  return std::shared_ptr<file>{std::make_shared<posix_file>(fd, path)};
+  auto opened = std::make_shared<posix_file>(fd, path, blind);
+  if ((flags & O_CREAT) != 0) opened->on_change(0, UINT64_MAX); // inodes are used again
+  return std::shared_ptr<file>{std::move(opened)};
 }
 
 } // namespace
 
 result<std::shared_ptr<file>> posix_file_system::create(const std::string& path) {
-  return open_file(path, O_RDWR | O_CREAT | O_TRUNC);
+  return open_file(path, O_RDWR | O_CREAT | O_TRUNC, blind_);
 }
 
 result<std::shared_ptr<file>> posix_file_system::open(const std::string& path) {
-  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR);
+  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR, blind_);
 }
 
 result<void> posix_file_system::rename(const std::string& from, const std::string& to) {
@@ -210,8 +260,17 @@ result<void> posix_file_system::make_directory(const std::string& path) {
 result<void> posix_file_system::sync_directory(const std::string& path) {
   const descriptor opened{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (opened.fd < 0) return failure("opening", path);
-  if (uninterrupted([&] { return ::fsync(opened.fd); }) != 0) return failure("syncing", path);
+  if (uninterrupted([&] { return ::fsync(opened.fd); }) == 0) return {};
+  if (errno != EINVAL) return failure("syncing", path);
+  syncs_directories_ = false;
   return {};
+}
+
+uint64_t posix_file_system::free_bytes(const std::string& directory) {
+  struct statfs about {};
+  if (::statfs(directory.c_str(), &about) != 0 || about.f_blocks == 0) return UINT64_MAX;
+  const uint64_t blocks = ::geteuid() == 0 ? about.f_bfree : about.f_bavail;
+  return blocks * static_cast<uint64_t>(about.f_frsize);
 }
 
 result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {

@@ -3,16 +3,24 @@
 // Any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "storage/files/file_system.hpp"
+#include "storage/files/read_cache.hpp"
 
 namespace troupe::storage {
 
 enum class file_access : uint8_t { read_write, read_only };
+
+/// For a file system that refuses RWF_NOWAIT.
+struct blind_reads {
+  std::atomic<bool> are_needed{false};
+  read_cache cache;
+};
 
 class posix_file_system final : public file_system {
 public:
@@ -27,9 +35,15 @@ public:
   result<void> make_directory(const std::string& path) override;
   result<void> sync_directory(const std::string& path) override;
   result<std::shared_ptr<void>> lock(const std::string& path) override;
+  uint64_t free_bytes(const std::string& directory) override;
+
+  /// False once the system has refused that: new names may then be lost in a power cut.
+  bool syncs_directories() const { return syncs_directories_; }
 
 private:
   file_access access_;
+  std::shared_ptr<blind_reads> blind_ = std::make_shared<blind_reads>();
+  std::atomic<bool> syncs_directories_{true};
 };
 
 } // namespace troupe::storage

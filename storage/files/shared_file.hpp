@@ -20,6 +20,7 @@ struct shared_file {
   uint64_t end = 0;     // of what was written
   uint64_t durable = 0; // by a sync of the file or of the journal
   uint64_t allocated = 0;
+  uint64_t zeroed = 0; // zeros were written ahead up to here
 
   result<void> open(file_system& files) {
     if (handle) return {};
@@ -35,6 +36,11 @@ struct shared_file {
     if (auto done = handle->sync_data(); !done) return done;
     durable = end;
     return {};
+  }
+  /// Gives back the space behind the end.
+  result<void> cut() {
+    allocated = zeroed = end;
+    return handle->truncate(end);
   }
   void close() {
     handle = nullptr;

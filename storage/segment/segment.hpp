@@ -1,6 +1,7 @@
 // One segment of a stream, as its store knows it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -28,6 +29,10 @@ struct segment {
   bool has_encrypted_records() const { return is_encrypted && !is_compressed; }
   /// Another thread may read its file as a whole.
   bool is_settled() const { return file && durable >= end && !is_damaged; }
+  /// Removed messages, and the frames and removals around them.
+  uint64_t wasted() const {
+    return is_copy && record_bytes == bytes ? 0 : end - std::min(end, live_record_bytes);
+  }
 
   uint64_t number;
   uint64_t last_number; // greater than `number` for a copy of several

@@ -17,14 +17,9 @@ constexpr size_t copy_frame_bytes = 64 * 1024;
 /// So many small neighbours are joined, even if little is wasted.
 constexpr size_t many_segments = 8;
 
-/// Removed messages, and the frames and removals around them.
-uint64_t wasted(const segment& in) {
-  if (in.is_copy && in.record_bytes == in.bytes) return 0;
-  return in.end - std::min(in.end, in.live_record_bytes);
-}
-
 /// Which neighbours from `begin` on are worth a copy: one behind the last of them, or `begin`.
-size_t end_of_run(const message_index& index, size_t begin, const copy_options& options) {
+size_t end_of_run(const message_index& index, size_t begin, const copy_options& options,
+                  unsigned parts) {
   const auto& segments = index.segments;
   uint64_t used = 0, freed = 0;
   size_t end = begin, next = begin;
@@ -33,9 +28,9 @@ size_t end_of_run(const message_index& index, size_t begin, const copy_options& 
     if (!in.is_settled() || !segments[begin]->index.reaches(segments[next + 1]->index.first()))
       break;
     used += in.end;
-    freed += wasted(in);
+    freed += in.wasted();
     if (next > begin && used - freed > options.segment_bytes / 4 * 3) break;
-    if (2 * freed >= used || (options.compress && !in.is_compressed)) end = next + 1;
+    if (parts * freed >= used || (options.compress && !in.is_compressed)) end = next + 1;
   }
   return end == begin && next - begin >= many_segments ? next : end;
 }
@@ -241,11 +236,12 @@ std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_i
                                       const copy_options& options) {
   if (index.is_unsettled()) return nullptr;
   const auto& segments = index.segments;
-  for (size_t begin = 0; begin + 1 < segments.size(); ++begin) {
-    if (segments[begin + 1]->index.first() <= index.marks.live) continue;
-    if (const size_t end = end_of_run(index, begin, options); end > begin)
-      return std::make_shared<segment_copy>(files, index, begin, end, options);
-  }
+  for (unsigned parts = 2; parts <= options.parts; parts *= 2)
+    for (size_t begin = 0; begin + 1 < segments.size(); ++begin) {
+      if (segments[begin + 1]->index.first() <= index.marks.live) continue;
+      if (const size_t end = end_of_run(index, begin, options, parts); end > begin)
+        return std::make_shared<segment_copy>(files, index, begin, end, options);
+    }
   return nullptr;
 }
 

@@ -71,6 +71,7 @@ private:
       if (auto done = load(--vouching_); !done) return done;
       end_ = vouched_offset(bytes_, segments_[vouching_]);
     }
+    vouched_ = end_ < format::header_bytes ? 0 : end_;
     if (segments_.empty() || (end_ == 0 && !segments_[0].has_header)) return {};
     kept_ = vouching_ + 1;
     end_ = std::max<uint64_t>(end_, segments_[vouching_].header.bytes);
@@ -141,16 +142,21 @@ private:
     return files_.system->sync_directory(files_.directory);
   }
 
-  /// A process that was killed may have written them without a sync.
+  /// A killed process may have written them without a sync. After a failed sync they are readable,
+  /// but only a new write brings them to the disk.
   result<void> make_durable() {
     for (size_t i = vouching_; i < kept_; ++i) {
       segment_file& segment = segments_[i];
       if (segment.is_compressed()) continue;
       const auto opened = files_.system->open(segment.path);
       if (!opened) return opened.error();
-      if (i + 1 == kept_) segment.size = end_;
-      if (i + 1 == kept_ && cut_bytes_ > 0)
+      if (auto done = load(i); !done) return done;
+      if (i + 1 == kept_ && std::exchange(segment.size, end_) > end_)
         if (auto done = (*opened)->truncate(end_); !done) return done;
+      const uint64_t from = i == vouching_ ? vouched_ : 0;
+      const auto stored = std::string_view{bytes_}.substr(0, segment.size);
+      if (from < stored.size())
+        if (auto done = write_part(**opened, from, stored.substr(from)); !done) return done;
       if (auto done = (*opened)->sync_data(); !done) return done;
     }
     return {};
@@ -160,9 +166,10 @@ private:
   std::vector<segment_file> segments_;
   size_t loaded_ = ~size_t{0};
   std::string bytes_;
-  size_t vouching_ = 0; // the last segment that vouches for anything
-  size_t kept_ = 0;     // how many segments stay
-  uint64_t end_ = 0;    // of the last of them
+  size_t vouching_ = 0;  // the last segment that vouches for anything
+  uint64_t vouched_ = 0; // how far it does
+  size_t kept_ = 0;      // how many segments stay
+  uint64_t end_ = 0;     // of the last of them
   bool is_vouched_ = true;
   uint64_t cut_bytes_ = 0;
   std::vector<stream_seq> unexplained_; // records with a wrong sum

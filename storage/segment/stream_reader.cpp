@@ -29,6 +29,15 @@ void stream_reader::close_removed() {
   std::erase_if(open_, [](const open_file& one) { return one.of.expired(); });
 }
 
+void stream_reader::forget_removed() {
+  const auto& segments = index_.segments;
+  std::erase_if(windows_, [&](const window& w) {
+    const auto at = std::ranges::lower_bound(segments, w.number, {}, &segment::number);
+    return at == segments.end() || (*at)->salt != w.salt || !(*at)->file;
+  });
+  last_window_ = 0;
+}
+
 result<place> stream_reader::place_of(stream_seq sequence) {
   const auto at = index_.find(sequence);
   if (!at) return error{errc::not_found, "no message found"};

@@ -35,6 +35,8 @@ public:
   result<place> place_of(stream_seq sequence);
   /// Closes the files of segments that are gone, so that their space is free.
   void close_removed();
+  /// Frees the windows into such segments.
+  void forget_removed();
 
 private:
   static constexpr size_t min_window_bytes = 4 * 1024;

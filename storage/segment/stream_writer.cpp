@@ -5,8 +5,19 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/invariant.hpp"
+
 namespace troupe::storage {
 namespace {
+
+/// An empty stream at rest keeps its segment within one block of the disk.
+constexpr uint64_t most_bytes_when_empty = 2048;
+/// A stream with messages may keep this much allocated at rest.
+constexpr uint64_t room_at_rest = 64 * 1024;
+constexpr uint64_t most_room_ahead = 4 << 20;
+/// After so many synced jobs of at most this size, zeros are written ahead.
+constexpr unsigned many_small_syncs = 16;
+constexpr uint64_t small_job_bytes = 8 * 1024;
 
 std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
   std::sort(sequences.begin(), sequences.end());
@@ -44,10 +55,12 @@ void stream_writer::begin_segment() {
   header.salt = options_.random();
   header.cipher = files_->key ? 1 : 0;
   cover_ = !index_.segments.empty();
+  closed_bytes_.reset();
   const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
   index_.segments.push_back(fresh);
   creating_.push_back(fresh);
-  told_durable_ = told_end_ = 0;
+  told_durable_ = 0;
+  told_end_ = cover_ ? format::header_bytes : 0; // a frame here has to vouch for the last job there
 
   add_block(format::header_bytes);
   block& in = *pieces_.back().data;
@@ -64,7 +77,8 @@ void stream_writer::add_block(size_t at_least) {
     data->used = 0;
   } else {
     data = std::make_shared<block>(std::max(at_least, next_block_));
-    next_block_ = std::min(2 * next_block_, max_block_bytes);
+    next_block_ =
+        std::min(2 * next_block_, std::clamp(buffer_bytes(), min_block_bytes, max_block_bytes));
   }
   pieces_.push_back({index_.segments.back(), active().end, std::move(data), 0});
 }
@@ -104,6 +118,8 @@ void stream_writer::open_frame(size_t room) {
 
 void stream_writer::close_frame(frame_end ends) {
   if (!frame_open_) return;
+  invariant(told_.next <= index_.marks.next && told_.live <= index_.marks.live);
+  invariant(index_.marks.live <= index_.marks.next);
   frame_open_ = false;
   const block& in = *pieces_.back().data;
   format::frame_header frame;
@@ -164,16 +180,74 @@ bool stream_writer::marks_changed() const {
   return told_.next != index_.marks.next || told_.live != index_.marks.live;
 }
 
+// Space.
+
+store_space stream_writer::space() const {
+  const auto& segments = index_.segments;
+  if (!closed_bytes_) {
+    closed_bytes_ = 0;
+    for (const auto& in : segments)
+      if (in->file && in != segments.back()) *closed_bytes_ += in->end;
+  }
+  store_space now;
+  now.taken = *closed_bytes_ + segments.back()->end;
+  now.live = index_.bytes();
+  const uint64_t record = format::record_bytes + (files_->key ? seal_bytes : 0);
+  const uint64_t records =
+      now.live + index_.messages() * (record - index_.accounted(format::record_bytes, false));
+  // A copy has frames too.
+  now.waste = now.taken - std::min(now.taken, records + now.taken / 512);
+  now.segment_bytes = std::min<uint64_t>(std::max(slack_, now.live / 64), options_.segment_bytes);
+  return now;
+}
+
+size_t stream_writer::buffer_bytes() const {
+  return options_.kind == medium::memory ? slack_ / 4 : slack_ / 16;
+}
+
+void stream_writer::rotate_for_space() {
+  const uint64_t end = active().end;
+  if (index_.messages() == 0 && end > options_.segment_bytes / 4) return rotate();
+  if (end < slack_) return;
+  const store_space now = space();
+  if (end >= now.segment_bytes && 2 * now.waste >= now.segment_bytes) rotate();
+}
+
+void stream_writer::close_if_wasted(uint64_t least, unsigned parts) {
+  const uint64_t waste = active().wasted();
+  if (waste >= least && waste * parts >= active().end) rotate();
+}
+
+void stream_writer::shrink() {
+  if (index_.messages() == 0 && active().end > most_bytes_when_empty) rotate();
+  shrinks_ = has_room_ahead_;
+}
+
+void stream_writer::plan_space(write_job& job, open_job& ends, bool sync) {
+  job.has_messages_ = std::exchange(has_messages_, false);
+  if (std::exchange(shrinks_, false)) {
+    has_room_ahead_ = index_.messages() > 0;
+    step_of(job, ends, index_.segments.back()).most_ahead = has_room_ahead_ ? room_at_rest : 0;
+  }
+  if (!job.has_messages_ || options_.kind == medium::memory) return;
+  has_room_ahead_ = true;
+  job.most_ahead_ = std::min(slack_ / 4, most_room_ahead);
+  small_syncs_ =
+      sync && ends.bytes <= small_job_bytes ? std::min(small_syncs_ + 1, many_small_syncs) : 0;
+  job.zeros_ahead_ = small_syncs_ == many_small_syncs;
+}
+
 // Jobs.
 
 void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in) {
   rename(copy, in->file->path);
   renamed_ = std::move(in);
+  closed_bytes_.reset();
 }
 
 std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   put_removals();
-  if (index_.messages() == 0 && active().end > options_.segment_bytes / 4) rotate();
+  rotate_for_space();
   if (!frame_open_ && (marks_changed() || cover_)) {
     reserve(0, index_.marks.next);
     frame_records_ = 0;
@@ -184,9 +258,7 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   auto job = std::make_shared<write_job>();
   open_job ends;
   add_writes(*job, ends);
-  if (std::exchange(probes_, false)) step_of(*job, ends, index_.segments.back());
-  job->probes_ = is_full_;
-  job->has_messages_ = std::exchange(has_messages_, false);
+  plan_space(*job, ends, sync);
   add_removals(*job);
   if (sync || !job->removals_.empty() || !job->erases_.empty() || !creating_.empty())
     add_syncs(*job, ends);
@@ -233,7 +305,7 @@ void stream_writer::add_writes(write_job& job, open_job& ends) {
   for (const auto& in : creating_)
     step_of(job, ends, in).create = true;
   for (const auto& in : std::exchange(sealing_, {}))
-    if (in->file) step_of(job, ends, in).seal = true;
+    if (in->file) step_of(job, ends, in).most_ahead = 0;
 }
 
 void stream_writer::add_removals(write_job& job) {
@@ -255,7 +327,7 @@ void stream_writer::drop_removed_files() {
   const auto& segments = index_.segments;
   for (size_t i = 0; i + 1 < segments.size(); ++i) {
     if (segments[i + 1]->index.first() > index_.marks.live) break;
-    segments[i]->file = nullptr;
+    if (std::exchange(segments[i]->file, nullptr)) closed_bytes_.reset();
   }
   index_.drop_ghosts();
 }
@@ -276,7 +348,9 @@ void stream_writer::committed(write_job& job) {
     for (const job_end& end : open_jobs_.front().ends) {
       end.in->written = std::max(end.in->written, end.end);
       if (end.synced) end.in->durable = std::max(end.in->durable, end.end);
+      invariant(end.in->durable <= end.in->written && end.in->written <= end.in->end);
     }
+    invariant(unwritten_ >= open_jobs_.front().bytes);
     unwritten_ -= open_jobs_.front().bytes;
     open_jobs_.pop_front();
   }
@@ -284,10 +358,9 @@ void stream_writer::committed(write_job& job) {
     rename_job_ = 0;
     if (renamed_) std::exchange(renamed_, nullptr)->unnamed = nullptr;
   }
-  if (job.full_ || (job.probes_ && !job.writes_.empty())) is_full_ = job.full_;
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();
-  trim(options_.recent_bytes);
+  trim(std::min(options_.recent_bytes, buffer_bytes()));
   if (std::exchange(rests_after_job_, false)) release();
 }
 
@@ -309,6 +382,7 @@ void stream_writer::trim(size_t keep_bytes) {
 void stream_writer::rest() {
   cover_ = cover_ || (told_durable_ < told_end_ && told_end_ <= active().durable);
   rests_after_job_ = cover_;
+  small_syncs_ = 0;
   release();
 }
 

@@ -20,6 +20,7 @@
 #include "storage/message.hpp"
 #include "storage/segment/segment.hpp"
 #include "storage/segment/segment_format.hpp"
+#include "storage/store_space.hpp"
 #include "storage/write_job.hpp"
 
 namespace troupe::storage {
@@ -29,6 +30,7 @@ struct writer_options {
   size_t segment_bytes = 0;
   size_t recent_bytes = 0;
   std::function<uint64_t()> random;
+  medium kind = medium::disk;
 };
 
 class stream_writer {
@@ -60,9 +62,13 @@ public:
   void rest();
   /// The next job notes how far the stream is durable.
   void vouch() { cover_ = true; }
-  /// The next job looks for room, even if it has nothing to write.
-  void probe_disk() { is_full_ = probes_ = true; }
-  bool is_disk_full() const { return is_full_; }
+
+  store_space space() const;
+  void set_slack(uint64_t bytes) { slack_ = bytes; }
+  /// Ends the last segment if it has `least` bytes of waste, and that is one part in `parts`.
+  void close_if_wasted(uint64_t least, unsigned parts);
+  /// The next job gives back the space that was allocated ahead.
+  void shrink();
 
   /// A block and where it stands in its segment.
   struct piece {
@@ -95,6 +101,10 @@ private:
   segment& active() { return *index_.segments.back(); }
   bool changes_files() const { return !renames_.empty() || !removals_.empty() || !erases_.empty(); }
   void rotate();
+  void rotate_for_space();
+  /// For blocks that readers find in memory.
+  size_t buffer_bytes() const;
+  void plan_space(write_job& job, open_job& ends, bool sync);
   void add_block(size_t at_least);
   char* reserve(size_t size, stream_seq sequence);
   void open_frame(size_t room);
@@ -130,8 +140,11 @@ private:
   uint64_t told_end_ = 0;        // of the last frame that said something new
   bool rests_after_job_ = false; // that job only vouches for a stream at rest
   bool cover_ = false;           // the next job needs a frame, even without records
-  bool is_full_ = false, probes_ = false;
-  bool has_messages_ = false; // of the next job
+  bool has_messages_ = false;    // of the next job
+  bool has_room_ahead_ = false, shrinks_ = false;
+  unsigned small_syncs_ = 0; // jobs in a row
+  uint64_t slack_ = UINT64_MAX;
+  mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/group_commit.hpp"
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
@@ -21,33 +22,39 @@ store_options small_segments() {
   store_options options;
   options.directory = "s";
   options.segment_bytes = 4096;
-  options.random = [n = uint64_t{0}]() mutable { return ++n * 0x9e3779b97f4a7c15; };
+  // Copies of the function share the counter, or a copy could get the salt of its original.
+  options.random = [n = std::make_shared<uint64_t>()] { return ++*n * 0x9e3779b97f4a7c15; };
   return options;
 }
 
-/// Runs up to three jobs side by side, phase by phase, as the disk thread does. False after a
-/// failure.
+/// Commits up to three jobs as a group. False after a failure.
 bool commit_some(stream_driver& driver, std::vector<stream_model>& possible) {
   std::vector<std::shared_ptr<write_job>> jobs;
+  std::vector<stream_model> states; // after each job
   for (uint64_t n = 1 + driver.pick(3); n > 0; --n) {
-    if (auto job = driver.store->take_job()) jobs.push_back(std::move(job));
+    if (auto job = driver.store->take_job()) {
+      jobs.push_back(std::move(job));
+      states.push_back(driver.model);
+    }
     possible.push_back(driver.model);
     for (uint64_t more = driver.pick(4); more > 0 && n > 1; --more)
       driver.change();
   }
+  commit_lane lane;
+  std::vector<commit_entry> group;
   for (const auto& job : jobs)
-    if (!job->write()) return false;
-  for (const auto& job : jobs)
-    if (!job->sync()) return false;
-  for (const auto& job : jobs) {
-    if (!job->finish()) return false;
-    driver.store->committed(*job);
+    group.push_back({&lane, job.get()});
+  commit_group(group);
+  for (size_t i = 0; i < group.size(); ++i) {
+    if (!group[i].how) return false;
+    driver.store->committed(*jobs[i]);
+    possible = {states.begin() + static_cast<ptrdiff_t>(i), states.end()};
   }
   possible = {driver.model};
   return true;
 }
 
-/// Works until the disk stops. Returns the stream as of the last group commit that succeeded, which
+/// Works until the disk stops. Returns the stream as of the last job that succeeded, which
 /// its owner may have confirmed, and as of each later job.
 std::vector<stream_model> work(stream_driver& driver, int turns) {
   std::vector<stream_model> possible{driver.model};
@@ -56,6 +63,9 @@ std::vector<stream_model> work(stream_driver& driver, int turns) {
       driver.append();
     driver.change();
     if (driver.pick(8) == 0) driver.store->rest();
+    if (driver.pick(6) == 0) driver.store->set_space_rule({1000, 2U << driver.pick(8)});
+    if (driver.pick(6) == 0) driver.store->tidy(300);
+    if (driver.pick(6) == 0) driver.store->shrink();
     if (const auto copy = driver.store->plan_compaction()) {
       (void)copy->run(); // may fail: the disk stops at any call
       driver.store->compacted(*copy);
@@ -176,29 +186,23 @@ TEST_CASE("crash: the encryption of a plain store goes on after a stop at any ca
     }
 }
 
-TEST_CASE("crash: a full disk refuses messages, takes removals and goes on once there is room") {
-  faulty_file_system files{1};
-  REQUIRE(files.make_directory("s"));
-  stream_driver driver{files, small_segments(), 1};
-  driver.open();
-  for (int i = 0; i < 10; ++i)
+TEST_CASE("crash: what a store finds after a failed sync survives the next power cut") {
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(troupe::test::rounds(200)); ++seed) {
+    CAPTURE(seed);
+    faulty_file_system files{seed};
+    REQUIRE(files.make_directory("s"));
+    stream_driver driver{files, small_segments(), seed};
+    driver.open();
+    files.drop_sync_after = driver.pick(40);
+    const std::vector<stream_model> possible = work(driver, 12);
+    files.drop_sync_after = ~uint64_t{0};
+    driver.open();
+    driver.adopt_one_of(possible);
     driver.append();
-  driver.commit();
-  files.space = 70'000;
-  std::shared_ptr<write_job> job;
-  for (int i = 0; i < 1000 && !(job && job->disk_is_full()); ++i) {
-    driver.append();
-    job = driver.store->take_job();
-    REQUIRE(job->run());
-    driver.store->committed(*job);
+    driver.commit();
+    files.crash();
+    driver.open();
+    REQUIRE(driver.store->recovery().notes.empty());
+    REQUIRE(driver.holds(driver.model));
   }
-  REQUIRE(job->disk_is_full());
-  driver.remove(driver.store->state().first + 2, false);
-  driver.commit();
-  driver.compare();
-  files.space = ~uint64_t{0};
-  driver.append();
-  job = driver.store->take_job();
-  REQUIRE(job->run());
-  REQUIRE_FALSE(job->disk_is_full());
 }

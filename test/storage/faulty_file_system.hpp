@@ -27,6 +27,10 @@ public:
   uint64_t stop_after = ~uint64_t{0};
   uint64_t space = ~uint64_t{0};           // bytes of all files together
   uint64_t fail_sync_after = ~uint64_t{0}; // syncs from this call on fail with EIO
+  /// The first sync of a file from this call on finds no space. As on Linux, its bytes stay
+  /// readable, and reach the disk only if they are written again.
+  uint64_t drop_sync_after = ~uint64_t{0};
+  bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
 
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
   bool is_cached = false; // no read would have to wait
@@ -37,6 +41,13 @@ public:
     });
   }
   uint64_t calls() const { return calls_; }
+  /// The sizes of all files whose paths begin so.
+  uint64_t used(std::string_view prefix = {}) const {
+    uint64_t sum = 0;
+    for (const auto& [path, in] : names_)
+      if (path.starts_with(prefix)) sum += in->current.size();
+    return sum;
+  }
   long open_files() const { return handles_.use_count() - 1; }
 
   /// A power cut: what was synced stays, of the rest anything may.
@@ -56,10 +67,8 @@ public:
   void kill() {
     for (const name_change& change : std::exchange(names_pending_, {}))
       apply(durable_names_, change);
-    for (auto& [path, in] : names_) {
-      in->durable = in->current;
-      in->pending.clear();
-    }
+    for (auto& [path, in] : names_)
+      flush(*in);
     stop_after = fail_sync_after = space = ~uint64_t{0};
     locks_.clear();
   }
@@ -165,6 +174,7 @@ private:
     std::string current;
     std::string durable;
     std::vector<write> pending;
+    int errors = 0; // each handle that was open reports them once
   };
   using names = std::map<std::string, std::shared_ptr<content>>;
   struct name_change {
@@ -176,7 +186,7 @@ private:
   class handle final : public file {
   public:
     handle(faulty_file_system& in, std::shared_ptr<content> of)
-        : in_(in), of_(std::move(of)), counted_(in.handles_) {}
+        : in_(in), of_(std::move(of)), counted_(in.handles_), seen_errors_(of_->errors) {}
 
     result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
       ++in_.reads;
@@ -191,7 +201,7 @@ private:
       for (const iovec& piece : pieces)
         bytes.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
       const bool works = in_.works();
-      if (in_.used() > in_.space) return no_space();
+      if (!has_room_up_to(offset + bytes.size())) return no_space();
       // A process that stops in the middle of a write has written a part.
       if (!works && in_.calls_ == in_.stop_after + 1)
         bytes.resize(in_.random_() % (bytes.size() + 1));
@@ -202,16 +212,21 @@ private:
     result<void> sync_data() override {
       if (!in_.works()) return in_.stopped();
       if (in_.calls_ > in_.fail_sync_after) return error{errc::io_failed, "input/output error"};
+      if (in_.calls_ > in_.drop_sync_after) {
+        in_.drop_sync_after = ~uint64_t{0};
+        of_->pending.clear();
+        ++of_->errors;
+      }
+      if (std::exchange(seen_errors_, of_->errors) != of_->errors) return no_space();
       ++in_.syncs;
-      of_->durable = of_->current;
-      of_->pending.clear();
+      flush(*of_);
       return {};
     }
     result<void> allocate(uint64_t offset, uint64_t size) override {
       if (!in_.works()) return in_.stopped();
-      const uint64_t grown = std::max<uint64_t>(offset + size, of_->current.size());
-      if (in_.used() + (grown - of_->current.size()) > in_.space) return no_space();
-      of_->current.resize(grown);
+      if (!in_.can_allocate) return {};
+      if (!has_room_up_to(offset + size)) return no_space();
+      of_->current.resize(std::max<uint64_t>(offset + size, of_->current.size()));
       return {};
     }
     result<void> truncate(uint64_t size) override {
@@ -224,10 +239,14 @@ private:
 
   private:
     static error no_space() { return {errc::limit_exceeded, "no space left on device"}; }
+    bool has_room_up_to(uint64_t end) const {
+      return end <= of_->current.size() || in_.used() + (end - of_->current.size()) <= in_.space;
+    }
 
     faulty_file_system& in_;
     std::shared_ptr<content> of_;
     std::shared_ptr<int> counted_;
+    int seen_errors_;
   };
 
   static std::string parent(const std::string& path) {
@@ -239,12 +258,6 @@ private:
   }
   static error stopped() { return {errc::io_failed, "stopped"}; }
   bool works() { return ++calls_ <= stop_after; }
-  uint64_t used() const {
-    uint64_t sum = 0;
-    for (const auto& [path, in] : names_)
-      sum += in->current.size();
-    return sum;
-  }
 
   static void put(std::string& to, const write& w) {
     if (w.truncates) {
@@ -253,6 +266,11 @@ private:
     }
     if (to.size() < w.offset + w.bytes.size()) to.resize(w.offset + w.bytes.size());
     std::memcpy(to.data() + w.offset, w.bytes.data(), w.bytes.size());
+  }
+  static void flush(content& in) {
+    for (const write& w : std::exchange(in.pending, {}))
+      put(in.durable, w);
+    in.durable.resize(in.current.size());
   }
   static void apply(names& in, const name_change& c) {
     if (!c.from.empty()) in.erase(c.from);

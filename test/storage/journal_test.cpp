@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/group_commit.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
 #include "test/storage/consumer_model.hpp"
@@ -38,27 +39,22 @@ struct shared_disk {
     for (stream_driver& stream : streams)
       jobs.push_back(stream.store->take_job());
     const auto changes = consumers.log->take_job();
-    const auto phase = [&](auto step) {
-      return std::all_of(jobs.begin(), jobs.end(),
-                         [&](const auto& job) { return !job || step(*job); })
-             && (!changes || step(*changes));
-    };
-    if (!phase([](auto& job) { return job.write(); })) return false;
-    phase([&](auto& job) {
-      job.offer(shared);
-      return true;
-    });
-    shared.commit();
-    if (!phase([](auto& job) { return job.sync(); })
-        || !phase([](auto& job) { return job.finish(); }))
-      return false;
+    std::vector<commit_lane> lanes(jobs.size() + 1);
+    std::vector<commit_entry> group;
+    for (size_t i = 0; i < jobs.size(); ++i)
+      group.push_back({&lanes[i], jobs[i].get()});
+    group.push_back({&lanes.back(), nullptr, changes.get()});
+    commit_group(group, &shared);
     for (size_t i = 0; i < jobs.size(); ++i) {
+      if (!group[i].how) continue;
       if (jobs[i]) streams[i].store->committed(*jobs[i]);
       confirmed[i] = streams[i].model;
     }
+    if (!group.back().how) return false;
     if (changes) consumers.log->committed(*changes);
     confirmed_consumers = as_stored(consumers.model);
-    return true;
+    return std::ranges::none_of(lanes,
+                                [](const commit_lane& one) { return one.failure.has_value(); });
   }
 
   bool append_to_all(const std::string& body) {
@@ -159,6 +155,32 @@ TEST_CASE("journal: a failed sync confirms nothing") {
   disk.files.fail_sync_after = disk.files.calls();
   CHECK_FALSE(disk.append_to_all("x"));
   disk.cut_power();
+}
+
+TEST_CASE("journal: it does not drop bytes that a failed sync has left out of their file") {
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(troupe::test::rounds(100)); ++seed) {
+    CAPTURE(seed);
+    shared_disk disk{seed, seed, 2, 3000};
+    disk.files.drop_sync_after = disk.files.calls() + 3 * seed;
+    disk.work(20);
+    disk.files.drop_sync_after = ~uint64_t{0};
+    REQUIRE(disk.shared.clear());
+    disk.cut_power();
+  }
+}
+
+TEST_CASE("journal: an idle node empties it in steps") {
+  shared_disk disk{1, 1, 10, 1 << 20};
+  for (const char* body : {"creates the segments", "is in the journal"})
+    REQUIRE(disk.append_to_all(body));
+  REQUIRE(disk.shared.retire_some(4));
+  REQUIRE(disk.append_to_all("comes in between"));
+  int steps = 1;
+  while (disk.shared.retire_some(4))
+    ++steps;
+  CHECK(steps == 5);
+  CHECK(disk.shared.is_empty());
+  CHECK(disk.cut_power() == 0);
 }
 
 TEST_CASE("journal: an erased message does not stay in it") {

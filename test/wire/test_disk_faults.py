@@ -94,6 +94,29 @@ class DiskFaults(ConsumerCase):
         self.assertEqual(seqs(self.reader().drain())[:2], [1, 2])
         self.assertEqual(self.refusal(), 0)
 
+    def test_a_sync_without_space_refuses_its_message_and_the_stream_goes_on(self) -> None:
+        self.stream("a")
+        with self.failing("fdatasync", errno.ENOSPC):
+            self.assertEqual(self.refusal(), NO_SPACE)
+        self.await_recovery()
+
+    def test_requests_that_find_no_space_say_so_without_a_path(self) -> None:
+        self.stream("ab")
+        with self.failing("pwritev", errno.ENOSPC):
+            answers = [self.try_consumer(), self.a.api("STREAM.CREATE.T", {"name": "T"}),
+                       self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "max_msgs": 1})]
+        self.assertEqual([a["error"]["err_code"] for a in answers], [NO_SPACE] * 3)
+        self.assertNotIn(self.store, str(answers))
+        self.await_recovery()
+
+    def test_a_file_system_without_some_calls_serves_all_the_same(self) -> None:
+        with self.failing("fallocate", errno.ENOSYS), self.failing("fsync", errno.EINVAL):
+            self.stream("abc" * 20)
+            self.consumer()
+        self.restart()
+        with self.failing("preadv2", errno.EOPNOTSUPP):
+            self.assertEqual(b"".join(d.body for d in self.reader().pull(batch=60).take(60)), b"abc" * 20)
+
     def test_nothing_is_created_in_part(self) -> None:
         with self.failing("pwritev", errno.ENOSPC):
             self.assertIn("error", self.a.api("STREAM.CREATE.S", {"name": "S"}))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/invariant.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -23,6 +25,13 @@ void commit_core::touch_log(nanos now) {
   rest_at_ = now + rest_after; // readers have buffers too
 }
 
+void commit_core::shrink() {
+  store_.shrink();
+  if (log_ == nullptr) return;
+  log_->shrink(store_.totals().messages == 0);
+  log_at_ = nanos::min();
+}
+
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
   const bool retries = has_come(retry_at_, now), syncs = has_come(sync_at_, now);
@@ -30,7 +39,6 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
   const bool syncs_messages = syncs || is_durable, syncs_log = syncs || (is_durable && is_awaited);
   if (rests) store_.rest();
-  if (retries && store_.is_disk_full()) store_.probe_disk();
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
   const bool writes_log = has_come(log_at_, now) || is_awaited || syncs || retries;
@@ -56,17 +64,20 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
 }
 
 void commit_core::on_committed(const commit_unit& unit, nanos now) {
+  invariant(unit.number == finished_ + 1 && unit.number <= taken_);
   finished_ = unit.number;
   if (unit.messages) {
     store_.committed(*unit.messages);
     committed_ = std::max(committed_, unit.messages->last());
-    if (store_.is_disk_full()) retry_at_ = std::min(retry_at_, now + retry_full_after);
   }
   release(after_messages_.done(unit.number));
   held_answers confirmations = after_consumers_.done(unit.number);
-  if (unit.consumers) log_->committed(*unit.consumers);
-  // Without room the changes are in memory only; their clients get no answer and ask again.
-  if (unit.consumers && unit.consumers->disk_is_full()) retry_at_ = now + retry_full_after;
+  if (unit.consumers) {
+    log_->committed(*unit.consumers);
+    is_log_full_ = unit.consumers->disk_is_full();
+    if (is_log_full_) retry_at_ = now + retry_full_after;
+  }
+  if (is_log_full_) refused_.append(confirmations);
   else release(std::move(confirmations));
 }
 

@@ -40,6 +40,8 @@ public:
   void touch_log(nanos now);
   /// The next unit writes and syncs everything.
   void flush() { sync_at_ = log_at_ = nanos::min(); }
+  /// The next unit frees the space that a quiet stream does not need.
+  void shrink();
 
   /// At the end of a turn: the disk work that is due.
   std::optional<commit_unit> take_unit(nanos now);
@@ -47,6 +49,8 @@ public:
   void on_committed(const commit_unit& unit, nanos now);
   /// The answers that may leave now.
   held_answers take_ready() { return std::exchange(ready_, {}); }
+  /// Confirmations of changes for which the consumer log had no room. They are in memory only.
+  held_answers take_refused() { return std::exchange(refused_, {}); }
   /// After a failure: the answers that waited for messages. The others are dropped.
   held_answers give_up();
 
@@ -56,8 +60,8 @@ public:
   std::uint64_t taken() const { return taken_; }
   std::uint64_t finished() const { return finished_; }
   bool is_idle() const { return finished_ == taken_; }
-  /// Messages are refused meanwhile. Room is looked for each second, without a message.
-  bool is_disk_full() const { return store_.is_disk_full() || retry_at_ != nanos::max(); }
+  /// The consumer log has found no room, and tries again each second.
+  bool is_log_full() const { return is_log_full_; }
   nanos next_due() const;
 
 private:
@@ -67,7 +71,8 @@ private:
   storage::consumer_log* log_;
   policy policy_;
   answers_by_job after_messages_, after_consumers_;
-  held_answers ready_;
+  held_answers ready_, refused_;
+  bool is_log_full_ = false;
   stream_seq committed_;
   std::uint64_t taken_ = 0, finished_ = 0;
   nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),

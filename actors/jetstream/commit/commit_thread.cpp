@@ -27,34 +27,46 @@ void commit_thread::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
+void commit_thread::on_no_space() {
+  reserve_.on_no_space();
+  const std::lock_guard lock(mutex_);
+  there_is_work_.notify_one();
+}
+
+bool commit_thread::await(std::vector<entry>& jobs) {
+  std::unique_lock lock(mutex_);
+  done_ = submitted_ - waiting_.size();
+  work_is_done_.notify_all();
+  if (waiting_.empty() && !stopping_) {
+    const disk_chores::time_point due = chores_.next_due();
+    if (due == disk_chores::time_point::max()) there_is_work_.wait(lock);
+    else there_is_work_.wait_until(lock, due);
+  }
+  if (waiting_.empty() && stopping_) {
+    done_ = UINT64_MAX;
+    return false;
+  }
+  jobs.swap(waiting_);
+  return true;
+}
+
 void commit_thread::work() {
-  std::vector<entry> jobs;
-  for (;;) {
-    {
-      std::unique_lock lock(mutex_);
-      done_ = submitted_ - waiting_.size();
-      work_is_done_.notify_all();
-      there_is_work_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
-      if (waiting_.empty()) {
-        done_ = UINT64_MAX;
-        break;
-      }
-      jobs.swap(waiting_);
-    }
+  for (std::vector<entry> jobs; await(jobs); jobs.clear()) {
     for (std::span<entry> rest = jobs; !rest.empty();) {
       const std::size_t size = group_size(rest);
       commit(rest.first(size));
       rest = rest.subspan(size);
     }
-    jobs.clear();
+    const auto now = std::chrono::steady_clock::now();
+    if (!jobs.empty()) chores_.after_commit(now);
+    chores_.advance(now);
   }
-  // If this fails, the next start replays the journal.
-  if (journal_) static_cast<void>(journal_->clear());
+  chores_.finish();
 }
 
-std::size_t commit_thread::group_size(std::span<entry> jobs) {
+std::size_t commit_thread::group_size(std::span<entry> jobs) const {
   std::size_t size = 0;
-  for (std::size_t lanes = 0; size < jobs.size() && lanes < max_lanes; ++size)
+  for (std::size_t lanes = 0; size < jobs.size() && lanes < most_lanes_; ++size)
     if (!std::exchange(jobs[size].lane->is_in_group, true)) ++lanes;
   for (const entry& one : jobs.first(size))
     one.lane->is_in_group = false;
@@ -62,29 +74,12 @@ std::size_t commit_thread::group_size(std::span<entry> jobs) {
 }
 
 void commit_thread::commit(std::span<entry> jobs) {
-  const auto phase = [&](auto step) {
-    for (entry& one : jobs) {
-      if (one.lane->failed) continue;
-      if (one.unit.messages) one.how = step(*one.unit.messages);
-      if (one.how && one.unit.consumers) one.how = step(*one.unit.consumers);
-      one.lane->failed = !one.how;
-    }
-  };
-  phase([](auto& job) { return job.write(); });
-  if (journal_) {
-    phase([this](auto& job) {
-      job.offer(*journal_);
-      return result<void>{};
-    });
-    journal_->commit();
-  }
-  phase([](auto& job) { return job.sync(); });
-  phase([](auto& job) { return job.finish(); });
-  // A job behind one that failed has the same fate.
-  for (entry& one : jobs) {
-    if (one.lane->failed && one.how) one.how = error{errc::unavailable, "an earlier write failed"};
-    one.lane->on_unit_done(std::move(one.unit), one.how);
-  }
+  group_.clear();
+  for (const entry& one : jobs)
+    group_.push_back({&one.lane->jobs, one.unit.messages.get(), one.unit.consumers.get()});
+  storage::commit_group(group_, &journal_, &reserve_);
+  for (std::size_t i = 0; i < jobs.size(); ++i)
+    jobs[i].lane->on_unit_done(std::move(jobs[i].unit), group_[i].how);
 }
 
 } // namespace troupe::jetstream

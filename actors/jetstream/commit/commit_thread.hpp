@@ -1,6 +1,6 @@
 // The thread that writes for all streams of the server.
 //
-// It takes all jobs that wait, writes them, syncs them, and only then tells their streams: what
+// It takes all jobs that wait, commits them as a group, and only then tells their streams: what
 // comes in during a sync is written with the next one, so a lone message waits for one sync, and
 // thousands share one.
 //
@@ -18,10 +18,9 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/commit/disk_chores.hpp"
 #include "protocol/result.hpp"
-#include "storage/consumer_log.hpp"
-#include "storage/journal.hpp"
-#include "storage/write_job.hpp"
+#include "storage/group_commit.hpp"
 
 namespace troupe::jetstream {
 
@@ -32,24 +31,29 @@ struct commit_unit {
   std::shared_ptr<storage::consumer_job> consumers;
 };
 
-/// The jobs of one stream, until one of them fails: all later ones are left out then.
+/// The units of one opened stream.
 struct write_lane {
   /// Called on the commit thread for each unit in turn; nothing: it is committed.
   std::function<void(commit_unit, const result<void>&)> on_unit_done;
-  bool failed = false;      // only for the commit thread
-  bool is_in_group = false; // the same
+  storage::commit_lane jobs; // only for the commit thread
+  bool is_in_group = false;  // the same
 };
 
 class commit_thread {
 public:
-  /// Without a journal each file has its own sync.
-  explicit commit_thread(std::unique_ptr<storage::journal> journal = nullptr)
-      : journal_(std::move(journal)), thread_([this] { work(); }) {}
+  /// A group has the files of `most_lanes` streams open. The others must outlive the thread.
+  commit_thread(storage::journal& journal, storage::disk_reserve& reserve, const space_meter& space,
+                std::size_t most_lanes)
+      : journal_(journal), reserve_(reserve), chores_(journal, reserve, space),
+        most_lanes_(most_lanes), thread_([this] { work(); }) {}
   ~commit_thread() { stop(); }
   commit_thread(const commit_thread&) = delete;
   commit_thread& operator=(const commit_thread&) = delete;
 
   void submit(std::shared_ptr<write_lane> lane, commit_unit unit);
+  /// Another thread has found no space. Gives up the reserve, and looks for room from now on.
+  /// Waits for the disk.
+  void on_no_space();
   /// Waits until all that was submitted before is done. Any thread that may wait.
   void drain();
   /// Returns when all that was submitted has been written.
@@ -59,17 +63,19 @@ private:
   struct entry {
     std::shared_ptr<write_lane> lane;
     commit_unit unit;
-    result<void> how{};
   };
 
   void work();
-  static std::size_t group_size(std::span<entry> jobs);
+  /// Returns without jobs if a chore may be due. False: the thread ends.
+  bool await(std::vector<entry>& jobs);
+  std::size_t group_size(std::span<entry> jobs) const;
   void commit(std::span<entry> jobs);
 
-  /// Of one group commit, which has all their files open.
-  static constexpr std::size_t max_lanes = 128;
-
-  std::unique_ptr<storage::journal> journal_;
+  storage::journal& journal_;
+  storage::disk_reserve& reserve_;
+  disk_chores chores_;
+  std::size_t most_lanes_;
+  std::vector<storage::commit_entry> group_;
   std::mutex mutex_; // of what follows
   std::condition_variable there_is_work_;
   std::vector<entry> waiting_;

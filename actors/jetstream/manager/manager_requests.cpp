@@ -137,6 +137,8 @@ std::string manager_requests::create(const call& c) {
   }
   const auto stream = supervisor_.reserve(*c.of, asked.config, false);
   const auto info = stream ? supervisor_.launch(*c.of, **stream) : stream.error();
+  if (!info && info.error().code == errc::limit_exceeded)
+    return c.refuse(api_errc::insufficient_resources);
   if (!info) return c.refuse(api_errc::stream_create, info.error().context);
   advise(*c.of, asked.config.name, "STREAM.CREATED", "create");
   return stream_create_response(**info);
@@ -173,6 +175,8 @@ std::string manager_requests::update(const call& c) {
   if (const std::string names = consumers_beyond(*c.of, asked.config); !names.empty())
     return c.refuse(api_errc::stream_update, "change to limits violates consumers: " + names);
   const auto info = supervisor_.update(*c.of, c.of->streams.at(asked.config.name), asked.config);
+  if (!info && info.error().code == errc::limit_exceeded)
+    return c.refuse(api_errc::insufficient_resources);
   if (!info) return c.refuse(api_errc::stream_update, info.error().context);
   advise(*c.of, asked.config.name, "STREAM.UPDATED", "modify");
   return stream_update_response(**info);

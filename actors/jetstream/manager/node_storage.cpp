@@ -11,6 +11,8 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t reader_threads = 2;
+/// A stream in a group commit has up to three files open; the rest is for permits.
+constexpr std::size_t descriptors_per_lane = 8;
 constexpr std::size_t most_reads_waiting = std::size_t{64} * 1024;
 
 std::string store_path_of(const config::server_options& o) {
@@ -33,23 +35,36 @@ storage::store_keys store_keys_of(const config::jetstream_options& options) {
 result<std::shared_ptr<node_storage>> node_storage::open(const config::server_options& options) {
   auto out = std::make_shared<node_storage>();
   out->path = store_path_of(options);
-  out->disk = std::make_shared<storage::posix_file_system>();
+  const auto disk = std::make_shared<storage::posix_file_system>();
+  const std::size_t descriptors = out->descriptors.emplace(storage::ample_descriptors).size();
+  disk->set_descriptors(descriptors);
+  out->disk = disk;
   auto directory = storage::store_directory::open(*out->disk, out->path, store_keys_of(options.js));
   if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
-  out->commits = std::make_unique<commit_thread>(
-      std::make_unique<storage::journal>(*out->disk, out->directory->path()));
+  out->journal = std::make_unique<storage::journal>(*disk, out->directory->path());
+  out->reserve = std::make_unique<storage::disk_reserve>(*disk, out->directory->path());
+  if (disk->sync_directory(out->directory->path()) && !disk->syncs_directories())
+    log::warn("JetStream: the file system of \"{}\" cannot sync folders, so a power cut may take "
+              "new files with it",
+              out->path);
+  out->commits =
+      std::make_unique<commit_thread>(*out->journal, *out->reserve, out->disk_space,
+                                      std::max<std::size_t>(descriptors / descriptors_per_lane, 1));
   out->readers = std::make_unique<wait_pool>(reader_threads, most_reads_waiting);
   out->compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
+  out->memory_compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
   return out;
 }
 
 void node_storage::close() {
   readers->stop();
   compactors->stop();
+  memory_compactors->stop();
   commits->stop();
+  descriptors.reset();
   directory.reset();
 }
 

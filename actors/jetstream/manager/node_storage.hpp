@@ -2,10 +2,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit/commit_thread.hpp"
+#include "actors/reactor/descriptor_reserve.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
 #include "storage/store_directory.hpp"
@@ -21,10 +23,14 @@ struct node_storage {
   void close();
 
   std::string path; // store_dir
+  std::optional<descriptor_reserve> descriptors;
+  space_meter disk_space, memory_space;
   std::shared_ptr<storage::file_system> disk;
   std::unique_ptr<storage::store_directory> directory;
+  std::unique_ptr<storage::journal> journal;
+  std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;
-  std::unique_ptr<wait_pool> readers, compactors;
+  std::unique_ptr<wait_pool> readers, compactors, memory_compactors;
 };
 
 } // namespace troupe::jetstream

@@ -29,6 +29,15 @@ void for_each_in_parallel(std::size_t count, std::size_t threads,
   drain();
 }
 
+/// For a change that may free space: on a full disk it gets the room of the spare file.
+result<void> with_reserve(node_storage& node,
+                          const std::function<result<void>(storage::store_directory&)>& change) {
+  auto done = change(*node.directory);
+  if (!storage::is_no_space(done)) return done;
+  node.commits->on_no_space();
+  return change(*node.directory);
+}
+
 std::size_t opening_threads() {
   return std::clamp<std::size_t>(2 * static_cast<std::size_t>(usable_processors()), 4, 32);
 }
@@ -95,6 +104,7 @@ result<void> stream_supervisor::spawn(opening& what) const {
   p.config = config;
   p.limits = limits_of(*what.of);
   p.usage = std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage);
+  p.server_usage = catalog_.usage;
   p.facts = parts_.facts;
   p.facts.created = api_time::at(meta.created);
   auto spawned = spawn_stream(link->gate().home(), std::move(p));
@@ -235,7 +245,9 @@ result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entr
   storage::stream_meta changed = stream.meta;
   changed.config = to_json(config);
   if (changed.id != 0)
-    if (auto ok = parts_.storage->directory->update(changed); !ok) return ok.error();
+    if (auto ok = with_reserve(*parts_.storage, [&](auto& store) { return store.update(changed); });
+        !ok)
+      return ok.error();
   {
     const std::lock_guard lock(catalog_.mutex);
     stream.meta = std::move(changed);
@@ -259,7 +271,9 @@ result<void> stream_supervisor::remove(account_entry& of, const std::vector<std:
   for (const std::string& name : names) {
     stream_entry& stream = of.streams.at(name);
     if (stream.meta.id != 0 && !stream.restoring)
-      if (auto ok = parts_.storage->directory->remove(stream.meta.id); !ok) {
+      if (auto ok = with_reserve(*parts_.storage,
+                                 [&](auto& store) { return store.remove(stream.meta.id); });
+          !ok) {
         set_offline(stream, "it could not be deleted: " + ok.error().context);
         outcome = ok;
         continue;

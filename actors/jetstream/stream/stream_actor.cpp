@@ -10,12 +10,6 @@
 namespace troupe::jetstream {
 namespace {
 
-using namespace std::chrono_literals;
-
-/// Publishers are held back while more than this waits for the disk, until it is a quarter.
-constexpr std::uint64_t hold_bytes = 8 << 20;
-constexpr nanos reopen_after = 1s, compact_after = 1s, compact_after_failure = 60s;
-
 published_message published(const routing::message& m) {
   return {m.shown_subject(), m.reply, m.headers(), m.payload.substr(m.headers().size())};
 }
@@ -31,24 +25,28 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
       turns_(home(), ctrl(), *setup_.tools->readers, [this] { work(); }),
       alarm_(home(), [this] { turns_.soon(); }),
       bus_(*setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)}),
-      subjects_(bus_, [this](const routing::message& m) { take_message(m); }),
+      subjects_(bus_, [this](const routing::message& m) { take(&stream_actor::take_message, m); }),
       direct_gets_(
           bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
           direct_get_queue),
-      source_inboxes_(bus_, [this](const routing::message& m) { take_copy(m); }),
+      source_inboxes_(bus_,
+                      [this](const routing::message& m) { take(&stream_actor::take_copy, m); }),
       requests_(setup_, bus_, turns_),
       supervisor_(setup_, bus_, turns_,
                   [this](std::string_view reply) {
                     commits_->after_consumers().add(answer_kind::plain, reply, {}, {});
                     turns_.soon();
                   }),
+      life_({setup_.tools->most_waiting_messages, setup_.tools->most_waiting_bytes},
+            !is_in_memory()),
       log_(std::move(files.consumers)) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
   intake_.emplace(*core_, setup_.facts);
   subjects_.trace_by([this](const routing::message& m) {
-    const publish_forecast what =
-        broken_ ? publish_forecast{.error = broken_->description}
-                : intake_->forecast(published(m), observe::wall_nanoseconds());
+    const api_error why = failure();
+    const publish_forecast what = life_.is_sound()
+                                      ? intake_->forecast(published(m), observe::wall_nanoseconds())
+                                      : publish_forecast{.error = why.description};
     m.trace->reached_stream(setup_.config.name, what.subject, what.is_skipped, what.error);
   });
   setup_.facts.complete = [this](stream_info& info) {
@@ -81,12 +79,13 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       },
       [this](const finish_stream& how) -> caf::result<caf::unit_t> {
         finishing_ = make_response_promise<caf::unit_t>();
+        life_.finish();
         if (consumers_)
           consumers_->end_requests(how.deleted ? pull_statuses::consumer_deleted
                                                : pull_statuses::server_shutdown);
         if (sources_ && how.deleted) sources_->on_stream_deleted();
         stop_serving();
-        if (consumers_ && !broken_) {
+        if (consumers_ && life_.is_sound()) {
           sources_->checkpoint(never);
           if (!how.deleted) commits_->flush();
           write();
@@ -114,6 +113,9 @@ void stream_actor::start_parts() {
   commits_.emplace(core_->store(), log_.get(),
                    commit_core::policy{is_in_memory() ? nanos{} : setup_.tools->sync_interval,
                                        config.persist == persist_mode::async});
+  upkeep_.emplace(core_->store(), setup_.store.kind, setup_.server_usage->of(config.storage),
+                  is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
+                  steady_now());
   consumers_.emplace(*core_, log_.get(), supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(observe::wall_nanoseconds());
   sources_.emplace(
@@ -172,7 +174,7 @@ void stream_actor::stop_serving() {
 
 /// In a message handler only: no message may be handled after the files are gone.
 void stream_actor::finish_if_done() {
-  if (!finishing_ || blocked_.files || (!broken_ && commits_ && !commits_->is_idle())) return;
+  if (!finishing_ || !life_.may_end(commits_ && !commits_->is_idle())) return;
   bus_.flush_notices();
   home().publish_now(); // before the node closes the clients
   release_files();
@@ -185,6 +187,7 @@ void stream_actor::release_files() {
   alarm_.cancel();
   sources_.reset();
   consumers_.reset();
+  upkeep_.reset();
   commits_.reset();
   intake_.reset();
   core_.reset();
@@ -227,18 +230,26 @@ stream_snapshot_ptr stream_actor::report(bool with_consumers) {
 
 // Messages.
 
+void stream_actor::take(void (stream_actor::*how)(const routing::message&),
+                        const routing::message& m) {
+  if (thrown_) return;
+  try {
+    (this->*how)(m);
+  } catch (const std::exception&) {
+    thrown_ = std::current_exception();
+    turns_.soon();
+  }
+}
+
 void stream_actor::take_message(const routing::message& m) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
-  if (broken_) return intake_->refuse(m.reply, *broken_, out);
-  const std::uint64_t unwritten = core_->unwritten();
-  const stream_tools& tools = *setup_.tools;
-  if (unwritten > hold_bytes || waiting_messages_ > tools.most_waiting_messages / 4)
-    hold_publisher(m.producer);
-  // Local publishers are held back in time; only other servers may go on regardless.
-  if ((waiting_messages_ >= tools.most_waiting_messages && m.producer.is_remote())
-      || unwritten >= tools.most_waiting_bytes)
+  if (!life_.is_sound()) return intake_->refuse(m.reply, failure(), out);
+  const stream_backlog waiting = backlog();
+  if (life_.holds_publisher(waiting) || upkeep_->holds_publishers()) hold_publisher(m.producer);
+  if (life_.is_overrun(waiting, m.producer.is_remote()))
     return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  check_disk();
   ++waiting_messages_;
   const std::int64_t now = observe::wall_nanoseconds();
   consumers_->set_time(now);
@@ -247,7 +258,9 @@ void stream_actor::take_message(const routing::message& m) {
 
 void stream_actor::take_copy(const routing::message& m) {
   // The source notices the gap, and asks again.
-  if (broken_ || core_->unwritten() >= setup_.tools->most_waiting_bytes) return;
+  if (!life_.is_sound() || life_.is_overrun(backlog(), false) || upkeep_->holds_publishers())
+    return;
+  check_disk();
   const std::int64_t now = observe::wall_nanoseconds();
   consumers_->set_time(now);
   sources_->on_message(m.subject, published(m), now, commits_->after_messages());
@@ -268,10 +281,11 @@ void stream_actor::release_publishers() {
 // The end of a turn.
 
 void stream_actor::work() {
-  if (finishing_ || !consumers_) return;
+  if (life_.is_ending() || !consumers_) return;
   try {
-    if (broken_) work_broken();
-    else work_sound();
+    if (thrown_) std::rethrow_exception(thrown_);
+    if (life_.is_sound()) work_sound();
+    else work_broken();
     bus_.flush_notices();
   } catch (const std::exception&) {
     stop_serving();
@@ -289,10 +303,11 @@ void stream_actor::work_sound() {
   advance_sources(now);
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
+  upkeep_->advance(*commits_, life_.phase() == stream_phase::full, home().now());
   write();
-  if (broken_) return;
+  if (!life_.is_sound()) return;
   compact();
-  alarm_.not_after(std::min(commits_->next_due(), blocked_.files ? nanos::max() : compact_at_));
+  alarm_.not_after(std::min({commits_->next_due(), upkeep_->next_due(), life_.next_due()}));
   if (!blocked_.intake) alarm_.not_after(intake_->next_due(), now);
   if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), now);
 }
@@ -344,29 +359,28 @@ void stream_actor::write() {
 }
 
 void stream_actor::on_written(const commit_unit& unit, const result<void>& how) {
-  if (broken_) return;
+  if (!life_.is_sound()) return;
   if (!how) return on_failure(how.error());
   commits_->on_committed(unit, home().now());
-  if (unit.messages) {
-    compact_at_ = compact_not_before_;
-    const bool is_full = core_->store().is_disk_full();
-    if (std::exchange(was_full_, is_full) != is_full) {
-      if (is_full) setup_.manager->set_disk_full();
-      else setup_.manager->set_write_error("");
-      if (is_full) log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
-    }
-  }
+  upkeep_->on_committed(unit, home().now());
+  check_disk();
   after_commit();
 }
 
 void stream_actor::after_commit() {
   const stream_seq committed = commits_->committed();
-  core_->set_disk_full(commits_->is_disk_full());
+  if (life_.phase() == stream_phase::full) check_disk();
   if (waiting_messages_ > 0) waiting_messages_ = core_->store().totals().last - committed;
-  if (!held_.empty() && core_->unwritten() < hold_bytes / 4
-      && waiting_messages_ <= setup_.tools->most_waiting_messages / 8)
+  if (!held_.empty() && life_.releases_publishers(backlog()) && !upkeep_->holds_publishers())
     release_publishers();
   send_answers(commits_->take_ready());
+  // A double ack has no form for an error: its client asks again.
+  commits_->take_refused().for_each([&](answer_kind, auto to, auto, auto body) {
+    if (body.empty()) return;
+    bus_.answer(to, {},
+                error_response(api_call::consumer_create,
+                               make_api_error(api_errc::insufficient_resources)));
+  });
   supervisor_.on_answered(commits_->taken(), commits_->finished());
   if (std::exchange(announced_, committed) == committed) return;
   consumers_->set_committed(committed);
@@ -375,77 +389,93 @@ void stream_actor::after_commit() {
 }
 
 void stream_actor::send_answers(const held_answers& answers) {
-  const std::string refusal = broken_ ? intake_->refusal(*broken_) : std::string();
+  const bool is_broken = !life_.is_sound();
+  const std::string refusal = is_broken ? intake_->refusal(failure()) : std::string();
   answers.for_each(
       [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
-        if (broken_ && kind == answer_kind::only_if_committed) return;
-        bus_.answer(to, headers, broken_ && kind == answer_kind::stored ? refusal : body);
+        if (is_broken && kind == answer_kind::only_if_committed) return;
+        bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
 }
 
 void stream_actor::compact() {
-  if (blocked_.files || home().now() < compact_at_) return;
-  compact_at_ = nanos::max(); // until the next write, which also puts a copy in place
-  compact_not_before_ = home().now() + compact_after;
-  const std::shared_ptr<storage::compaction> copy = core_->store().plan_compaction();
+  const std::shared_ptr<storage::compaction> copy = upkeep_->plan(home().now());
   if (!copy) return;
-  const auto how = std::make_shared<result<void>>();
-  const auto install = [this, copy, how] {
-    blocked_.files = false;
-    if (broken_) return;
-    core_->store().compacted(*copy);
-    if (!*how) log::warn("{} is not compacted: {}", label_of(setup_), how->error().context);
-    compact_at_ = nanos::max();
-    compact_not_before_ = home().now() + (*how ? nanos{} : compact_after_failure);
+  const auto how = std::make_shared<result<void>>(error{errc::unavailable, "no thread is free"});
+  const auto run = [copy, how, files = setup_.files, commits = setup_.tools->commits] {
+    *how = copy->run();
+    if (storage::is_no_space(*how)) commits->on_no_space();
   };
-  blocked_.files = turns_.elsewhere(
-      *setup_.tools->compactors, [copy, how, files = setup_.files] { *how = copy->run(); },
-      install);
+  const auto install = [this, copy, how] {
+    life_.end_compaction();
+    if (!life_.is_sound()) return;
+    upkeep_->on_compacted(*copy, *how, home().now());
+    if (!*how) log::warn("{} is not compacted: {}", label_of(setup_), how->error().context);
+  };
+  life_.begin_compaction();
+  const stream_tools& tools = *setup_.tools;
+  if (!turns_.elsewhere(is_in_memory() ? *tools.memory_compactors : *tools.compactors, run,
+                        install))
+    install();
 }
 
 // Failures of the disk.
 
+void stream_actor::check_disk() {
+  const bool is_full =
+      !is_in_memory() && (setup_.tools->reserve->is_full() || commits_->is_log_full());
+  if (life_.on_disk_state(is_full, home().now())) report_disk();
+}
+
+void stream_actor::report_disk() {
+  const bool is_full = life_.phase() == stream_phase::full;
+  core_->set_disk_full(is_full);
+  if (!is_full) return setup_.manager->set_write_error("");
+  setup_.manager->set_disk_full();
+  log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
+}
+
+api_error stream_actor::failure() const {
+  return life_.lacks_space() ? make_api_error(api_errc::insufficient_resources)
+                             : make_api_error(api_errc::stream_store_failed, "the disk failed");
+}
+
 void stream_actor::on_failure(const error& why) {
   log::error("{}: writing failed: {}", label_of(setup_), why.context);
-  const bool is_full = why.code == errc::limit_exceeded;
-  broken_ = is_full ? make_api_error(api_errc::insufficient_resources)
-                    : make_api_error(api_errc::stream_store_failed, "the disk failed");
-  if (is_full) setup_.manager->set_disk_full();
+  life_.on_failure(why.code, home().now());
+  if (life_.lacks_space()) setup_.manager->set_disk_full();
   else setup_.manager->set_write_error(why.context);
+  upkeep_.reset(); // other streams must not wait for its compactions
   supervisor_.stop_all();
   release_publishers();
   send_answers(commits_->give_up());
   turns_.soon();
-  if (why.code != errc::io_failed && !is_in_memory()) reopen_at_ = home().now() + reopen_after;
-  else
+  if (life_.phase() == stream_phase::stopped)
     log::error("{} is stopped: the system's memory may differ from the disk. Restart the server "
                "when the disk is sound",
                label_of(setup_));
 }
 
 void stream_actor::work_broken() {
-  requests_.refuse_all(*broken_);
+  requests_.refuse_all(failure());
   send_answers(commits_->give_up());
-  if (blocked_.files) return;
-  if (reopen_at_ <= home().now()) {
-    reopen_at_ = home().now() + reopen_after;
-    const auto opened = std::make_shared<result<stream_files>>(stream_files{});
+  if (life_.begin_reopen(home().now())) {
+    const auto opened =
+        std::make_shared<result<stream_files>>(error{errc::unavailable, "no thread is free"});
     const auto open = [opened, files = setup_.files, options = setup_.store,
                        config = core_->config(), label = label_of(setup_)] {
       *opened = open_stream_files(*files, options, config, label);
     };
-    blocked_.files =
-        turns_.elsewhere(*setup_.tools->compactors, open, [this, opened] { on_reopened(*opened); });
+    const auto then = [this, opened] { on_reopened(*opened); };
+    if (!turns_.elsewhere(*setup_.tools->compactors, open, then)) then();
   }
-  alarm_.not_after(reopen_at_);
+  alarm_.not_after(life_.next_due());
 }
 
 void stream_actor::on_reopened(result<stream_files>& files) {
-  blocked_.files = false;
-  if (finishing_) return;
-  if (!files)
-    return log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
+  if (!files) log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
   send_answers(commits_->give_up());
+  if (!life_.on_reopened(static_cast<bool>(files), home().now())) return;
   const std::vector<storage::stored_consumer> before = consumers_->stored();
   consumers_.reset();
   core_->replace(std::move(files->messages));
@@ -453,12 +483,7 @@ void stream_actor::on_reopened(result<stream_files>& files) {
   start_parts();
   for (const storage::stored_consumer& one : before)
     if (one.number == storage::consumer_number{}) consumers_->load(one);
-  broken_.reset();
-  reopen_at_ = nanos::max();
-  // Otherwise a publisher that tries again would break it at once, before anybody can purge.
-  core_->store().probe_disk();
-  core_->set_disk_full(true);
-  was_full_ = true;
+  report_disk();
   log::info("{} goes on with message {}", label_of(setup_), value(announced_) + 1);
 }
 

@@ -10,6 +10,7 @@
 
 #include <caf/typed_event_based_actor.hpp>
 
+#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,6 +21,8 @@
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/requests/request_server.hpp"
 #include "actors/jetstream/source/source_set.hpp"
+#include "actors/jetstream/space/stream_upkeep.hpp"
+#include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
 #include "actors/reactor/pinned_actor.hpp"
@@ -52,8 +55,11 @@ private:
   stream_snapshot_ptr report(bool with_consumers);
   caf::typed_response_promise<stream_info_ptr> describe_once_known();
 
+  /// For calls in the middle of a match, where the stream cannot end.
+  void take(void (stream_actor::*how)(const routing::message&), const routing::message& m);
   void take_message(const routing::message& m);
   void take_copy(const routing::message& m);
+  stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
   void hold_publisher(const routing::producer_ref& who);
   void release_publishers();
 
@@ -70,6 +76,9 @@ private:
   void send_answers(const held_answers& answers);
   void compact();
 
+  void check_disk();
+  void report_disk();
+  api_error failure() const;
   void on_failure(const error& why);
   void work_broken();
   void on_reopened(result<stream_files>& files);
@@ -83,6 +92,7 @@ private:
   bus_subscriptions subjects_, direct_gets_, source_inboxes_;
   request_server requests_;
   consumer_supervisor supervisor_;
+  lifecycle_core life_;
 
   // These end before the stream answers `finish_stream`.
   std::optional<stream_core> core_;
@@ -90,6 +100,7 @@ private:
   // These are made anew when the files are opened again.
   std::unique_ptr<storage::consumer_log> log_;
   std::optional<commit_core> commits_;
+  std::optional<stream_upkeep> upkeep_;
   std::optional<consumer_set> consumers_;
   std::optional<source_set> sources_;
   std::shared_ptr<write_lane> lane_;
@@ -101,12 +112,10 @@ private:
   std::int64_t budget_ = 0;       // for deliveries ...
   std::uint64_t budget_turn_ = 0; // ... in this turn
   delivery_share share_;
-  nanos compact_at_{}, compact_not_before_{}, reopen_at_ = nanos::max();
-  bool was_full_ = false;
   struct {
-    bool intake = false, requests = false, retention = false, sources = false, files = false;
-  } blocked_; // by work on another thread
-  std::optional<api_error> broken_;
+    bool intake = false, requests = false, retention = false, sources = false;
+  } blocked_;                 // by work on another thread
+  std::exception_ptr thrown_; // in take()
   std::vector<caf::typed_response_promise<stream_info_ptr>> awaiting_info_;
   std::optional<caf::typed_response_promise<caf::unit_t>> finishing_;
 };

@@ -95,7 +95,7 @@ blocking_work stream_intake::load(stream_seq missing) {
   if (missing == stream_seq{}) return core_.zones().take_work();
   return [where = core_.store().place_of(missing)] {
     std::string buffer;
-    if (where) static_cast<void>(where->read(buffer, storage::wait_mode::may_wait));
+    if (where) static_cast<void>(where->read(buffer, storage::wait_mode::prefetch));
   };
 }
 

@@ -10,10 +10,12 @@
 
 #include "actors/jetstream/api/manager_link.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
+#include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/routing/account.hpp"
+#include "storage/disk_reserve.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe {
@@ -28,8 +30,11 @@ class commit_thread;
 /// Shared by all streams of the node.
 struct stream_tools {
   commit_thread* commits = nullptr;
-  wait_pool* readers = nullptr;                  // for work that waits for the disk
-  wait_pool* compactors = nullptr;               // ... and takes long
+  wait_pool* readers = nullptr;    // for work that waits for the disk
+  wait_pool* compactors = nullptr; // ... and takes long
+  wait_pool* memory_compactors = nullptr;
+  const storage::disk_reserve* reserve = nullptr;
+  space_meter *disk_space = nullptr, *memory_space = nullptr;
   std::vector<client_hub*> hubs;                 // by reactor; they can hold publishers back
   std::atomic<std::uint64_t>* next_id = nullptr; // of clients; streams and consumers have one too
   std::chrono::nanoseconds sync_interval{};      // zero: each message is durable before its PubAck
@@ -49,6 +54,7 @@ struct stream_setup {
   stream_facts facts;
   consumer_limits limits;
   std::unique_ptr<stream_usage> usage;
+  std::shared_ptr<usage_meter> server_usage;
 };
 
 struct spawned_stream {

@@ -98,7 +98,7 @@ bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
   const auto read = [this, where = store.place_of(seq), then, back = courier()] {
     std::string buffer;
-    const auto message = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
+    const auto message = where ? where->read(buffer, storage::wait_mode::prefetch) : where.error();
     if (!would_wait(message)) return back(then);
     log::error("JetStream cannot read a message, and tries again: {}", message.error().context);
     back([this, then] { after_pause(then); });

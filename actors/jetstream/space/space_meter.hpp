@@ -1,0 +1,36 @@
+// The space that all streams of the node take of one medium.
+//
+// Thread: any; each stream adds its own part.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace troupe::jetstream {
+
+struct space_meter {
+  std::atomic<std::int64_t> taken{0}, waste{0}; // bytes
+  std::atomic<std::int64_t> writers{0};         // streams that are not quiet
+  std::atomic<std::int64_t> compacting{0};      // streams
+
+  /// One stream's part of a sum. It goes when the stream does.
+  class part {
+  public:
+    explicit part(std::atomic<std::int64_t>& sum) : sum_(sum) {}
+    ~part() { set(0); }
+    part(const part&) = delete;
+    part& operator=(const part&) = delete;
+
+    void set(std::uint64_t value) {
+      const std::int64_t more = static_cast<std::int64_t>(value) - own_;
+      if (more != 0) sum_.fetch_add(more, std::memory_order_relaxed);
+      own_ += more;
+    }
+
+  private:
+    std::atomic<std::int64_t>& sum_;
+    std::int64_t own_ = 0;
+  };
+};
+
+} // namespace troupe::jetstream

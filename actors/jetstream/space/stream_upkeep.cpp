@@ -1,0 +1,58 @@
+#include "actors/jetstream/space/stream_upkeep.hpp"
+
+namespace troupe::jetstream {
+
+stream_upkeep::stream_upkeep(storage::stream_store& store, storage::medium kind,
+                             const storage_meter& usage, space_meter& node, nanos now)
+    : store_(store), usage_(usage), node_(node), core_(kind, now), taken_(node.taken),
+      waste_(node.waste), writer_(node.writers), compacting_(node.compacting),
+      seen_(store.totals()) {}
+
+void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) {
+  const storage::store_state state = store_.totals();
+  if (state.last != seen_.last || state.messages != seen_.messages) core_.on_change(now);
+  seen_ = state;
+
+  const storage::store_space own = store_.space();
+  taken_.set(own.taken);
+  waste_.set(own.waste);
+  constexpr auto relaxed = std::memory_order_relaxed;
+  node_space node{.writers = node_.writers.load(relaxed),
+                  .is_compacting = node_.compacting.load(relaxed) > 0,
+                  .is_disk_full = is_disk_full};
+  if (const std::int64_t limit = usage_.limit.load(relaxed); limit >= 0)
+    node.room = std::min(limit, node.room) - usage_.used.load(relaxed) - node_.waste.load(relaxed);
+
+  const upkeep_core::orders orders = core_.advance(own, node, now);
+  writer_.set(core_.is_quiet() ? 0 : 1);
+  store_.set_space_rule(orders.rule);
+  if (orders.tidies_from > 0) store_.tidy(orders.tidies_from);
+  if (orders.shrinks) commits.shrink();
+}
+
+void stream_upkeep::on_committed(const commit_unit& unit, nanos now) {
+  if (unit.messages) core_.on_written();
+  if (unit.consumers && unit.consumers->has_changes()) core_.on_change(now);
+}
+
+std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {
+  if (!core_.plans(now)) return nullptr;
+  if (!store_.can_plan_compaction()) {
+    core_.on_plan_put_off(now);
+    return nullptr;
+  }
+  auto work = store_.plan_compaction();
+  if (work) core_.on_compaction_begun();
+  else core_.on_nothing_to_compact(now);
+  compacting_.set(core_.is_compacting() ? 1 : 0);
+  return work;
+}
+
+void stream_upkeep::on_compacted(const storage::compaction& done, const result<void>& how,
+                                 nanos now) {
+  store_.compacted(done);
+  core_.on_compacted(how, now);
+  compacting_.set(core_.is_compacting() ? 1 : 0);
+}
+
+} // namespace troupe::jetstream

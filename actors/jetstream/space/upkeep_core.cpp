@@ -1,0 +1,122 @@
+#include "actors/jetstream/space/upkeep_core.hpp"
+
+#include <algorithm>
+
+namespace troupe::jetstream {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct medium_allowance {
+  std::int64_t reserve;      // of waste beyond the limit. At half of it compaction gets eager
+  std::int64_t most_slack;   // of all busy streams together
+  std::uint64_t least_slack; // of one
+};
+constexpr medium_allowance on_disk{64 << 20, 1 << 30, 64 << 10};
+constexpr medium_allowance in_memory{16 << 20, 64 << 20, 16 << 10};
+
+const medium_allowance& allowance_of(storage::medium kind) {
+  return kind == storage::medium::memory ? in_memory : on_disk;
+}
+
+constexpr std::chrono::nanoseconds quiet_after = 3s, tidy_every = 5s, plan_every = 1s;
+constexpr std::chrono::nanoseconds urgently_every = 10ms, pause_after_failure = 60s;
+/// Less waste is not worth a copy: of a quiet stream, and of a busy one.
+constexpr std::uint64_t least_waste_at_rest = 32 << 10, least_waste = 128 << 10;
+/// A copy on a full disk has to fit into the spare file.
+constexpr std::uint64_t most_copied_when_full = 16 << 20;
+/// In parts of a segment: see space_rule.
+constexpr unsigned eager_parts = 16, utmost_parts = 256;
+/// No disk fills faster.
+constexpr std::int64_t fastest_bytes_per_second = 1 << 30;
+
+} // namespace
+
+upkeep_core::upkeep_core(storage::medium kind, nanos now)
+    : kind_(kind), quiet_at_(now + quiet_after) {}
+
+void upkeep_core::on_change(nanos now) {
+  is_quiet_ = false;
+  quiet_at_ = now + quiet_after;
+  tidy_at_ = std::min(tidy_at_, now + tidy_every);
+}
+
+storage::space_rule upkeep_core::rule_for(const storage::store_space& own,
+                                          const node_space& node) const {
+  const medium_allowance& may = allowance_of(kind_);
+  const std::int64_t shared =
+      std::clamp<std::int64_t>((node.room + may.reserve / 2) / 4, 0, may.most_slack);
+  storage::space_rule rule;
+  rule.slack =
+      std::max(may.least_slack,
+               static_cast<std::uint64_t>(shared / std::max<std::int64_t>(node.writers, 1)));
+  if (node.is_disk_full) rule.most_copied = most_copied_when_full;
+  else if (node.room < -may.reserve) rule.parts = utmost_parts;
+  else if (node.room < -may.reserve / 2) rule.parts = eager_parts;
+  else if (is_quiet_ && own.taken > own.live + own.live / 2 + 2 * least_waste_at_rest)
+    rule.parts = eager_parts;
+  return rule;
+}
+
+/// A quiet stream with waste looks again before other streams can have used up the node's room.
+upkeep_core::nanos upkeep_core::next_tidy(const storage::store_space& own, const node_space& node,
+                                          nanos now) const {
+  if (!is_quiet_) return now + tidy_every;
+  if (own.waste < least_waste) return nanos::max();
+  return now
+         + std::chrono::seconds(
+             std::clamp<std::int64_t>(node.room / fastest_bytes_per_second, 1, 60));
+}
+
+upkeep_core::orders upkeep_core::advance(const storage::store_space& own, const node_space& node,
+                                         nanos now) {
+  orders out;
+  if (now >= quiet_at_) {
+    is_quiet_ = out.shrinks = true;
+    quiet_at_ = nanos::max();
+  }
+  out.rule = rule_for(own, node);
+  const std::int64_t reserve = allowance_of(kind_).reserve;
+  const bool is_pressed = node.is_disk_full || node.room < -reserve / 2;
+  if (is_pressed && !is_quiet_) tidy_at_ = std::min(tidy_at_, now + plan_every);
+  if (out.shrinks || now >= tidy_at_) {
+    out.tidies_from = is_quiet_ || is_pressed ? least_waste_at_rest : least_waste;
+    tidy_at_ = next_tidy(own, node, now);
+    wants_plan_ = wants_plan_ || out.shrinks || is_pressed;
+  }
+  is_urgent_ = is_compacting_ || is_pressed || own.waste > own.live + 2 * own.segment_bytes;
+  holds_ = (is_compacting_ && own.waste > 2 * own.live + 4 * own.segment_bytes)
+           || (node.is_compacting && node.room < -reserve);
+  recheck_at_ = holds_ ? now + urgently_every : nanos::max();
+  return out;
+}
+
+upkeep_core::nanos upkeep_core::plan_due() const {
+  if (!wants_plan_ || is_running_) return nanos::max();
+  return std::max(paused_until_, planned_at_ + (is_urgent_ ? urgently_every : plan_every));
+}
+
+void upkeep_core::on_plan_put_off(nanos now) { paused_until_ = now + urgently_every; }
+
+void upkeep_core::on_nothing_to_compact(nanos now) {
+  wants_plan_ = is_compacting_ = false;
+  planned_at_ = now;
+}
+
+void upkeep_core::on_compaction_begun() { is_compacting_ = is_running_ = true; }
+
+void upkeep_core::on_compacted(const result<void>& how, nanos now) {
+  // The job that puts the copy in place asks for the next plan.
+  is_running_ = wants_plan_ = false;
+  planned_at_ = nanos::min();
+  if (how) return;
+  is_compacting_ = false;
+  paused_until_ =
+      now + (how.error().code == errc::limit_exceeded ? quiet_after : pause_after_failure);
+}
+
+upkeep_core::nanos upkeep_core::next_due() const {
+  return std::min({quiet_at_, tidy_at_, recheck_at_, plan_due()});
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,74 @@
+// When a stream frees the space of its removed messages.
+//
+// A busy stream may waste its share of the node's room, since each end of a segment costs syncs. A
+// quiet one shrinks to its messages. Once messages and waste together pass the node's limit, all
+// streams compact harder, and in the end publishers wait for that.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "protocol/result.hpp"
+#include "storage/index/message_index.hpp"
+#include "storage/store_space.hpp"
+
+namespace troupe::jetstream {
+
+/// All streams of the node on one medium.
+struct node_space {
+  std::int64_t room = INT64_MAX / 2; // the limit, less messages and waste
+  std::int64_t writers = 0;
+  bool is_compacting = false;
+  bool is_disk_full = false;
+};
+
+class upkeep_core {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  struct orders {
+    storage::space_rule rule;
+    std::uint64_t tidies_from = 0; // for stream_store::tidy(); 0: not now
+    bool shrinks = false;
+  };
+
+  /// An opened stream is quiet, and shrinks soon.
+  upkeep_core(storage::medium kind, nanos now);
+
+  /// Messages or consumers have changed.
+  void on_change(nanos now);
+  /// A job of the store is committed.
+  void on_written() { wants_plan_ = true; }
+  /// Before each job is taken.
+  orders advance(const storage::store_space& own, const node_space& node, nanos now);
+
+  /// True: plan a compaction, and report that with one of the next three.
+  bool plans(nanos now) const { return now >= plan_due(); }
+  /// The store cannot plan yet.
+  void on_plan_put_off(nanos now);
+  void on_nothing_to_compact(nanos now);
+  void on_compaction_begun();
+  void on_compacted(const result<void>& how, nanos now);
+
+  bool is_quiet() const { return is_quiet_; }
+  /// From the first of a series of compactions until nothing is left to do.
+  bool is_compacting() const { return is_compacting_; }
+  /// Waste grows faster than compaction frees it.
+  bool holds_publishers() const { return holds_; }
+  nanos next_due() const;
+
+private:
+  nanos plan_due() const;
+  storage::space_rule rule_for(const storage::store_space& own, const node_space& node) const;
+  nanos next_tidy(const storage::store_space& own, const node_space& node, nanos now) const;
+
+  storage::medium kind_;
+  nanos quiet_at_, tidy_at_ = nanos::max(), recheck_at_ = nanos::max();
+  nanos planned_at_ = nanos::min(), paused_until_ = nanos::min();
+  bool is_quiet_ = true, wants_plan_ = true, is_urgent_ = false;
+  bool is_compacting_ = false, is_running_ = false, holds_ = false;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,51 @@
+// The file `spare`: space that the store holds back, and gives up when the disk is full. Removals,
+// acks and compaction then have room to free more.
+//
+// The file is written, since `fallocate` reserves nothing on btrfs, ZFS and NFS 3. It has 1 MiB and
+// half the size of the streams, up to 17 MiB: enough for the copy of one segment.
+//
+// Any thread that may wait; is_full() on any.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "protocol/result.hpp"
+#include "storage/files/file_system.hpp"
+
+namespace troupe::storage {
+
+class disk_reserve {
+public:
+  /// Removes the file of an earlier run, which gives a start on a full disk some room.
+  disk_reserve(file_system& files, std::string root);
+
+  /// The file is given up: refuse messages until recover() succeeds.
+  bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
+  /// A write has found no space. Gives the file up, unless the disk has room for a large message.
+  void on_no_space();
+  /// Writes the file again if the disk has room for it and for a large message.
+  void recover(uint64_t stream_bytes);
+
+  /// Adds one MiB if the file is too small for the streams.
+  void grow(uint64_t stream_bytes);
+  void shrink(uint64_t stream_bytes);
+  bool is_too_large(uint64_t stream_bytes) const { return size_ > size_for(stream_bytes); }
+
+private:
+  static uint64_t size_for(uint64_t stream_bytes);
+  /// Makes the file so long, then cuts `given_back` off again.
+  result<void> extend(uint64_t size, uint64_t given_back);
+  void give_up();
+
+  file_system& files_;
+  std::string root_, path_;
+  std::mutex mutex_; // of changes to what follows
+  std::atomic<uint64_t> size_{0};
+  std::atomic<bool> is_full_{false};
+};
+
+} // namespace troupe::storage

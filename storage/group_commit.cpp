@@ -1,0 +1,67 @@
+#include "storage/group_commit.hpp"
+
+namespace troupe::storage {
+namespace {
+
+/// Entries in front of a failed one go on to the end, so that no stored message is refused.
+template <class Step>
+void run_phase(std::span<commit_entry> entries, Step step) {
+  for (const commit_entry& one : entries)
+    one.lane->failure.reset();
+  for (commit_entry& one : entries) {
+    std::optional<error>& failure = one.lane->failure;
+    if (failure) one.how = *failure;
+    if (one.how && one.messages != nullptr) one.how = step(*one.messages);
+    if (one.how && one.consumers != nullptr) one.how = step(*one.consumers);
+    if (!one.how && !failure) failure = one.how.error();
+  }
+}
+
+/// The journal reads files up to their end, which in a failed lane may be inside a job.
+void offer_all(std::span<commit_entry> entries, journal& shared, bool is_used) {
+  for (const commit_entry& one : entries) {
+    if (one.messages != nullptr) one.messages->erase_from(shared);
+    if (one.lane->failure || !is_used) continue;
+    if (one.messages != nullptr) one.messages->offer(shared);
+    if (one.consumers != nullptr) one.consumers->offer(shared);
+  }
+  shared.commit();
+}
+
+} // namespace
+
+void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve* reserve) {
+  const auto make_room = [&] {
+    if (reserve == nullptr) return false;
+    reserve->on_no_space();
+    if (reserve->is_full() && shared != nullptr) (void)shared->clear(); // take_failure() has it
+    return reserve->is_full();
+  };
+  for (commit_entry& one : entries)
+    if (one.lane->failure) one.how = *one.lane->failure;
+
+  run_phase(entries, [&](auto& job) {
+    auto done = job.write();
+    const bool has_room = (is_no_space(done) || job.disk_is_full()) && make_room();
+    return has_room && job.may_use_reserve() ? job.write() : done;
+  });
+  if (shared != nullptr) offer_all(entries, *shared, reserve == nullptr || !reserve->is_full());
+
+  bool lacks_space = false;
+  run_phase(entries, [&](auto& job) {
+    auto done = job.sync();
+    lacks_space = lacks_space || is_no_space(done);
+    if (!done && shared != nullptr) shared->distrust_files();
+    return done;
+  });
+  if (lacks_space) make_room();
+  if (shared != nullptr && shared->is_distrusted()) (void)shared->clear();
+
+  run_phase(entries, [&](auto& job) {
+    auto done = job.finish();
+    if (is_no_space(done)) make_room();
+    return done;
+  });
+}
+
+} // namespace troupe::storage
