@@ -353,6 +353,11 @@ TEST_CASE_METHOD(consumer_bench,
   CHECK(!finish(commits.take_unit(commits.next_due())));
   commits.after_consumers().add(answer_kind::plain, "to", {}, {});
   CHECK(finish(commits.take_unit(60ms)));
+  // Gets keep files open, and polling must not put the rest off.
+  commit_core idle(store(), nullptr, {});
+  idle.touch_readers(0s);
+  idle.touch_readers(500ms);
+  CHECK(idle.next_due() == 1s);
 }
 
 TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {

@@ -25,6 +25,8 @@ void commit_core::touch_log(nanos now) {
   rest_at_ = now + rest_after; // readers have buffers too
 }
 
+void commit_core::touch_readers(nanos now) { rest_at_ = std::min(rest_at_, now + rest_after); }
+
 void commit_core::shrink() {
   store_.shrink();
   if (log_ == nullptr) return;

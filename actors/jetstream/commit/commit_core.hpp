@@ -38,6 +38,8 @@ public:
   held_answers& after_consumers() { return after_consumers_.open(); }
   /// The consumer log may have staged changes.
   void touch_log(nanos now);
+  /// A request may have opened files and filled buffers, which the store frees a little later.
+  void touch_readers(nanos now);
   /// The next unit writes and syncs everything.
   void flush() { sync_at_ = log_at_ = nanos::min(); }
   /// The next unit frees the space that a quiet stream does not need.

@@ -67,6 +67,8 @@ void request_server::pop(lane& from) {
 request_step request_server::serve_some(stream_core& core, consumer_set& consumers,
                                         commit_core& commits, std::int64_t now) {
   commits_ = &commits;
+  if (!gets_.requests.empty() || !calls_.requests.empty())
+    commits.touch_readers(turns_.home().now());
   const bool has_no_gets = serve_lane(gets_, core, consumers, now);
   if (serve_lane(calls_, core, consumers, now) && has_no_gets) return {};
   const bool is_for_call =
