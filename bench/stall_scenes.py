@@ -60,7 +60,6 @@ def slow_worker(stage: Stage, size: int) -> Work:
     stage.fill(["job"] * (size + 200), 100_000)
     slow = BulkClient(stage.server)
     slow.pull("S", "c0", size)
-    slow.deliveries(1)
 
     def read_slowly() -> None:
         with contextlib.suppress(OSError), slow.c:  # the server may close it
@@ -74,6 +73,7 @@ def slow_worker(stage: Stage, size: int) -> Work:
         return fetched
 
     threading.Thread(target=read_slowly, daemon=True).start()
+    time.sleep(0.5)  # its buffers fill
     return work
 
 
