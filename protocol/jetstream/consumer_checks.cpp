@@ -44,8 +44,8 @@ refusal check_flow_control_acks(const consumer_config& c) {
   if (c.ack != ack_policy::flow_control) return std::nullopt;
   if (!c.is_push()) return refuse(api_errc::consumer_ack_fc_requires_push);
   if (!c.flow_control) return refuse(api_errc::consumer_ack_fc_requires_fc);
-  if (c.idle_heartbeat != flow_control_heartbeat) {
-    return invalid_config("flow control ack policy heartbeat needs to be 1s");
+  if (c.idle_heartbeat < flow_control_heartbeat || c.idle_heartbeat > std::chrono::minutes{1}) {
+    return invalid_config("flow control ack policy heartbeat needs to be between 1s and 1m0s");
   }
   if (c.max_ack_pending <= 0) return refuse(api_errc::consumer_ack_fc_requires_max_ack_pending);
   if (c.ack_wait != 0ns || !c.backoff.empty())

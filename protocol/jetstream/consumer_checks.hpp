@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// What consumers with the ack policy `flow_control` have.
+/// The default and the shortest heartbeat under the ack policy `flow_control`.
 inline constexpr std::chrono::nanoseconds flow_control_heartbeat = std::chrono::seconds{1};
 
 std::optional<api_error> check_consumer_fields(const consumer_config& config,

@@ -97,7 +97,7 @@ refusal set_defaults(consumer_config& c, const stream_config& stream,
   }
   if (c.ack == ack_policy::flow_control && !pedantic) {
     c.flow_control = true;
-    c.idle_heartbeat = flow_control_heartbeat;
+    if (c.idle_heartbeat == 0ns) c.idle_heartbeat = flow_control_heartbeat;
   }
   return std::nullopt;
 }
@@ -108,31 +108,27 @@ void set_inactive_threshold(consumer_config& c, bool durable) {
   if (!durable && c.inactive_threshold == 0ns) c.inactive_threshold = default_inactive_threshold;
 }
 
-/// Whether no other consumer of a work queue could get a message that passes `filters`.
-bool is_partition(std::string_view name, const std::vector<std::string>& filters,
-                  std::span<const consumer_beside> others) {
-  if (filters.empty()) return true;
+/// No other consumer of a work queue may get a message that passes the filters of `c`.
+refusal check_partition(const consumer_config& c, std::span<const consumer_beside> others) {
+  const std::vector<std::string> filters = c.filters();
   const overlap_finder finder{filters};
-  return std::none_of(others.begin(), others.end(), [&](const consumer_beside& other) {
-    if (other.name == name || !is_limitable(*other.config)) return false;
+  for (const consumer_beside& other : others) {
+    if (other.name == c.name || !is_limitable(*other.config)) continue;
+    if (filters.empty()) return make_api_error(api_errc::consumer_wq_multiple_unfiltered);
     const std::vector<std::string> theirs = other.config->filters();
-    return theirs.empty() || finder.overlaps(theirs);
-  });
+    if (theirs.empty() || finder.overlaps(theirs))
+      return make_api_error(api_errc::consumer_wq_consumer_not_unique);
+  }
+  return std::nullopt;
 }
 
-refusal check_work_queue(const consumer_config& c, size_t limitable,
-                         std::span<const consumer_beside> others) {
+refusal check_work_queue(const consumer_config& c, std::span<const consumer_beside> others) {
   if (c.ack != ack_policy::explicit_acks && c.ack != ack_policy::flow_control) {
     return make_api_error(api_errc::consumer_wq_requires_explicit_ack);
   }
   if (c.deliver != deliver_policy::all)
     return make_api_error(api_errc::consumer_wq_consumer_not_deliver_all);
-  if (limitable == 0) return std::nullopt;
-  const std::vector<std::string> filters = c.filters();
-  if (filters.empty()) return make_api_error(api_errc::consumer_wq_multiple_unfiltered);
-  if (!is_partition(c.name, filters, others))
-    return make_api_error(api_errc::consumer_wq_consumer_not_unique);
-  return std::nullopt;
+  return check_partition(c, others);
 }
 
 bool same_instant(const std::optional<api_time>& a, const std::optional<api_time>& b) {
@@ -227,7 +223,7 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
   if (limit > 0 && limitable >= static_cast<size_t>(limit))
     return make_api_error(api_errc::maximum_consumers_limit);
   if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
-    if (refusal e = check_work_queue(config, limitable, others)) return e;
+    if (refusal e = check_work_queue(config, others)) return e;
   }
   if (std::max(config.name.size(), config.durable_name.size()) > max_asset_name_bytes) {
     return make_api_error(api_errc::consumer_name_too_long, std::to_string(max_asset_name_bytes));
@@ -245,9 +241,8 @@ refusal check_consumer_update(const consumer_config& old, consumer_config& confi
   if (action == consumer_action::create && !is_same_consumer(config, old)) {
     return make_api_error(api_errc::consumer_already_exists);
   }
-  if (stream.retention == retention_policy::workqueue
-      && !is_partition(config.name, config.filters(), others)) {
-    return make_api_error(api_errc::consumer_wq_consumer_not_unique);
+  if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
+    if (refusal e = check_partition(config, others)) return e;
   }
   // What was durable counts, not what is going to be.
   set_inactive_threshold(config, old.is_durable());

@@ -35,6 +35,10 @@ storage::store_keys store_keys_of(const config::jetstream_options& options) {
 result<std::shared_ptr<node_storage>> node_storage::open(const config::server_options& options) {
   auto out = std::make_shared<node_storage>();
   out->path = store_path_of(options);
+  std::error_code ignored;
+  for (const std::string& path : {out->path, out->path + "/troupe"})
+    if (const auto is = std::filesystem::status(path, ignored); exists(is) && !is_directory(is))
+      return error{errc::io_failed, "JetStream: storage directory is not a directory: " + path};
   const auto disk = std::make_shared<storage::posix_file_system>();
   const std::size_t descriptors = out->descriptors.emplace(storage::ample_descriptors).size();
   disk->set_descriptors(descriptors);
