@@ -181,6 +181,13 @@ void stream_store::purge(purge_request& request, size_t at_most) {
   request.next_subject = std::move(next);
 }
 
+stream_seq stream_store::old_segments_end(int64_t time) const {
+  for (const auto& in : index_.segments)
+    if (in->messages > 0 && in->last_time >= time)
+      return std::max(in->index.first(), index_.marks.live);
+  return index_.marks.next;
+}
+
 bool stream_store::settle(size_t at_most) { return index_.settle(at_most); }
 
 // Writing.

@@ -173,8 +173,11 @@ public:
   search_result next(std::string_view filter, stream_seq from, size_t at_most) const;
   /// O(matching subjects).
   std::optional<stream_seq> last(std::string_view filter) const;
-  /// The first message that is not older than `time`.
+  /// The first message that is not older than `time`, if times rise with the sequence.
   search_result first_at(int64_t time) const;
+  /// All messages before the result are older than `time`, in whatever order the times are; later
+  /// ones may be too. O(segments), and needs no read.
+  stream_seq old_segments_end(int64_t time) const;
   /// Visits matching subjects in order, beginning at the text `from`; looks at up to `at_most`
   /// subjects. True if there are more: `from` says where to go on. The visitor must not change the
   /// store.

@@ -9,6 +9,7 @@
 #include "actors/jetstream/source/source_set.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "storage/files/memory_file_system.hpp"
+#include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
 
@@ -88,6 +89,9 @@ struct consumer_bench : stream_port, consumer_listener, delivery_sink {
   numbers pull(std::string_view request) {
     c().on_pull("inbox", request, now);
     return after(0s);
+  }
+  void step_clock(std::chrono::nanoseconds by) {
+    jetstream::test::step_clock(stream->clock(), now, by);
   }
   void answer(uint64_t seq, std::string_view body) { c().on_ack(acks.at(seq), {}, body, now); }
   std::chrono::nanoseconds sleeps() {
@@ -193,6 +197,86 @@ TEST_CASE_METHOD(consumer_bench, "consumer: a pin and an unused consumer end in 
   CHECK(after(1min) == numbers{2});
   CHECK(c().on_time(later_by(now, 69min)));
   CHECK(!c().on_time(later_by(now, 71min)));
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: a step of the wall clock changes no span") {
+  const std::chrono::hours step{GENERATE(24, -24)};
+  consumer_config config;
+  config.inactive_threshold = 1h;
+  publish(), publish();
+  const auto ends_after = [&](std::chrono::nanoseconds span) {
+    step_clock(step);
+    notices.clear();
+    CHECK(sleeps() == span);
+    CHECK(after(span - 1ns).empty());
+    CHECK(notices.empty());
+    return after(1ns);
+  };
+  SECTION("ack wait and nak delay; stored and shown times are wall times") {
+    config.ack_wait = 30s;
+    create(config);
+    pull("1");
+    c().on_pull("inbox", "1", now);
+    answer(1, "+WPI");
+    REQUIRE(store().remove(stream_seq{2}));
+    CHECK(ends_after(30s) == numbers{1});
+    CHECK(c().info(now).delivered.last_active->unix_ns() == now);
+    CHECK(c().stored().state.pending.at(0).time == now);
+    reopen();
+    CHECK(sleeps() == 30s);
+    answer(1, R"(-NAK {"delay":5000000000})");
+    pull("1");
+    CHECK(ends_after(5s) == numbers{1});
+  }
+  SECTION("heartbeat and timeout of a request") {
+    create(config);
+    pull(R"({"batch":3,"expires":9000000000,"idle_heartbeat":4000000000})");
+    for (const auto span : {4s, 4s, 1s}) {
+      ends_after(span);
+      CHECK(notices.at(0).headers.starts_with(span == 1s ? "NATS/1.0 408" : "NATS/1.0 100"));
+    }
+  }
+  SECTION("pin") {
+    config.priority = priority_policy::pinned_client;
+    config.priority_groups = {"g"};
+    config.priority_timeout = 1min;
+    create(config);
+    pull(R"({"group":"g"})"), pull(R"({"group":"g"})");
+    CHECK(ends_after(1min) == numbers{2});
+  }
+  SECTION("inactive threshold") {
+    create(config);
+    step_clock(step);
+    CHECK(c().on_time(later_by(now, 59min)));
+    CHECK(!c().on_time(later_by(now, 61min)));
+  }
+  SECTION("the end of a burst asks for acks, and the heartbeat counts from there") {
+    config.deliver_subject = "inbox";
+    config.ack = ack_policy::flow_control;
+    config.flow_control = true;
+    config.idle_heartbeat = 10s;
+    set->create("C", config, stream_seq{1}).set_bound(true, now);
+    CHECK(after(0s).size() == 2);
+    ends_after(1s);
+    CHECK(notices.at(0).headers == flow_control_headers);
+    ends_after(10s);
+    CHECK(notices.size() == 1);
+  }
+}
+
+TEST_CASE_METHOD(consumer_bench, "consumer: passes over the request of a worker that is held") {
+  create();
+  worker_pacing workers;
+  const worker_ptr slow = workers.worker_of(1, 0s);
+  publish(), publish();
+  workers.on_notice(slow->number, {pace_order::hold}, 1 << 20, 0s);
+  c().on_pull("inbox", R"({"batch":1,"no_wait":true})", now, slow);
+  CHECK(after(0s).empty());
+  CHECK(notices.empty());
+  c().on_pull("inbox", "1", now, workers.worker_of(2, 0s));
+  CHECK(after(0s) == numbers{1});
+  CHECK(workers.on_notice(slow->number, {pace_order::release}, 1 << 20, 0s));
+  CHECK(after(0s) == numbers{2});
 }
 
 TEST_CASE_METHOD(consumer_bench, "consumer: restarts from its state, or stays offline") {

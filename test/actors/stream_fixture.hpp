@@ -14,6 +14,12 @@
 
 namespace troupe::jetstream::test {
 
+inline void step_clock(stream_clock& clock, std::int64_t& now, std::chrono::nanoseconds by) {
+  const std::chrono::nanoseconds monotonic{clock.steady(now)};
+  clock.observe(now, monotonic);
+  clock.observe(now += by.count(), monotonic);
+}
+
 struct stream_fixture {
   using texts = std::vector<std::string>;
 
@@ -60,6 +66,9 @@ struct stream_fixture {
     }
     now = end;
   }
+
+  /// The wall clock jumps, and no time passes.
+  void step_clock(std::chrono::nanoseconds by) { test::step_clock(core->clock(), now, by); }
 
   static std::string block(const std::string& lines) {
     return lines.empty() ? lines : "NATS/1.0\r\n" + lines + "\r\n\r\n";

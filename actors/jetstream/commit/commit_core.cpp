@@ -37,7 +37,8 @@ void commit_core::shrink() {
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
   const bool retries = has_come(retry_at_, now), syncs = has_come(sync_at_, now);
-  const bool rests = has_come(rest_at_, now), is_awaited = !after_consumers().empty();
+  const bool rests = has_come(rest_at_, now);
+  const bool is_awaited = std::exchange(is_log_tied_, false) || !after_consumers().empty();
   const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
   const bool syncs_messages = syncs || is_durable, syncs_log = syncs || (is_durable && is_awaited);
   if (rests) store_.rest();

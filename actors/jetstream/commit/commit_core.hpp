@@ -40,6 +40,8 @@ public:
   void touch_log(nanos now);
   /// A request may have opened files and filled buffers, which the store frees a little later.
   void touch_readers(nanos now);
+  /// The next unit makes the consumer log as durable as its messages.
+  void tie_log() { is_log_tied_ = true; }
   /// The next unit writes and syncs everything.
   void flush() { sync_at_ = log_at_ = nanos::min(); }
   /// The next unit frees the space that a quiet stream does not need.
@@ -77,6 +79,7 @@ private:
   bool is_log_full_ = false;
   stream_seq committed_;
   std::uint64_t taken_ = 0, finished_ = 0;
+  bool is_log_tied_ = false;
   nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),
         retry_at_ = nanos::max();
 };

@@ -7,11 +7,12 @@ namespace troupe::jetstream {
 using storage::consumer_seq;
 
 ack_ledger::ack_ledger(storage::consumer_log* log, storage::consumer_number number,
-                       const storage::consumer_state& state)
-    : log_(log), number_(number), delivered_(state.delivered), floor_(state.ack_floor) {
+                       const storage::consumer_state& state, const stream_clock& clock)
+    : log_(log), number_(number), clock_(clock), delivered_(state.delivered),
+      floor_(state.ack_floor) {
   for (const message& m : state.pending) {
     if (m.time == 0) exhausted_.emplace(m.stream, m);
-    else pending_.add(m);
+    else pending_.add({m.stream, m.consumer, clock_.steady(m.time), m.deliveries});
   }
   if (!state.pending.empty() && state.pending.front().time == 0) raise_floor();
   shown_floor_ = floor_; // clients may have seen it before the restart
@@ -26,7 +27,9 @@ storage::consumer_state ack_ledger::state() const {
   storage::consumer_state out{delivered_, floor_, {}};
   for (const auto& [seq, m] : exhausted_)
     out.pending.push_back(m);
-  pending_.for_each([&](const message& m) { out.pending.push_back(m); });
+  pending_.for_each([&](const message& m) {
+    out.pending.push_back({m.stream, m.consumer, clock_.wall(m.time), m.deliveries});
+  });
   std::inplace_merge(out.pending.begin(), out.pending.begin() + exhausted_.size(),
                      out.pending.end(),
                      [](const message& a, const message& b) { return a.stream < b.stream; });
@@ -40,7 +43,8 @@ void ack_ledger::deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t 
   delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, std::max(delivered_.stream, seq)};
   if (deliveries == 1) pending_.add({seq, delivered_.consumer, now, 1});
   else pending_.restart(seq, now, deliveries);
-  if (log_ != nullptr) log_->delivered(number_, seq, delivered_.consumer, now, deliveries);
+  if (log_ != nullptr)
+    log_->delivered(number_, seq, delivered_.consumer, clock_.wall(now), deliveries);
 }
 
 void ack_ledger::deliver_without_ack(stream_seq seq) {
@@ -50,7 +54,8 @@ void ack_ledger::deliver_without_ack(stream_seq seq) {
 
 void ack_ledger::restart_wait(message m, std::int64_t time) {
   pending_.restart(m.stream, time, m.deliveries);
-  if (log_ != nullptr) log_->delivered(number_, m.stream, m.consumer, time, m.deliveries);
+  if (log_ != nullptr)
+    log_->delivered(number_, m.stream, m.consumer, clock_.wall(time), m.deliveries);
 }
 
 void ack_ledger::exhaust(message m) {

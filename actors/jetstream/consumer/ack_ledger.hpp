@@ -3,13 +3,14 @@
 //
 // A message beyond `max_deliver` is *exhausted*: it is not pending any more, but it stays in a work
 // queue until a late ack or a deletion. The log keeps it as a pending message with the time 0.
-// Pure.
+// Pure. Times are steady ones, except in the log and in a `consumer_state`.
 #pragma once
 
 #include <cstdint>
 #include <map>
 
 #include "actors/jetstream/consumer/pending_table.hpp"
+#include "actors/jetstream/stream/stream_clock.hpp"
 #include "storage/consumer_log.hpp"
 
 namespace troupe::jetstream {
@@ -20,7 +21,7 @@ public:
 
   /// `log` is nullptr for a consumer that is not stored.
   ack_ledger(storage::consumer_log* log, storage::consumer_number number,
-             const storage::consumer_state& state);
+             const storage::consumer_state& state, const stream_clock& clock);
 
   const storage::consumer_position& delivered() const { return delivered_; }
   const storage::consumer_position& floor() const { return floor_; }
@@ -56,6 +57,7 @@ private:
 
   storage::consumer_log* log_;
   storage::consumer_number number_;
+  const stream_clock& clock_;
   storage::consumer_position delivered_, floor_, shown_floor_;
   pending_table pending_;
   std::map<stream_seq, message> exhausted_;

@@ -1,8 +1,7 @@
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 
-#include <bit>
-
 #include "actors/jetstream/stream/imported_service.hpp"
+#include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
@@ -11,6 +10,11 @@
 
 namespace troupe::jetstream {
 namespace {
+
+/// A worker sends under the id of its consumer, with its number in bits that no client id reaches.
+constexpr unsigned worker_id_shift = 52;
+static_assert((std::uint64_t{worker_pacing::most_workers} << worker_id_shift)
+              < routing::remote_producer / 2);
 
 ack_path path_of(const routing::producer_ref& sender, const consumer_tools& tools) {
   if (tools.bus.has_leaf_connections()) return ack_path::by_leaf;
@@ -27,7 +31,7 @@ consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* too
 
 consumer_actor::behavior_type consumer_actor::make_behavior() {
   return {[this](const message_was_read&) {
-    reading_ = false;
+    reads_.on_read();
     wake();
   }};
 }
@@ -43,7 +47,7 @@ void consumer_actor::start() {
   if (core_->config().flow_control)
     filters.insert({flow_control_prefix(short_acks) + "*", flow_control_prefix(long_acks) + "*"});
   subscriptions_.set(filters);
-  tools_.hub.add_internal_producer(id_, [this](const pace_notice& notice) { on_notice(notice); });
+  add_producer(0);
   core_->wake_by([this] { wake(); });
   watch_interest();
   wake();
@@ -58,14 +62,15 @@ void consumer_actor::watch_interest() {
       shard.register_notification(config.deliver_subject, config.deliver_group, [this](bool there) {
         core_->set_bound(
             there || is_imported_service(tools_.bus.shard(), core_->config().deliver_subject),
-            observe::wall_nanoseconds());
+            read_clock(core_->clock(), home()));
       });
 }
 
 void consumer_actor::stop() {
   if (!waiting_acks_.empty()) report_dropped(waiting_acks_.size(), "at its end");
   tools_.bus.shard().core().clear_notification(interest_watch_);
-  tools_.hub.remove_internal_producer(id_);
+  for (std::size_t worker = 0; worker < workers_.size(); ++worker)
+    tools_.hub.remove_internal_producer(producer_id(worker));
   subscriptions_.set({});
   alarm_.cancel();
   if (full_links_ != 0) home().stop_waiting(*this);
@@ -77,13 +82,23 @@ void consumer_actor::release() {
   if (holds_ > 0 && --holds_ == 0) wake();
 }
 
-void consumer_actor::on_notice(const pace_notice& notice) {
-  // Its messages wait in the stream, so only a subscriber that keeps up is a reason to hurry.
-  if (is_call_to_hurry(notice)) return;
-  const bool waited = pacing_.waits();
-  pacing_.on_notice(notice, tools_.hub.policy().settings.max_pending, home().now());
-  alarm_.not_after(pacing_.deadline());
-  if (waited && !pacing_.waits()) wake();
+client_id consumer_actor::producer_id(std::size_t worker) const {
+  return client_id{value(id_) | std::uint64_t{worker} << worker_id_shift};
+}
+
+void consumer_actor::add_producer(std::size_t worker) {
+  tools_.hub.add_internal_producer(producer_id(worker), [this, worker](const pace_notice& notice) {
+    if (workers_.on_notice(worker, notice, tools_.hub.policy().settings.max_pending, home().now()))
+      wake();
+    alarm_.not_after(workers_.deadline());
+  });
+}
+
+worker_ptr consumer_actor::worker_of(const routing::message& request) {
+  const std::size_t known = workers_.size();
+  worker_ptr worker = workers_.worker_of(value(request.producer.id), home().now());
+  if (worker->number >= known) add_producer(worker->number);
+  return worker;
 }
 
 void consumer_actor::wake() {
@@ -92,13 +107,13 @@ void consumer_actor::wake() {
 
 void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
-  const std::int64_t now = observe::wall_nanoseconds();
+  const std::int64_t now = read_clock(core_->clock(), home());
   if (m.subject.starts_with("$JS.ACK.")) {
     on_ack(m, body, now);
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
-    core_->on_pull(m.reply, body, now);
+    core_->on_pull(m.reply, body, now, worker_of(m));
   } else if (!m.reply.empty()) {
     tools_.bus.post({std::string(m.reply), status_headers(pull_statuses::required_api_level)});
   }
@@ -110,11 +125,12 @@ void consumer_actor::on_ack(const routing::message& m, std::string_view body, st
     return stream_seq{parse_ack_subject(m.subject).value_or(ack_subject{}).stream_seq};
   };
   const bool is_behind = !waiting_acks_.empty() && waiting_acks_.has_one_for(about());
-  if (!is_behind && take_ack(m.subject, m.reply, body, path, now)) return;
-  if (waiting_acks_.add(
-          {std::string(m.subject), std::string(m.reply), std::string(body), about(), path}))
-    wake();
-  else if (std::has_single_bit(waiting_acks_.refused()))
+  const worker_ptr worker = body.starts_with("+NXT") ? worker_of(m) : nullptr;
+  if (!is_behind && take_ack(m.subject, m.reply, body, path, worker, now)) return;
+  const waiting_acks::verdict verdict = waiting_acks_.add(
+      {std::string(m.subject), std::string(m.reply), std::string(body), about(), path, worker});
+  if (verdict == waiting_acks::verdict::waits) wake();
+  else if (verdict == waiting_acks::verdict::dropped_warn)
     report_dropped(waiting_acks_.refused(), "so far");
 }
 
@@ -125,48 +141,38 @@ void consumer_actor::report_dropped(std::uint64_t acks, std::string_view when) c
 }
 
 bool consumer_actor::take_ack(std::string_view subject, std::string_view reply,
-                              std::string_view body, ack_path path, std::int64_t now) {
-  const ack_outcome outcome = core_->on_ack(subject, reply, body, now, path);
+                              std::string_view body, ack_path path, const worker_ptr& worker,
+                              std::int64_t now) {
+  const ack_outcome outcome = core_->on_ack(subject, reply, body, now, path, worker);
   if (outcome == ack_outcome::confirm) tools_.confirm(reply);
   return outcome != ack_outcome::needs_read;
 }
 
-delivery_step consumer_actor::take_waiting_acks(std::int64_t& budget, std::int64_t now) {
-  for (; !waiting_acks_.empty(); waiting_acks_.pop()) {
-    if (budget <= 0) return {delivery_step::outcome::more};
-    budget -= consumer_core::cost_of_message;
-    const waiting_acks::ack& next = waiting_acks_.front();
-    if (take_ack(next.subject, next.reply, next.body, next.path, now)) continue;
-    return {delivery_step::outcome::needs_read, next.about};
-  }
-  return {};
-}
-
 delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
-  using enum delivery_step::outcome;
-  const delivery_step of_acks = reading_ ? delivery_step{} : take_waiting_acks(budget, now);
-  delivery_step step;
-  if (pacing_.deadline() <= home().now()) pacing_.on_deadline(home().now());
-  if (holds_ == 0 && !pacing_.waits() && full_links_ == 0 && !reading_ && of_acks.what != more) {
-    step = core_->deliver(*this, budget, now);
-    pacing_.on_read(std::exchange(watched_bytes_, 0), home().now());
-  }
-  if (of_acks.what != waits && step.what != damaged) {
-    reads_for_ack_ = step.what != needs_read || !reads_for_ack_;
-    if (reads_for_ack_) step = of_acks;
-  }
-  reading_ = reading_ || step.what == needs_read;
-  alarm_.not_after(pacing_.deadline());
+  workers_.on_time(home().now());
+  const auto take = [&](const waiting_acks::ack& one) {
+    return take_ack(one.subject, one.reply, one.body, one.path, one.worker, now);
+  };
+  const delivery_step step = reads_.run([&] { return waiting_acks_.take_some(budget, take); },
+                                        [&] { return deliver_slice(budget, now); });
+  alarm_.not_after(workers_.deadline());
   alarm_.not_after(core_->next_deadline(now), now);
   return step;
 }
 
+delivery_step consumer_actor::deliver_slice(std::int64_t& budget, std::int64_t now) {
+  if (holds_ > 0 || full_links_ != 0 || workers_.subscribers().pacing.waits()) return {};
+  const delivery_step step = core_->deliver(*this, budget, now);
+  workers_.end_slice(home().now());
+  return step;
+}
+
 bool consumer_actor::send(const delivery& what) {
-  const haste hurry = pacing_.current();
-  if (hurry != haste::none)
-    watched_bytes_ += static_cast<std::int64_t>(what.to.size() + what.reply.size()
-                                                + what.headers.size() + what.body.size());
-  return tools_.bus.deliver(what, id_, hurry, *this);
+  paced_worker& to = what.worker != nullptr ? *what.worker : workers_.subscribers();
+  const auto bytes = static_cast<std::int64_t>(what.to.size() + what.reply.size()
+                                               + what.headers.size() + what.body.size());
+  const haste hurry = workers_.on_delivery(to, bytes, home().now());
+  return tools_.bus.deliver(what, producer_id(to.number), hurry, *this);
 }
 
 void consumer_actor::pause_for_link(reactor_index target) {

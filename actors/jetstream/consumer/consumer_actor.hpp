@@ -11,10 +11,11 @@
 #include <string>
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
+#include "actors/jetstream/consumer/read_turns.hpp"
 #include "actors/jetstream/consumer/waiting_acks.hpp"
+#include "actors/jetstream/consumer/worker_pacing.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/reactor/pinned_actor.hpp"
-#include "actors/session/publisher_pacing.hpp"
 
 namespace troupe {
 class client_hub;
@@ -72,10 +73,12 @@ private:
   void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
   /// False: it has to wait for its message.
   bool take_ack(std::string_view subject, std::string_view reply, std::string_view body,
-                ack_path path, std::int64_t now);
-  delivery_step take_waiting_acks(std::int64_t& budget, std::int64_t now);
+                ack_path path, const worker_ptr& worker, std::int64_t now);
   void report_dropped(std::uint64_t acks, std::string_view when) const;
-  void on_notice(const pace_notice& notice);
+  delivery_step deliver_slice(std::int64_t& budget, std::int64_t now);
+  worker_ptr worker_of(const routing::message& request);
+  client_id producer_id(std::size_t worker) const;
+  void add_producer(std::size_t worker);
   void wake();
 
   bool send(const delivery& what) override;
@@ -90,14 +93,12 @@ private:
   client_id id_;
   bus_subscriptions subscriptions_;
   alarm_timer alarm_;
-  publisher_pacing pacing_;
+  worker_pacing workers_;
   waiting_acks waiting_acks_;
-  std::int64_t watched_bytes_ = 0; // delivered in this slice
+  read_turns reads_;
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor
   unsigned holds_ = 0;
-  bool reading_ = false;
-  bool reads_for_ack_ = false; // the last time; acks and deliveries take turns
 };
 
 } // namespace troupe::jetstream

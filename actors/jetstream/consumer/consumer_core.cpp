@@ -23,6 +23,8 @@ constexpr std::int64_t cost_of_step = consumer_core::cost_of_message / 4; // of 
 constexpr std::int64_t all_percent = 100;
 /// A client needs a moment between two pull requests, however short the threshold is.
 constexpr auto grace_between_pulls = 100ms;
+/// Under the ack policy `flow_control`, acks wait this long for more deliveries.
+constexpr auto burst_patience = 1s;
 /// September 2001. An ack subject with an earlier time was written by hand, and names no time.
 constexpr std::int64_t earliest_stored_time = 1'000'000'000'000'000'000;
 
@@ -32,8 +34,8 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
                              consumer_config config, const storage::stored_consumer& from,
                              std::int64_t now)
     : host_(host), log_(log), number_(from.number), name_(from.name), created_(from.created),
-      config_(std::move(config)), ledger_(log, from.number, from.state),
-      cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(now) {
+      config_(std::move(config)), ledger_(log, from.number, from.state, host.clock),
+      cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(steady(now)) {
   // A crash may have kept the removal of a message and lost its ack.
   for (const message& m : from.state.pending)
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
@@ -99,7 +101,8 @@ storage::stored_consumer consumer_core::stored() const {
 
 // Clients.
 
-void consumer_core::on_pull(std::string_view reply, std::string_view body, std::int64_t now) {
+void consumer_core::on_pull(std::string_view reply, std::string_view body, std::int64_t now,
+                            const worker_ptr& worker) {
   if (reply.empty()) return;
   const auto refuse = [&](const status_line& why) {
     host_.port.post({std::string(reply), status_headers(why)});
@@ -109,13 +112,13 @@ void consumer_core::on_pull(std::string_view reply, std::string_view body, std::
   std::optional<pull_refusal> wrong = read_pull_request(body, request);
   if (!wrong) wrong = check_pull_request(request, config_);
   if (wrong) return refuse({wrong->code, wrong->text});
-  last_use_ = now;
+  last_use_ = steady(now);
   if (const auto why = refusal_of(request, now)) return refuse(*why);
   const auto is_full = [this] {
     return std::cmp_greater_equal(pulls_.size(), config_.max_waiting);
   };
-  if (is_full() && later_by(last_sweep_, 1s) <= now) {
-    last_sweep_ = now;
+  if (is_full() && later_by(last_sweep_, 1s) <= steady(now)) {
+    last_sweep_ = steady(now);
     pulls_.drop_abandoned();
   }
   if (is_full()) {
@@ -124,7 +127,7 @@ void consumer_core::on_pull(std::string_view reply, std::string_view body, std::
     return;
   }
   if (config_.priority != priority_policy::prioritized) request.priority.priority = 0;
-  pulls_.add(reply, std::move(request), now);
+  pulls_.add(reply, std::move(request), worker, steady(now));
   wake();
 }
 
@@ -132,7 +135,7 @@ std::optional<status_line> consumer_core::refusal_of(const pull_request& request
                                                      std::int64_t now) {
   if (!pin_.id.empty() && !request.priority.id.empty()) {
     if (request.priority.id != pin_.id) return pull_statuses::pin_mismatch;
-    pin_.until = later_by(now, config_.priority_timeout);
+    pin_.until = later_by(steady(now), config_.priority_timeout);
   }
   if (!request.no_wait) return std::nullopt;
   const std::uint64_t there = cursor_.remaining() + ledger_.pending().due();
@@ -156,7 +159,8 @@ consumer_core::ack_verdict consumer_core::judge_ack(stream_seq seq, std::int64_t
 }
 
 ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view reply,
-                                  std::string_view body, std::int64_t now, ack_path path) {
+                                  std::string_view body, std::int64_t now, ack_path path,
+                                  const worker_ptr& worker) {
   const std::optional<ack_subject> about = parse_ack_subject(subject);
   if (!about || about->stream_seq == 0 || about->consumer != name_) return ack_outcome::done;
   const stream_seq seq{about->stream_seq};
@@ -174,10 +178,10 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
   const bool is_doubtful = verdict == ack_verdict::unknown && path == ack_path::by_leaf;
   const message* pending = ledger_.pending().find(seq);
   const message named{seq, storage::consumer_seq{about->consumer_seq},
-                      pending != nullptr ? pending->time : now,
+                      pending != nullptr ? host_.clock.wall(pending->time) : now,
                       static_cast<std::uint32_t>(about->deliveries)};
   const bool was_delivered = seq < cursor_.position();
-  if (!config_.is_push()) last_use_ = now;
+  if (!config_.is_push()) last_use_ = steady(now);
   wake();
   if (said.kind == ack_kind::ack || said.kind == ack_kind::next) {
     sample_credit_ += pending != nullptr ? sample_percent_ : 0;
@@ -186,17 +190,17 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
       events(now).sampled(named);
     }
     if (was_delivered) acknowledge(seq, now, is_doubtful);
-    if (said.kind == ack_kind::next && !is_doubtful) on_pull(reply, said.argument, now);
+    if (said.kind == ack_kind::next && !is_doubtful) on_pull(reply, said.argument, now, worker);
   } else if (said.kind == ack_kind::term && was_delivered) {
     acknowledge(seq, now, is_doubtful);
     events(now).terminated(named, said.argument);
   } else if (said.kind == ack_kind::progress && pending != nullptr) {
-    ledger_.restart_wait(*pending, now);
+    ledger_.restart_wait(*pending, steady(now));
   } else if (said.kind == ack_kind::nak && pending != nullptr) {
     events(now).naked(named);
     if (said.delay > 0ns) {
       const auto usual = ledger_.pending().wait_after(pending->deliveries);
-      ledger_.restart_wait(*pending, later_by(now, *said.delay - usual));
+      ledger_.restart_wait(*pending, later_by(steady(now), *said.delay - usual));
     } else {
       redeliver(*pending, now);
     }
@@ -239,7 +243,7 @@ void consumer_core::on_flow_reply(std::string_view subject, std::string_view hea
 
 void consumer_core::set_bound(bool bound, std::int64_t now) {
   if (std::exchange(bound_, bound) == bound) return;
-  last_use_ = last_heartbeat_ = now;
+  last_use_ = last_heartbeat_ = steady(now);
   window_ = {}; // the next client cannot answer for the last one
   wake();
 }
@@ -255,7 +259,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
     cursor_ = message_cursor(host_.store, config_.filters());
     seek(position);
   }
-  if (old.inactive_threshold != config_.inactive_threshold) last_use_ = now;
+  if (old.inactive_threshold != config_.inactive_threshold) last_use_ = steady(now);
   if (old.pause_until != config_.pause_until)
     events(now).paused(config_.pause_until.value_or(api_time{}));
   if (old.deliver_subject != config_.deliver_subject)
@@ -324,26 +328,36 @@ void consumer_core::on_purged(std::string_view filter) {
 // Time.
 
 bool consumer_core::on_time(std::int64_t now) {
+  const std::int64_t steady_now = steady(now);
   for (std::size_t n = 0; n < expiries_at_once; ++n) {
-    const message* late = ledger_.pending().next_expired(now);
+    const message* late = ledger_.pending().next_expired(steady_now);
     if (late == nullptr) break;
     redeliver(*late, now);
   }
-  if (pulls_.next_deadline() <= now) {
-    last_use_ = now;
-    pulls_.on_time(now, heartbeat());
+  if (pulls_.next_deadline() <= steady_now) {
+    last_use_ = steady_now;
+    pulls_.on_time(steady_now, heartbeat(), has_most_pending());
   }
-  if (pin_.until <= now) unpin("timeout", now);
+  if (pin_.until <= steady_now) unpin("timeout", now);
   if (paused_until_ != 0 && paused_until_ <= now)
     events(now).paused(api_time::at(std::exchange(paused_until_, 0)));
-  if (bound_ && config_.idle_heartbeat > 0ns
-      && later_by(last_heartbeat_, config_.idle_heartbeat) <= now) {
-    last_heartbeat_ = now;
+  if (bound_) on_push_time(steady_now);
+  return is_in_use(steady_now);
+}
+
+void consumer_core::on_push_time(std::int64_t steady_now) {
+  const bool awaits_acks = config_.ack == ack_policy::flow_control && !ledger_.pending().empty();
+  if (config_.idle_heartbeat > 0ns
+      && later_by(last_heartbeat_, config_.idle_heartbeat) <= steady_now) {
+    last_heartbeat_ = steady_now;
     host_.port.post({config_.deliver_subject, heartbeat()});
-    if (config_.ack == ack_policy::flow_control && !ledger_.pending().empty())
-      request_flow_control();
+    if (awaits_acks) request_flow_control();
   }
-  return is_in_use(now);
+  if (steady_now < burst_ends_) return;
+  burst_ends_ = never;
+  if (!awaits_acks || !window_.open_request().empty()) return;
+  request_flow_control();
+  last_heartbeat_ = steady_now; // the next one reports the request as stalled
 }
 
 std::string consumer_core::heartbeat() const {
@@ -357,28 +371,29 @@ std::int64_t consumer_core::inactive_at() const {
   return config_.is_push() ? at : later_by(at, grace_between_pulls);
 }
 
-bool consumer_core::is_in_use(std::int64_t now) {
-  if (now < inactive_at()) return true;
+bool consumer_core::is_in_use(std::int64_t steady_now) {
+  if (steady_now < inactive_at()) return true;
   if (config_.is_push()) return false;
   pulls_.drop_abandoned();
   // A client may still work on a message.
-  last_use_ = pulls_.empty() ? std::max(last_use_, ledger_.pending().last_deadline()) : now;
-  return now < inactive_at();
+  last_use_ = pulls_.empty() ? std::max(last_use_, ledger_.pending().last_deadline()) : steady_now;
+  return steady_now < inactive_at();
 }
 
 std::int64_t consumer_core::next_deadline(std::int64_t now) const {
   std::int64_t next = std::min(
       {ledger_.pending().next_deadline(), pulls_.next_deadline(), pin_.until, inactive_at()});
   if (bound_ && config_.idle_heartbeat > 0ns)
-    next = std::min(next, later_by(last_heartbeat_, config_.idle_heartbeat));
-  const std::int64_t resumes = std::max(paused_until_, paced_until_);
+    next = std::min({next, later_by(last_heartbeat_, config_.idle_heartbeat), burst_ends_});
+  next = host_.clock.wall(next);
+  const std::int64_t resumes = std::max(paused_until_, host_.clock.wall(paced_until_));
   return resumes > now ? std::min(next, resumes) : next;
 }
 
 // Delivery.
 
 bool consumer_core::may_deliver(std::int64_t now) const {
-  if (now < paused_until_ || now < paced_until_) return false;
+  if (now < paused_until_ || steady(now) < paced_until_) return false;
   return config_.is_push() ? bound_ && !window_.is_full() : !pulls_.empty();
 }
 
@@ -464,15 +479,16 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
   const auto bytes = static_cast<std::int64_t>(d.subject.size() + d.reply.size() + d.headers.size()
                                                + d.body.size());
   paced_until_ = pace_.earliest(m, bytes);
-  if (now < paced_until_) return delivery_step{};
+  if (steady(now) < paced_until_) return delivery_step{};
   if (!config_.is_push()) {
     waiting_pull* request =
-        pulls_.pick({bytes, about.pending + 1, ledger_.pending().size(), pin_.id}, now);
+        pulls_.pick({bytes, about.pending + 1, ledger_.pending().size(), pin_.id}, steady(now));
     if (request == nullptr) {
-      pulls_.on_drained();
+      pulls_.on_unwanted();
       return delivery_step{};
     }
     d.to = request->reply;
+    d.worker = request->worker.get();
     if (config_.priority == priority_policy::pinned_client) {
       if (pin_.id.empty()) pin(*request, now);
       d.headers = headers = set_header(d.headers, "Nats-Pin-Id", pin_.id);
@@ -482,7 +498,7 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
   // A client that refuses it again lacks the permission, and must not stop the consumer.
   if (!out.send(d) && std::exchange(untaken_, m.sequence) != m.sequence)
     return delivery_step{step::untaken};
-  pace_.sent(m.time, bytes, now);
+  pace_.sent(m.time, bytes, steady(now));
   note_delivery(m.sequence, about.time_ns, deliveries, bytes, now);
   return std::nullopt;
 }
@@ -490,25 +506,28 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
 void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,
                                   std::int64_t bytes, std::int64_t now) {
   untaken_ = {};
-  last_delivery_ = last_use_ = last_heartbeat_ = now;
+  const std::int64_t steady_now = steady(now);
+  last_delivery_ = now;
+  last_use_ = last_heartbeat_ = steady_now;
   if (deliveries == 1) cursor_.pass(seq);
   if (config_.ack == ack_policy::none) {
     ledger_.deliver_without_ack(seq);
     host_.release(seq);
   } else {
-    ledger_.deliver(seq, deliveries, now);
+    ledger_.deliver(seq, deliveries, steady_now);
     ledger_.pending().stamp(seq, stored_at);
   }
-  if (!config_.is_push()) return pulls_.served(bytes, now);
+  if (!config_.is_push()) return pulls_.served(bytes, steady_now);
   if (!config_.flow_control) return;
   window_.sent(bytes);
+  if (config_.ack == ack_policy::flow_control) burst_ends_ = later_by(steady_now, burst_patience);
   if (window_.is_half_full() || (config_.ack == ack_policy::flow_control && has_most_pending()))
     request_flow_control();
 }
 
 void consumer_core::pin(waiting_pull& request, std::int64_t now) {
   pin_ = {host_.ids.next(), request.left.priority.group, now,
-          later_by(now, config_.priority_timeout)};
+          later_by(steady(now), config_.priority_timeout)};
   request.left.priority.id = pin_.id;
   events(now).pinned(pin_.group, pin_.id);
 }

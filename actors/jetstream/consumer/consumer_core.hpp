@@ -3,7 +3,7 @@
 // Place in the flow: consumer_actor hands in pull requests and acks as they come, in the middle of
 // a match, and calls deliver() in slices outside of one. consumer_set reports the stream's changes.
 //
-// Pure; times are nanoseconds since 1970. Owned by the stream's reactor.
+// Pure; arguments and results are wall times (see stream_clock.hpp). Owned by the stream's reactor.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +41,7 @@ enum class ack_outcome : std::uint8_t {
 
 struct delivery {
   std::string_view to, subject, reply, headers, body;
+  paced_worker* worker = nullptr; // of the pull request
 };
 
 class delivery_sink {
@@ -82,6 +83,7 @@ public:
   stream_seq ack_floor() const { return ledger_.floor().stream; }
   bool is_stored() const { return log_ != nullptr; }
   bool is_bound() const { return bound_; }
+  stream_clock& clock() const { return host_.clock; }
   consumer_info info(std::int64_t now);
   storage::stored_consumer stored() const;
   consumer_events events(std::int64_t now) const { return {host_, name_, now}; }
@@ -93,9 +95,13 @@ public:
 
   // Clients.
 
-  void on_pull(std::string_view reply, std::string_view body, std::int64_t now);
+  /// The request is passed over while `worker` waits.
+  void on_pull(std::string_view reply, std::string_view body, std::int64_t now,
+               const worker_ptr& worker = {});
+  /// `worker`: for the request in a `+NXT`.
   ack_outcome on_ack(std::string_view subject, std::string_view reply, std::string_view body,
-                     std::int64_t now, ack_path path = ack_path::closed);
+                     std::int64_t now, ack_path path = ack_path::closed,
+                     const worker_ptr& worker = {});
   void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now);
   /// Whether a push consumer's subject has a subscriber.
   void set_bound(bool bound, std::int64_t now);
@@ -138,6 +144,7 @@ public:
 private:
   using message = storage::pending_message;
 
+  std::int64_t steady(std::int64_t wall) const { return host_.clock.steady(wall); }
   void drop_pending(stream_seq seq, bool advise, std::int64_t now);
   void apply_config(std::int64_t now);
   void seek(stream_seq from);
@@ -154,6 +161,7 @@ private:
   void pin(waiting_pull& request, std::int64_t now);
   const std::string& current_ack_prefix();
   void request_flow_control();
+  void on_push_time(std::int64_t steady_now);
   std::string heartbeat() const;
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
   enum class ack_verdict : std::uint8_t { own, foreign, unread, unknown };
@@ -162,7 +170,7 @@ private:
   void acknowledge(stream_seq seq, std::int64_t now, bool alone = false);
   bool is_exhausted(const message& m) const;
   void redeliver(message m, std::int64_t now);
-  bool is_in_use(std::int64_t now);
+  bool is_in_use(std::int64_t steady_now);
   std::int64_t inactive_at() const;
 
   consumer_host& host_;
@@ -180,7 +188,8 @@ private:
   delivery_pace pace_;
   struct pinned_client {
     std::string id, group;
-    std::int64_t since = 0, until = never;
+    std::int64_t since = 0;     // wall
+    std::int64_t until = never; // steady
   } pin_;
 
   std::string ack_prefix_, ack_subject_;
@@ -188,8 +197,11 @@ private:
   stream_seq untaken_{}; // nobody took its last delivery
   bool bound_ = false;
   std::int64_t sample_percent_ = 0, sample_credit_ = 0;
-  std::int64_t last_delivery_ = 0, last_ack_ = 0, last_use_, last_heartbeat_ = 0, last_sweep_ = 0;
-  std::int64_t paused_until_ = 0, paced_until_ = 0;
+  // Wall times.
+  std::int64_t last_delivery_ = 0, last_ack_ = 0, paused_until_ = 0;
+  // Steady times, as are those of the ledger, the requests and the pace.
+  std::int64_t last_use_, last_heartbeat_ = 0, last_sweep_ = 0, paced_until_ = 0;
+  std::int64_t burst_ends_ = never;
 };
 
 } // namespace troupe::jetstream

@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
 #include "protocol/nuid.hpp"
@@ -21,6 +22,7 @@ struct consumer_settings {
 struct consumer_host {
   consumer_settings settings;
   const storage::stream_store& store;
+  stream_clock& clock;
   stream_port& port;
   /// A consumer needs this message no longer. Retention may remove it within the call.
   std::function<void(stream_seq)> release;

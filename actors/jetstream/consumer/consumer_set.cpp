@@ -19,7 +19,10 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
                            consumer_settings settings, stream_port& port,
                            consumer_listener& listener)
     : stream_(stream), log_(log),
-      listener_(listener), host_{std::move(settings), stream.store(), port,
+      listener_(listener), host_{std::move(settings),
+                                 stream.store(),
+                                 stream.clock(),
+                                 port,
                                  [this](stream_seq seq) { release(seq); },
                                  stream.store().totals().last} {
   stream_.store().observe(this);
@@ -48,6 +51,7 @@ std::vector<storage::stored_consumer> consumer_set::stored() const {
 }
 
 std::vector<const consumer_core*> consumer_set::colliding(const std::vector<std::string>& filters) {
+  if (filters.empty()) return colliding({std::string(any_tail)});
   std::vector<const consumer_core*> found;
   for (const std::string& filter : filters) {
     by_filter_.for_colliding(filter, [&](const consumer_core* one) { found.push_back(one); });

@@ -59,7 +59,8 @@ public:
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
   std::size_t limitable_count() const { return limitable_; }
-  /// At least the consumers that may take a subject of these filters, some of them twice.
+  /// At least the consumers that may take a subject of these filters, some of them twice. No
+  /// filters stand for all subjects.
   std::vector<const consumer_core*> colliding(const std::vector<std::string>& filters);
   std::uint64_t wanted_messages() const { return by_filter_.wanted(); }
   std::vector<storage::stored_consumer> stored() const;

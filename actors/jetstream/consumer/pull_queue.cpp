@@ -16,6 +16,11 @@ bool reaches_thresholds(const priority_request& wanted, const pull_offer& offer)
          || reached(wanted.min_ack_pending, offer.ack_pending);
 }
 
+/// With a timeout, a request with `no_wait` waits for its first message.
+bool ends_without_messages(const waiting_pull& one) {
+  return one.left.no_wait && (one.was_served || one.left.expires.count() == 0);
+}
+
 } // namespace
 
 std::uint64_t pull_queue::demand(std::uint64_t at_most) const {
@@ -25,9 +30,11 @@ std::uint64_t pull_queue::demand(std::uint64_t at_most) const {
   return std::min(sum, at_most);
 }
 
-void pull_queue::add(std::string_view reply, pull_request request, std::int64_t now) {
+void pull_queue::add(std::string_view reply, pull_request request, worker_ptr worker,
+                     std::int64_t now) {
   waiting_pull& added = waiting_.emplace_back();
   added.reply = reply;
+  added.worker = std::move(worker);
   if (request.expires.count() != 0) added.expires = later_by(now, request.expires);
   if (request.idle_heartbeat.count() > 0) added.heartbeat = later_by(now, request.idle_heartbeat);
   has_no_wait_ = has_no_wait_ || request.no_wait;
@@ -60,7 +67,7 @@ waiting_pull* pull_queue::pick(const pull_offer& offer, std::int64_t now) {
       it = end(it, pull_statuses::request_timeout);
     } else if (left.priority.id != offer.pin) {
       it = left.priority.id.empty() ? std::next(it) : end(it, pull_statuses::wrong_pin_id);
-    } else if (!reaches_thresholds(left.priority, offer)) {
+    } else if (it->is_held() || !reaches_thresholds(left.priority, offer)) {
       ++it;
     } else if (left.max_bytes > 0 && offer.bytes > left.max_bytes) {
       it = end(it, pull_statuses::message_too_large);
@@ -96,7 +103,7 @@ void pull_queue::drop_abandoned() {
   waiting_.remove_if([this](const waiting_pull& one) { return !port_.has_interest(one.reply); });
 }
 
-void pull_queue::on_time(std::int64_t now, const std::string& heartbeat) {
+void pull_queue::on_time(std::int64_t now, const std::string& heartbeat, bool is_stopped) {
   next_deadline_ = never;
   for (auto it = waiting_.begin(); it != waiting_.end();) {
     if (it->expires <= now) {
@@ -104,6 +111,10 @@ void pull_queue::on_time(std::int64_t now, const std::string& heartbeat) {
       continue;
     }
     if (it->heartbeat <= now) {
+      if (is_stopped && ends_without_messages(*it)) {
+        it = end(it, pull_statuses::no_messages);
+        continue;
+      }
       if (!port_.has_interest(it->reply)) {
         it = waiting_.erase(it);
         continue;
@@ -116,12 +127,11 @@ void pull_queue::on_time(std::int64_t now, const std::string& heartbeat) {
   }
 }
 
-void pull_queue::on_drained() {
+void pull_queue::end_no_wait(bool also_held) {
   if (!std::exchange(has_no_wait_, false)) return;
-  waiting_.remove_if([this](const waiting_pull& one) {
+  waiting_.remove_if([&](const waiting_pull& one) {
     if (!one.left.no_wait) return false;
-    // With a timeout it waits for its first message.
-    const bool ends = one.was_served || one.left.expires.count() == 0;
+    const bool ends = ends_without_messages(one) && (also_held || !one.is_held());
     if (ends) port_.post({one.reply, status_headers(pull_statuses::no_messages)});
     else has_no_wait_ = true;
     return ends;

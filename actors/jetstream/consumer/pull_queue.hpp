@@ -1,5 +1,6 @@
 // The pull requests that wait at a consumer: which one gets the next message, and the statuses that
-// end them. Requests of the same priority take turns, a message each. Pure.
+// end them. Requests of the same priority take turns, a message each; those of a worker with
+// a long backlog are passed over. Pure; times are steady ones.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/jetstream/consumer/worker_pacing.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/jetstream/pull_request.hpp"
@@ -16,9 +18,12 @@ namespace troupe::jetstream {
 struct waiting_pull {
   std::string reply;
   pull_request left; // `batch` and `max_bytes` count down
+  worker_ptr worker; // may be null
   std::int64_t expires = never, heartbeat = never;
   bool was_served = false;
   std::uint64_t checked_in = 0; // the slice in which the reply had interest
+
+  bool is_held() const { return worker && worker->pacing.waits(); }
 };
 
 /// A message in search of a request.
@@ -39,7 +44,7 @@ public:
   /// Not later than the next timeout or heartbeat.
   std::int64_t next_deadline() const { return empty() ? never : next_deadline_; }
 
-  void add(std::string_view reply, pull_request request, std::int64_t now);
+  void add(std::string_view reply, pull_request request, worker_ptr worker, std::int64_t now);
   /// Interest may have changed since the last pick().
   void begin_slice() { ++slice_; }
   /// The request for a message, or nullptr. Ends requests that cannot be served any more.
@@ -49,16 +54,20 @@ public:
 
   /// Drops requests whose client has left.
   void drop_abandoned();
-  /// Sends the timeouts and heartbeats that are due.
-  void on_time(std::int64_t now, const std::string& heartbeat);
+  /// Sends the timeouts and heartbeats that are due. `is_stopped` by `max_ack_pending`: a request
+  /// with `no_wait` ends instead of getting a heartbeat.
+  void on_time(std::int64_t now, const std::string& heartbeat, bool is_stopped);
   /// There are no more messages: ends requests with `no_wait`.
-  void on_drained();
+  void on_drained() { end_no_wait(true); }
+  /// pick() has found no request: the same, except for those that only wait for their worker.
+  void on_unwanted() { end_no_wait(false); }
   void end_all(const status_line& why);
 
 private:
   using place = std::list<waiting_pull>::iterator;
 
   place end(place request, const status_line& why);
+  void end_no_wait(bool also_held);
   void move_behind_equals(place request);
 
   stream_port& port_;

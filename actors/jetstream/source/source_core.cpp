@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/jetstream/stream/wall_time.hpp"
+#include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/value_text.hpp"
@@ -16,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto answer_patience = 5s, silence_patience = 10s, origin_heartbeat = 1s;
+constexpr std::int64_t longest_heartbeat_ns = 60 * second_ns;
 constexpr auto first_pause = 20ms;
 constexpr unsigned most_doublings = 8; // some five seconds
 constexpr unsigned beats_of_a_stall = 3;
@@ -26,6 +28,7 @@ constexpr std::uint64_t highest_origin_sequence = INT64_MAX / 2;
 struct consumer_created {
   std::optional<api_error> error;
   std::uint64_t starts_after = 0;
+  std::int64_t heartbeat_ns = 0;
   bool acks_by_flow_control = false;
 };
 
@@ -50,6 +53,7 @@ std::optional<consumer_created> read_consumer_created(std::string_view json) {
       || out.starts_after > highest_origin_sequence)
     return std::nullopt;
   out.acks_by_flow_control = text == "flow_control";
+  get("/config/idle_heartbeat", out.heartbeat_ns);
   return out;
 }
 
@@ -104,19 +108,29 @@ std::string source_core::stable_name() const {
   return "JS_SRC_" + account_hash(id);
 }
 
+void source_core::choose_start(consumer_config& c) const {
+  const storage::store_state own = host_.stream.store().totals();
+  std::int64_t not_before = at_.sequence == 0 ? start_time_ : 0;
+  if (new_identity_ && at_.sequence > 0 && at_.sequence >= config_.opt_start_seq)
+    not_before = later_by(own.last_time, 1ns);
+  else c.opt_start_seq = at_.sequence > 0 ? at_.sequence + 1 : config_.opt_start_seq;
+  if (c.opt_start_seq > 0) {
+    c.deliver = deliver_policy::by_start_sequence;
+    return;
+  }
+  c.opt_start_time = config_.opt_start_time;
+  if (not_before > 0 && (!c.opt_start_time || c.opt_start_time->unix_ns() < not_before))
+    c.opt_start_time = api_time::at(not_before);
+  if (c.opt_start_time) c.deliver = deliver_policy::by_start_time;
+}
+
 consumer_config source_core::wanted_consumer() {
   const bool has_prefix = config_.external && !config_.external->deliver.empty();
   consumer_config c;
   c.name = origin_is_old_ ? consumer_name_ + "_" + host_.ids.next() : consumer_name_;
   c.deliver_subject = below_prefix(has_prefix ? config_.external->deliver : "$JS",
                                    (is_mirror_ ? "M." : "S.") + host_.ids.next());
-  c.opt_start_seq = at_.sequence > 0 ? at_.sequence + 1 : config_.opt_start_seq;
-  if (c.opt_start_seq > 0) {
-    c.deliver = deliver_policy::by_start_sequence;
-  } else if (config_.opt_start_time) {
-    c.deliver = deliver_policy::by_start_time;
-    c.opt_start_time = config_.opt_start_time;
-  }
+  choose_start(c);
   c.filter_subject = config_.filter_subject;
   for (const transform_config& one : config_.subject_transforms)
     c.filter_subjects.push_back(one.src.empty() ? ">" : one.src);
@@ -146,7 +160,7 @@ void source_core::ask(std::int64_t now) {
   phase_ = phase::asking;
   deadline_ = later_by(now, answer_patience);
   header_builder headers;
-  if (!is_mirror_) headers.add(stream_identity_header, at_.identity);
+  headers.add(stream_identity_header, new_identity_ ? std::string() : at_.identity);
   if (config_.consumer) {
     inbox_ = new_reply_subject(config_.consumer->name);
     deliver_subject_ = config_.consumer->deliver_subject;
@@ -197,26 +211,56 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
                                            : api_errc::source_consumer_requires_ack_fc),
                  now);
   const std::string_view identity = find_header(m.headers, stream_identity_header).value_or("");
-  if (!is_mirror_ && !identity.empty() && is_valid_subject(identity)) {
-    if (!at_.identity.empty() && at_.identity != identity) at_.sequence = 0;
-    at_.identity = identity;
-  }
+  if (!identity.empty() && is_valid_subject(identity)) on_identity(identity);
   storage::stream_store& store = host_.stream.store();
   const storage::store_state state = store.totals();
   if (is_mirror_ && made->starts_after > value(state.last))
     store.skip(made->starts_after - value(state.last), state.last_time);
   at_.sequence = std::max(at_.sequence, made->starts_after);
   deliveries_ = last_delivered_ = 0;
-  error_.reset();
+  if (!has_collided_) error_.reset();
   if (!former_name_.empty()) delete_consumer(std::exchange(former_name_, {}));
   inbox_ = deliver_subject_;
   phase_ = phase::copying;
-  deadline_ = later_by(now, silence_patience);
+  const std::chrono::nanoseconds heartbeat{
+      std::clamp<std::int64_t>(made->heartbeat_ns, 0, longest_heartbeat_ns)};
+  patience_ = std::max<std::chrono::nanoseconds>(silence_patience, heartbeat * beats_of_a_stall);
+  deadline_ = later_by(now, patience_);
+}
+
+void source_core::on_identity(std::string_view identity) {
+  const bool is_new = !at_.identity.empty() && at_.identity != identity;
+  if (is_new && is_mirror_ && at_.sequence > 0) {
+    new_identity_ = identity;
+    return;
+  }
+  if (is_new) at_.sequence = 0;
+  at_.identity = identity;
+  new_identity_.reset();
+}
+
+bool source_core::collides(const ack_subject& about) const {
+  return new_identity_ && about.stream_seq <= at_.sequence
+         && about.time_ns > host_.stream.store().totals().last_time;
+}
+
+void source_core::on_collision(const ack_subject& about, std::int64_t now) {
+  api_error why = setup_error(
+      "stream " + go_quote(config_.name) + " was created anew, and its message "
+      + std::to_string(about.stream_seq) + " has a sequence that the mirror has used; create the "
+      + "mirror anew, or purge the origin up to sequence " + std::to_string(at_.sequence + 1));
+  if (!std::exchange(has_collided_, true))
+    host_.stream.warn("has stopped mirroring: " + why.description);
+  lag_ = about.pending + 1;
+  retry(std::move(why), now);
 }
 
 void source_core::on_refusal(api_error why, std::int64_t now) {
   const auto code = static_cast<api_errc>(why.err_code);
-  if (code == api_errc::consumer_stream_identity_mismatch) at_ = {at_.key}; // a new origin
+  if (code == api_errc::consumer_stream_identity_mismatch) { // a new origin
+    if (is_mirror_) new_identity_.emplace();
+    else at_ = {at_.key};
+  }
   origin_is_old_ = code == api_errc::required_api_level || code == api_errc::invalid_json;
   retry(std::move(why), now);
 }
@@ -256,7 +300,7 @@ void source_core::on_message(const published_message& m, std::int64_t now, held_
   if (phase_ != phase::copying) return;
   last_heard_ = now;
   probe_inbox_.clear();
-  deadline_ = later_by(now, silence_patience);
+  deadline_ = later_by(now, patience_);
   if (const auto about = parse_ack_subject(m.reply)) on_delivery(m, *about, now, out);
   else if (m.headers.starts_with("NATS/1.0 100")) on_status(m, now, out);
 }
@@ -282,6 +326,7 @@ void source_core::on_status(const published_message& m, std::int64_t now, held_a
 /// Each heartbeat that names a request is answered. If the next ones name it again, the answers do
 /// not reach the origin, usually for want of an import of `$JS.FC.>`.
 void source_core::on_heartbeat(std::string_view stalled_on) {
+  if (std::exchange(has_collided_, false)) lag_ = 0;
   if (stalled_on != stalled_on_) stalled_beats_ = 0;
   stalled_on_ = stalled_on;
   if (!stalled_on.empty() && ++stalled_beats_ >= beats_of_a_stall)
@@ -293,8 +338,9 @@ void source_core::on_delivery(const published_message& m, const ack_subject& abo
                               std::int64_t now, held_answers& out) {
   if (about.consumer_seq != deliveries_ + 1 || about.stream_seq > highest_origin_sequence)
     return retry({}, now);
+  if (collides(about)) return on_collision(about, now);
   if (about.stream_seq > at_.sequence) {
-    publish_result how = copy(m, about, now, out);
+    publish_result how = copy(m, about, host_.stream.clock().wall(now), out);
     const bool needs_read = how.what == publish_result::outcome::needs_read;
     if (needs_read) host_.wanted_read = how.seq;
     if (needs_read || how.what == publish_result::outcome::refused) {
@@ -302,6 +348,9 @@ void source_core::on_delivery(const published_message& m, const ack_subject& abo
       return retry(std::move(how.why), now);
     }
     at_.sequence = about.stream_seq;
+    if (how.what == publish_result::outcome::stored) newest_copy_ = how.seq;
+    if (new_identity_) at_.identity = *std::exchange(new_identity_, std::nullopt);
+    has_collided_ = false;
     failures_ = 0;
   }
   ++deliveries_;
@@ -312,10 +361,10 @@ void source_core::on_delivery(const published_message& m, const ack_subject& abo
 }
 
 publish_result source_core::copy(const published_message& m, const ack_subject& about,
-                                 std::int64_t now, held_answers& out) {
+                                 std::int64_t wall, held_answers& out) {
   std::optional<std::string> transformed;
   for (auto it = transforms_.begin(); it != transforms_.end() && !transformed; ++it)
-    transformed = it->match(m.subject, static_cast<std::uint64_t>(now));
+    transformed = it->match(m.subject, static_cast<std::uint64_t>(wall));
   const std::string_view subject = transformed ? *transformed : m.subject;
   std::string headers;
   if (!m.headers.empty())
@@ -326,7 +375,7 @@ publish_result source_core::copy(const published_message& m, const ack_subject& 
                                         headers, m.body, out);
   headers = add_header(remove_header(headers, stream_source_header), stream_source_header,
                        write_source_header({at_.key, about.stream_seq, at_.identity}, m.subject));
-  return host_.stream.append_sourced(subject, headers, m.body, now, out);
+  return host_.stream.append_sourced(subject, headers, m.body, wall, out);
 }
 
 } // namespace troupe::jetstream

@@ -5,9 +5,15 @@
 // whose answer queues behind the deliveries, and gives the consumer up only if it comes first.
 //
 // Flow control is answered after the commit, so a work queue gives up a message only when its copy
-// is safe. Pure; times are nanoseconds since 1970.
+// is safe.
+//
+// A mirror keeps its origin's sequences. If the origin was created anew, the mirror asks for what
+// is newer than its own last message, and stops with an error at one whose sequence it has used.
+//
+// Pure; times are steady ones (see stream_clock.hpp).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -43,6 +49,11 @@ public:
   /// The last message that it has copied or passed.
   const source_position& position() const { return at_; }
   void resume_at(const source_position& at);
+  /// While it has no position, it leaves out the origin's messages before this wall time. 0: none.
+  std::int64_t start_time() const { return start_time_; }
+  void set_start_time(std::int64_t time) { start_time_ = time; }
+  /// The sequence in this stream of the last message that it has stored.
+  stream_seq newest_copy() const { return newest_copy_; }
   /// Where it expects the API's answer or the deliveries; empty between two attempts.
   const std::string& inbox() const { return inbox_; }
   /// Where it expects the answer to a probe; empty while none is under way.
@@ -71,17 +82,22 @@ private:
   /// For a request about this consumer of the origin.
   std::string new_reply_subject(const std::string& consumer);
   std::string stable_name() const;
+  void choose_start(consumer_config& c) const;
   consumer_config wanted_consumer();
   void delete_consumer(const std::string& name);
   void ask(std::int64_t now);
   void probe();
   void on_answer(const published_message& m, std::int64_t now);
+  void on_identity(std::string_view identity);
+  /// A mirror cannot take this message of a new origin.
+  bool collides(const ack_subject& about) const;
+  void on_collision(const ack_subject& about, std::int64_t now);
   void on_refusal(api_error why, std::int64_t now);
   void on_status(const published_message& m, std::int64_t now, held_answers& out);
   void on_heartbeat(std::string_view stalled_on);
   void on_delivery(const published_message& m, const ack_subject& about, std::int64_t now,
                    held_answers& out);
-  publish_result copy(const published_message& m, const ack_subject& about, std::int64_t now,
+  publish_result copy(const published_message& m, const ack_subject& about, std::int64_t wall,
                       held_answers& out);
   api_error setup_error(std::string_view why) const;
   void retry(std::optional<api_error> why, std::int64_t now);
@@ -91,10 +107,16 @@ private:
   bool is_mirror_;
   std::vector<subject_transform> transforms_;
   source_position at_;
+  std::int64_t start_time_ = 0;
+  stream_seq newest_copy_{};
+  /// Of a mirror's new origin, until its first message is copied; empty while it is not known.
+  std::optional<std::string> new_identity_;
+  bool has_collided_ = false;
   std::string consumer_name_, former_name_;
 
   phase phase_ = phase::pausing;
   std::int64_t deadline_ = 0, last_heard_ = 0;
+  std::chrono::nanoseconds patience_{}; // with a silent consumer
   std::string inbox_, deliver_subject_, probe_inbox_;
   notice request_; // the last one for a consumer
   std::uint64_t deliveries_ = 0, last_delivered_ = 0, lag_ = 0;

@@ -4,6 +4,7 @@
 #include <sstream>
 #include <utility>
 
+#include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/value_text.hpp"
 
@@ -12,6 +13,8 @@ namespace {
 
 constexpr std::size_t scanned_at_once = 4096;
 constexpr std::chrono::milliseconds checkpoint_delay{100};
+/// Lines of a checkpoint that are no positions.
+constexpr char start_time_mark = '@', identity_mark = '=';
 
 } // namespace
 
@@ -21,6 +24,7 @@ void source_set::configure() {
   if (config.mirror) wanted[""] = &*config.mirror;
   for (const stream_source& one : config.sources)
     wanted[source_key(one)] = &one;
+  const bool opens = !std::exchange(is_open_, true);
   if (wanted.empty() && sources_.empty()) return;
   for (auto it = sources_.begin(); it != sources_.end();) {
     if (wanted.contains(it->first)) {
@@ -29,7 +33,9 @@ void source_set::configure() {
     }
     it->second.end();
     std::erase_if(by_inbox_, [&](const auto& one) { return one.second == &it->second; });
+    std::erase(unsaved_, &it->second);
     unplaced_.erase(it->first);
+    unknown_.erase(it->first);
     it = sources_.erase(it);
   }
   for (const auto& [key, one] : wanted) {
@@ -37,6 +43,10 @@ void source_set::configure() {
     unplaced_.insert(key);
     scan_from_ = {};
     scan_end_ = host_.stream.store().totals().last + 1;
+  }
+  if (const storage::store_state all = host_.stream.store().totals(); opens) {
+    unknown_ = unplaced_;
+    if (all.first > stream_seq{1}) start_time_ = all.last_time;
   }
   deadline_ = 0;
 }
@@ -47,31 +57,79 @@ void source_set::load(const storage::stored_consumer& checkpoint) {
   std::string line;
   std::getline(lines, line);
   const stream_seq written_at{parse_sequence_text(line)};
-  if (written_at >= scan_end_) return; // a power cut has taken messages that it counts
+  if (written_at >= scan_end_ && !sources_.contains("")) {
+    unknown_.clear(); // a power cut has taken messages that it counts: rather copy some twice
+    return;
+  }
   scan_from_ = written_at + 1;
   while (std::getline(lines, line))
-    note_position(line);
+    load_line(line);
 }
 
-bool source_set::checkpoint(std::int64_t now) {
-  if (checkpoint_at_ == never || now < checkpoint_at_) return false;
+void source_set::load_line(std::string_view line) {
+  if (line.find(' ') != std::string_view::npos) return note_position(line);
+  if (line.starts_with(start_time_mark))
+    start_time_ = static_cast<std::int64_t>(parse_sequence_text(line.substr(1)));
+  if (const auto mirror = sources_.find("");
+      mirror != sources_.end() && line.starts_with(identity_mark)) {
+    saved_identity_ = line.substr(1);
+    mirror->second.resume_at({{}, 0, saved_identity_});
+  }
+}
+
+bool source_set::checkpoint(std::int64_t wall) {
+  if (checkpoint_at_ == never) return false;
+  const storage::stream_store& store = host_.stream.store();
+  const auto is_kept = [&](const source_core* one) { return store.contains(one->newest_copy()); };
+  if (host_.stream.clock().steady(wall) < checkpoint_at_ && std::ranges::all_of(unsaved_, is_kept))
+    return false;
   checkpoint_at_ = never;
-  if (log_ == nullptr || !unplaced_.empty() || sources_.contains("")) return false;
-  std::string text = std::to_string(value(host_.stream.store().totals().last));
-  for (const auto& [key, source] : sources_)
-    text.append("\n").append(write_source_header(source.position(), any_tail));
+  unsaved_.clear();
+  saved_until_ = store.totals().last;
+  if (log_ == nullptr || !unplaced_.empty()) return false;
+  if (const auto mirror = sources_.find(""); mirror != sources_.end()) {
+    const std::string& identity = mirror->second.position().identity;
+    if (std::exchange(saved_identity_, identity) == identity) return false;
+  }
   if (checkpoint_number_ == storage::consumer_number{})
-    checkpoint_number_ = log_->create(checkpoint_name, text, 0);
-  else log_->update(checkpoint_number_, text);
+    checkpoint_number_ = log_->create(checkpoint_name, checkpoint_text(), 0);
+  else log_->update(checkpoint_number_, checkpoint_text());
   return true;
+}
+
+std::string source_set::checkpoint_text() const {
+  if (sources_.contains("")) return std::string("0\n") + identity_mark + saved_identity_;
+  std::vector<source_position> known;
+  for (const auto& [key, source] : sources_)
+    if (source.start_time() == 0 || source.position().sequence > 0)
+      known.push_back(source.position());
+  std::string text = storage::write_source_checkpoint(saved_until_, known);
+  if (known.size() < sources_.size())
+    text += std::string("\n") + start_time_mark + std::to_string(start_time_);
+  return text;
 }
 
 void source_set::note_position(std::string_view header) {
   const std::optional<source_position> at = read_source_header(header);
   if (!at) return;
   for (auto key = unplaced_.lower_bound(at->key);
-       key != unplaced_.end() && (*key == at->key || key->starts_with(at->key + " ")); ++key)
+       key != unplaced_.end() && (*key == at->key || key->starts_with(at->key + " ")); ++key) {
     sources_.at(*key).resume_at(*at);
+    unknown_.erase(*key);
+  }
+}
+
+void source_set::finish_scan() {
+  for (const std::string& key : std::exchange(unknown_, {})) {
+    source_core& source = sources_.at(key);
+    if (start_time_ <= 0 || source.config().opt_start_seq > 0) continue;
+    source.set_start_time(start_time_);
+    host_.stream.warn("has no position in its source " + go_quote(source.config().name)
+                      + ", and copies what that has stored since "
+                      + to_text(api_time::at(start_time_)));
+  }
+  unplaced_.clear();
+  deadline_ = checkpoint_at_ = 0;
 }
 
 request_step source_set::scan() {
@@ -79,8 +137,7 @@ request_step source_set::scan() {
   for (std::size_t n = 0; n < scanned_at_once; ++n) {
     const storage::search_result next = store.next(any_tail, scan_from_, 1);
     if (next.what != storage::search_result::outcome::found || next.sequence >= scan_end_) {
-      unplaced_.clear();
-      deadline_ = checkpoint_at_ = 0;
+      finish_scan();
       return {};
     }
     const auto message = store.read(next.sequence);
@@ -97,8 +154,9 @@ void source_set::on_stream_deleted() {
     source.end();
 }
 
-void source_set::on_message(std::string_view to, const published_message& m, std::int64_t now,
+void source_set::on_message(std::string_view to, const published_message& m, std::int64_t wall,
                             held_answers& out) {
+  const std::int64_t now = host_.stream.clock().steady(wall);
   const auto at = by_inbox_.find(to);
   if (at == by_inbox_.end()) return;
   source_core& source = *at->second;
@@ -109,13 +167,16 @@ void source_set::on_message(std::string_view to, const published_message& m, std
   if (source.inbox() != to) return;
   const std::uint64_t before = source.position().sequence;
   const bool had_caught_up = source.has_caught_up();
+  const bool was_saved = source.newest_copy() <= saved_until_;
   source.on_message(m, now, out);
+  if (was_saved && source.newest_copy() > saved_until_) unsaved_.push_back(&source);
   if (source.inbox() != to || source.has_caught_up() != had_caught_up) deadline_ = 0;
   if (source.position().sequence != before)
     checkpoint_at_ = std::min(checkpoint_at_, later_by(now, checkpoint_delay));
 }
 
-request_step source_set::advance(std::int64_t now) {
+request_step source_set::advance(std::int64_t wall) {
+  const std::int64_t now = host_.stream.clock().steady(wall);
   if (const auto seq = std::exchange(host_.wanted_read, std::nullopt))
     return {request_step::outcome::needs_read, *seq};
   const request_step step = unplaced_.empty() ? request_step{} : scan();
@@ -146,7 +207,8 @@ bool source_set::serves_direct_gets() const {
          && mirror->second.has_caught_up();
 }
 
-void source_set::describe(stream_info& info, std::int64_t now) const {
+void source_set::describe(stream_info& info, std::int64_t wall) const {
+  const std::int64_t now = host_.stream.clock().steady(wall);
   for (const auto& [key, source] : sources_) {
     if (key.empty()) info.mirror = source.info(now);
     else info.sources.push_back(source.info(now));

@@ -2,7 +2,13 @@
 //
 // A mirror goes on behind the stream's last sequence. A source's position stands in the header of
 // each message that it has copied. Those messages may be removed, so a checkpoint in the consumer
-// log has all positions too; a start reads the checkpoint, then the messages behind it. Pure.
+// log has all positions too; a start reads the checkpoint, then the messages behind it. A
+// checkpoint is written with the removal of a source's newest copy at the latest.
+//
+// A stream that was imported or restored may have neither for a source. If it has removed messages,
+// that source goes on at the time of the stream's last message, as in nats-server.
+//
+// Pure; arguments and results are wall times.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +16,18 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/jetstream/source/source_core.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "storage/consumer_log.hpp"
+#include "storage/source_checkpoint.hpp"
 
 namespace troupe::jetstream {
 
 class source_set {
 public:
-  /// The checkpoint's name in the consumer log; no consumer can have it.
-  static constexpr std::string_view checkpoint_name = ">sources";
+  static constexpr std::string_view checkpoint_name = storage::source_checkpoint_name;
 
   /// `log` is nullptr for a stream in memory.
   source_set(source_host host, storage::consumer_log* log) : host_(std::move(host)), log_(log) {}
@@ -32,34 +39,44 @@ public:
   void on_stream_deleted();
 
   /// `to`: the inbox. Called in the middle of a match.
-  void on_message(std::string_view to, const published_message& m, std::int64_t now,
+  void on_message(std::string_view to, const published_message& m, std::int64_t wall,
                   held_answers& out);
   /// A bounded part of the work that is due.
-  request_step advance(std::int64_t now);
-  std::int64_t next_deadline() const { return std::min(deadline_, checkpoint_at_); }
-  /// Stages a checkpoint if one is due; true if it did.
-  bool checkpoint(std::int64_t now);
+  request_step advance(std::int64_t wall);
+  std::int64_t next_deadline() const {
+    return host_.stream.clock().wall(std::min(deadline_, checkpoint_at_));
+  }
+  /// Call it after a turn's removals. True if it has staged a checkpoint, which has to be written
+  /// with them.
+  bool checkpoint(std::int64_t wall);
 
   /// True once after inboxes() or serves_direct_gets() may have changed.
   bool take_change() { return std::exchange(changed_, false); }
   std::set<std::string> inboxes() const;
   /// The mirror answers direct gets of its origin.
   bool serves_direct_gets() const;
-  void describe(stream_info& info, std::int64_t now) const;
+  void describe(stream_info& info, std::int64_t wall) const;
 
 private:
   request_step scan();
+  void finish_scan();
   void note_position(std::string_view header);
+  void load_line(std::string_view line);
+  std::string checkpoint_text() const;
 
   source_host host_;
   storage::consumer_log* log_;
   std::map<std::string, source_core> sources_; // by source_key(); the mirror has the empty key
   std::map<std::string, source_core*, std::less<>> by_inbox_;
   std::set<std::string> unplaced_; // their positions are being searched
-  stream_seq scan_from_{}, scan_end_{};
+  std::set<std::string> unknown_;  // of those, the ones that the stream had when it was opened
+  std::int64_t start_time_ = 0;    // for those that stay unknown
+  std::vector<const source_core*> unsaved_; // they have stored copies since the checkpoint
+  std::string saved_identity_;              // of the mirror's origin
+  stream_seq scan_from_{}, scan_end_{}, saved_until_{};
   storage::consumer_number checkpoint_number_{};
-  std::int64_t deadline_ = never, checkpoint_at_ = never;
-  bool changed_ = false;
+  std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
+  bool changed_ = false, is_open_ = false;
 };
 
 } // namespace troupe::jetstream

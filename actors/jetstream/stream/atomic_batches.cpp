@@ -19,8 +19,8 @@ std::int64_t bytes_to_stage(const incoming_message& m) {
 } // namespace
 
 atomic_batches::atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits)
-    : core_(core), replies_(replies), limits_(limits), open_(limits, limits.open_atomic, 50, 1000) {
-}
+    : core_(core), replies_(replies), limits_(limits),
+      open_(limits, limits.open_atomic, 50, 1000, core.clock()) {}
 
 objection atomic_batches::publish(incoming_message& m, const reply_target& reply,
                                   std::int64_t now) {

@@ -1,6 +1,6 @@
 // The message ids that a stream has seen lately: a message with one of them is not stored again.
 //
-// Pure; times are arguments. Ids are forgotten in the order in which they came, a few at a time.
+// Pure; times are steady ones. Ids are forgotten in the order in which they came, a few at a time.
 #pragma once
 
 #include <chrono>

@@ -59,7 +59,7 @@ struct publish_result {
     duplicate,
     refused,
     /// Nothing has changed; repeat the call once another thread has read message `seq`. A
-    /// schedule that waits for its time zone has no `seq`.
+    /// schedule that waits for its time zone has no `seq`, nor has a rollup that is under way.
     needs_read,
   };
   outcome what = outcome::stored;

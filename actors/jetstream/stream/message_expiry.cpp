@@ -4,6 +4,26 @@
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
+namespace {
+
+using search_outcome = storage::search_result::outcome;
+
+/// One step of a search in order. All messages before the result's sequence are old.
+storage::search_result walk_old(const storage::stream_store& store, std::int64_t young_from) {
+  stream_seq from = store.old_segments_end(young_from);
+  for (step_budget budget; budget;) {
+    const storage::search_result next = store.next(any_tail, from, 1);
+    if (next.what != search_outcome::found) return {};
+    const auto m = store.read(next.sequence);
+    if (would_wait(m)) return {search_outcome::needs_read, next.sequence};
+    if (!m || m->time >= young_from) return next;
+    budget.spend(m);
+    from = next.sequence + 1;
+  }
+  return {search_outcome::more, from};
+}
+
+} // namespace
 
 void message_expiry::add_ttl(const storage::stream_store& store, const storage::message_view& m,
                              std::int64_t seconds) {
@@ -28,22 +48,22 @@ std::optional<stream_seq> message_expiry::expire(const stream_config& config,
       if (const auto missing = cut_off_old(max_age, store, now)) return missing;
     if (const auto missing = expire_old(max_age, store, now, remove)) return missing;
   }
-  const auto missing = expire_ttls(store, now, remove);
-  if (next_due() > now) pause_until_ = now + millisecond_ns;
-  return missing;
+  return expire_ttls(store, now, remove);
 }
 
-/// Reads only the messages of a binary search.
+/// Where times are known to rise, it reads only the messages of a binary search.
 std::optional<stream_seq> message_expiry::cut_off_old(std::chrono::nanoseconds max_age,
                                                       storage::stream_store& store,
-                                                      std::int64_t now) {
-  using outcome = storage::search_result::outcome;
-  const storage::search_result young = store.first_at(now - max_age.count() + 1);
-  if (young.what == outcome::needs_read) return young.sequence;
+                                                      std::int64_t now) const {
   const storage::store_state all = store.totals();
-  const stream_seq stays = young.what == outcome::found ? young.sequence : all.last + 1;
+  const std::int64_t young_from = now - max_age.count() + 1;
+  const storage::search_result young =
+      all.first >= ordered_from_ ? store.first_at(young_from) : walk_old(store, young_from);
+  const bool needs_read = young.what == search_outcome::needs_read;
+  if (needs_read && all.first >= ordered_from_) return young.sequence;
+  const stream_seq stays = young.what == search_outcome::none ? all.last + 1 : young.sequence;
   if (stays > all.first) store.remove_before(stays);
-  return std::nullopt;
+  return needs_read ? std::optional{young.sequence} : std::nullopt;
 }
 
 std::optional<stream_seq> message_expiry::expire_old(std::chrono::nanoseconds max_age,

@@ -99,7 +99,7 @@ bool message_schedules::note(const storage::message_view& m, const schedule_head
   const occurrence first = next_occurrence(said, m.time, after, zones);
   if (first.what == occurrence::state::needs_zone) return false;
   if (first.what == occurrence::state::found) start(m.subject, {first.time, m.sequence});
-  else if (said.scheduler.value_or("").empty()) stop(m.subject);
+  else stop(m.subject);
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include "actors/jetstream/stream/batch_limits.hpp"
 #include "actors/jetstream/stream/due_work.hpp"
 #include "actors/jetstream/stream/incoming_message.hpp"
+#include "actors/jetstream/stream/stream_clock.hpp"
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/api_request.hpp"
@@ -32,10 +33,12 @@ inline std::optional<api_error> take_required_level(incoming_message& m) {
 template <class Batch>
 class open_batches {
 public:
-  /// `per_stream` and `total` apply where `limits` has none. `on_node` must outlive this.
+  /// `per_stream` and `total` apply where `limits` has none. `on_node` and `clock` must outlive
+  /// this.
   open_batches(const batch_limits& limits, std::atomic<std::int64_t>& on_node,
-               std::int64_t per_stream, std::int64_t total)
-      : on_node_(on_node), per_stream_(limits.per_stream > 0 ? limits.per_stream : per_stream),
+               std::int64_t per_stream, std::int64_t total, const stream_clock& clock)
+      : clock_(clock), on_node_(on_node),
+        per_stream_(limits.per_stream > 0 ? limits.per_stream : per_stream),
         total_(limits.total > 0 ? limits.total : total),
         timeout_(limits.timeout.count() > 0 ? limits.timeout : std::chrono::seconds(10)) {}
   ~open_batches() { clear(); }
@@ -46,7 +49,7 @@ public:
   Batch* touch(std::string_view id, std::int64_t now) {
     const auto at = by_id_.find(id);
     if (at == by_id_.end()) return nullptr;
-    at->second.deadline = later_by(now, timeout_);
+    at->second.deadline = later_by(clock_.steady(now), timeout_);
     due_ = std::min(due_, at->second.deadline);
     return &at->second.batch;
   }
@@ -67,10 +70,11 @@ public:
   }
   std::size_t size() const { return by_id_.size(); }
 
-  std::int64_t next_due() const { return due_; }
+  std::int64_t next_due() const { return clock_.wall(due_); }
   /// Closes the idle ones, each after on_timeout(id, batch).
   template <class F>
-  void expire(std::int64_t now, F on_timeout) {
+  void expire(std::int64_t wall, F on_timeout) {
+    const std::int64_t now = clock_.steady(wall);
     if (now < due_) return;
     due_ = never;
     on_node_ -= static_cast<std::int64_t>(std::erase_if(by_id_, [&](const auto& one) {
@@ -83,8 +87,9 @@ public:
 private:
   struct entry {
     Batch batch;
-    std::int64_t deadline = 0;
+    std::int64_t deadline = 0; // steady
   };
+  const stream_clock& clock_;
   std::atomic<std::int64_t>& on_node_;
   std::int64_t per_stream_, total_;
   std::chrono::nanoseconds timeout_;

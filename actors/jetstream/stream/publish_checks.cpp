@@ -181,7 +181,7 @@ struct publish_checks {
 
   objection duplicate() const {
     if (said.msg_id.empty() || m.origin == message_origin::mirror) return {};
-    const auto seen = stream.ids.find(said.msg_id, now);
+    const auto seen = stream.ids.find(said.msg_id, stream.clock.steady(now));
     if (!seen && !(batch && batch->ids.contains(said.msg_id))) return {};
     return publish_result{publish_result::outcome::duplicate, seen.value_or(stream_seq{})};
   }
@@ -206,8 +206,24 @@ struct publish_checks {
     if (value(store.totals().last) >= UINT64_MAX - 2 - staged_messages())
       return store_failed("the stream has used up its sequences");
     const auto more = static_cast<std::int64_t>(staged_bytes() + bytes());
-    return refuse_if(m.is_wanted && !stream.usage.account_has_room(more),
+    return refuse_if(m.is_wanted && !stream.usage.account_has_room(more)
+                         && !stream.usage.account_has_room(growth(more)),
                      api_errc::account_resources_exceeded);
+  }
+
+  /// At most so many of `more` bytes stay once the stream's own limits have removed old messages.
+  std::int64_t growth(std::int64_t more) const {
+    const storage::store_state all = store.totals();
+    const bool discards_old = config.discard == discard_policy::old_messages;
+    const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
+    const auto there = per_subject > 0 ? store.subject(m.subject) : std::nullopt;
+    std::uint64_t freed = 0;
+    if (there && there->messages >= per_subject) freed = store.size_of(there->first);
+    else if (discards_old && config.max_msgs > 0 && all.messages >= limit_of(config.max_msgs))
+      freed = store.size_of(all.first);
+    const std::int64_t left = more - static_cast<std::int64_t>(freed);
+    if (!discards_old || config.max_bytes <= 0 || more > config.max_bytes) return left;
+    return std::min(left, config.max_bytes - static_cast<std::int64_t>(all.bytes));
   }
 
   /// Outside of batches, a subject at its limit makes room with its oldest message.

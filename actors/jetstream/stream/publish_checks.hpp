@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/stream/dedupe_table.hpp"
 #include "actors/jetstream/stream/incoming_message.hpp"
+#include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/jetstream/stream/zone_cache.hpp"
 #include "protocol/jetstream/stream_config.hpp"
@@ -45,6 +46,7 @@ struct checked_stream {
   const storage::stream_store& store;
   const stream_usage& usage;
   const dedupe_table& ids;
+  const stream_clock& clock;
   zone_cache& zones;
   std::string_view last_id;
   bool disk_is_full;

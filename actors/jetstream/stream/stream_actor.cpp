@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/session/client_hub.hpp"
@@ -44,9 +45,9 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
   intake_.emplace(*core_, setup_.facts);
   subjects_.trace_by([this](const routing::message& m) {
     const api_error why = failure();
-    const publish_forecast what = life_.is_sound()
-                                      ? intake_->forecast(published(m), observe::wall_nanoseconds())
-                                      : publish_forecast{.error = why.description};
+    const std::int64_t now = read_clock(core_->clock(), home());
+    const publish_forecast what = life_.is_sound() ? intake_->forecast(published(m), now)
+                                                   : publish_forecast{.error = why.description};
     m.trace->reached_stream(setup_.config.name, what.subject, what.is_skipped, what.error);
   });
   setup_.facts.complete = [this](stream_info& info) {
@@ -117,7 +118,7 @@ void stream_actor::start_parts() {
                   is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
                   steady_now());
   consumers_.emplace(*core_, log_.get(), supervisor_.settings(), bus_, supervisor_);
-  consumers_->set_time(observe::wall_nanoseconds());
+  consumers_->set_time(read_clock(core_->clock(), home()));
   sources_.emplace(
       source_host{*core_, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
       log_.get());
@@ -156,7 +157,7 @@ void stream_actor::subscribe() {
 
 void stream_actor::change(const stream_config& config) {
   const bool other_retention = config.retention != core_->config().retention;
-  core_->change(config, observe::wall_nanoseconds());
+  core_->change(config, read_clock(core_->clock(), home()));
   if (other_retention) consumers_->sweep();
   sources_->configure();
   subscribe();
@@ -207,7 +208,7 @@ void stream_actor::on_exit() {
 
 stream_info stream_actor::describe() {
   if (consumers_) setup_.facts.consumers = static_cast<std::int64_t>(consumers_->public_count());
-  return make_stream_info(*core_, setup_.facts, observe::wall_nanoseconds());
+  return make_stream_info(*core_, setup_.facts, read_clock(core_->clock(), home()));
 }
 
 caf::typed_response_promise<stream_info_ptr> stream_actor::describe_once_known() {
@@ -251,7 +252,7 @@ void stream_actor::take_message(const routing::message& m) {
     return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
   check_disk();
   ++waiting_messages_;
-  const std::int64_t now = observe::wall_nanoseconds();
+  const std::int64_t now = read_clock(core_->clock(), home());
   consumers_->set_time(now);
   intake_->publish(published(m), now, out);
 }
@@ -261,7 +262,7 @@ void stream_actor::take_copy(const routing::message& m) {
   if (!life_.is_sound() || life_.is_overrun(backlog(), false) || upkeep_->holds_publishers())
     return;
   check_disk();
-  const std::int64_t now = observe::wall_nanoseconds();
+  const std::int64_t now = read_clock(core_->clock(), home());
   consumers_->set_time(now);
   sources_->on_message(m.subject, published(m), now, commits_->after_messages());
   turns_.soon();
@@ -295,7 +296,7 @@ void stream_actor::work() {
 }
 
 void stream_actor::work_sound() {
-  const std::int64_t now = observe::wall_nanoseconds();
+  const std::int64_t now = read_clock(core_->clock(), home());
   consumers_->set_time(now);
   advance_intake(now);
   if (!blocked_.requests)
@@ -303,6 +304,9 @@ void stream_actor::work_sound() {
   advance_sources(now);
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
+  if (sources_->checkpoint(now)) commits_->tie_log();
+  for (const std::string& text : core_->take_warnings(now))
+    log::warn("{} {}", label_of(setup_), text);
   upkeep_->advance(*commits_, life_.phase() == stream_phase::full, home().now());
   write();
   if (!life_.is_sound()) return;
@@ -330,7 +334,6 @@ void stream_actor::advance_intake(std::int64_t now) {
 void stream_actor::advance_sources(std::int64_t now) {
   if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
   if (sources_->take_change()) subscribe();
-  if (sources_->checkpoint(now)) commits_->touch_log(home().now());
 }
 
 void stream_actor::run_consumers(std::int64_t now) {

@@ -8,6 +8,13 @@
 #include "protocol/time_text.hpp"
 
 namespace troupe::jetstream {
+namespace {
+
+bool rolls_up_many(const incoming_message& m) {
+  return m.said.rollup == rollup_kind::subject && has_wildcard(m.subject);
+}
+
+} // namespace
 
 stream_core::stream_core(stream_config config, opened_store store,
                          std::unique_ptr<stream_usage> usage)
@@ -21,7 +28,8 @@ void stream_core::replace(opened_store store) {
   ++generation_;
   ids_ = dedupe_table(config_.duplicate_window);
   for (const known_id& one : store.ids)
-    ids_.add(one.id, one.seq, one.time);
+    ids_.add(one.id, one.seq, clock_.steady(one.time));
+  rollup_.reset();
   last_id_ = std::move(store.last_id);
   begin_scan();
   begin_trimming(); // a crash may have interrupted it
@@ -51,7 +59,12 @@ void stream_core::note_removals() {
 // Messages.
 
 publish_result stream_core::accept(incoming_message& m, std::int64_t now, held_answers& out) {
-  if (objection found = check(m, nullptr, now)) return std::move(*found);
+  const bool may_wait = m.said.rollup == rollup_kind::subject && m.origin == message_origin::client;
+  if (objection found = check(m, nullptr, now)) {
+    if (may_wait) rollup_.reset();
+    return std::move(*found);
+  }
+  if (may_wait && !roll_up_ahead(m)) return {publish_result::outcome::needs_read};
   return append(m, now, out);
 }
 
@@ -59,20 +72,51 @@ objection stream_core::check(incoming_message& m, const batch_prefix* batch, std
   if (config_.subject_transform && m.origin != message_origin::marker) transforms_.rename(m, now);
   if (config_.retention == retention_policy::interest)
     m.is_wanted = is_wanted_ && is_wanted_(m.subject);
-  return check_publish(checked(), m, batch, now);
+  return note_refusal(check_publish(checked(), m, batch, now));
+}
+
+objection stream_core::note_refusal(objection found) {
+  if (!found || !found->why) return found;
+  const auto code = static_cast<api_errc>(found->why->err_code);
+  if (code == api_errc::insufficient_resources && !disk_is_full_) server_refused_ = true;
+  if (code == api_errc::account_resources_exceeded) account_refused_ = true;
+  return found;
+}
+
+std::vector<std::string> stream_core::take_warnings(std::int64_t now) {
+  const bool is_memory = config_.storage == storage_type::memory;
+  const auto report = [&](storage_meter& meter, const char* owner, const char* option) {
+    if (!meter.takes_warning(now)) return;
+    warn(std::string("refuses messages: JetStream ") + (is_memory ? "memory" : "file")
+         + " resource limits exceeded for " + owner + ", with " + std::to_string(meter.used.load())
+         + " of " + std::to_string(meter.limit.load()) + " bytes in use; remove messages or raise "
+         + option);
+  };
+  if (std::exchange(server_refused_, false))
+    report(usage_->server(), "server", is_memory ? "max_memory_store" : "max_file_store");
+  if (std::exchange(account_refused_, false))
+    report(usage_->account(), "account", is_memory ? "its max_mem" : "its max_file");
+  return std::exchange(warnings_, {});
 }
 
 publish_result stream_core::append(const incoming_message& m, std::int64_t now, held_answers& out) {
+  note_next_time(now);
   if (!m.is_wanted) store_->skip(1, now);
   const stream_seq seq = m.is_wanted ? store_message(m, now, out) : store_->totals().last;
   last_id_.clear();
   if (!m.said.msg_id.empty()) {
     last_id_ = m.said.msg_id;
-    ids_.add(last_id_, seq, now);
+    ids_.add(last_id_, seq, clock_.steady(now));
   }
   if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge) roll_up(m, seq);
   update_usage();
   return {m.is_wanted ? publish_result::outcome::stored : publish_result::outcome::skipped, seq};
+}
+
+/// Call it before each message and each skip: both move `last_time`.
+void stream_core::note_next_time(std::int64_t time) {
+  const storage::store_state all = store_->totals();
+  if (time < all.last_time) expiry_.set_ordered_from(all.last + 1);
 }
 
 stream_seq stream_core::store_message(const incoming_message& m, std::int64_t now,
@@ -105,6 +149,7 @@ publish_result stream_core::append_mirrored(stream_seq seq, std::int64_t time,
     return publish_result::refusal(api_errc::stream_sequence_not_match);
   incoming_message m{message_origin::mirror, subject, headers, body};
   if (objection found = check(m, nullptr, time)) return std::move(*found);
+  note_next_time(time);
   store_->skip(seq - next, time);
   return append(m, time, out);
 }
@@ -125,8 +170,29 @@ answer<bool> stream_core::remove_acked(stream_seq seq, std::string_view subject)
   return {static_cast<bool>(gone), {}, {}};
 }
 
+/// The removals precede the message, so its PubAck follows all of them. An expected sequence has to
+/// hold at each step, so such a message does not wait.
+bool stream_core::roll_up_ahead(const incoming_message& m) {
+  if (!rolls_up_many(m) || m.said.expected_last_subject_seq) return true;
+  if (!rollup_) rollup_.emplace().filter = m.subject;
+  store_->purge(*rollup_, items_per_step);
+  note_removals();
+  return rollup_->done;
+}
+
+void stream_core::roll_up_matching(const incoming_message& m, stream_seq seq) {
+  if (m.origin == message_origin::client && std::exchange(rollup_, std::nullopt)) return;
+  storage::purge_request older;
+  older.filter = m.subject;
+  older.before = seq;
+  store_->purge(older, SIZE_MAX);
+  note_removals();
+}
+
 void stream_core::roll_up(const incoming_message& m, stream_seq seq) {
-  if (m.said.rollup == rollup_kind::subject) trim_subject(m.subject, m.is_wanted ? 1 : 0, SIZE_MAX);
+  if (rolls_up_many(m)) roll_up_matching(m, seq);
+  else if (m.said.rollup == rollup_kind::subject)
+    trim_subject(m.subject, m.is_wanted ? 1 : 0, SIZE_MAX);
   if (m.said.rollup == rollup_kind::all) {
     store_->remove_before(seq);
     note_removals();
@@ -182,32 +248,41 @@ void stream_core::trim() {
 
 std::int64_t stream_core::next_due() const {
   if (scan_ || exceeds_totals_ || subject_trim_) return 0;
-  return std::min({settle_due_, ids_.next_due(), expiry_.next_due(), schedules_.next_due()});
+  return std::min(
+      {clock_.wall(std::min(settle_due_, ids_.next_due())), expiry_due(), schedules_.next_due()});
+}
+
+std::int64_t stream_core::expiry_due() const {
+  return std::max(expiry_.next_due(), clock_.wall(expiry_paused_until_));
 }
 
 std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& out) {
+  const std::int64_t steady = clock_.steady(now);
   trim();
-  ids_.forget_old(now, items_per_step);
+  ids_.forget_old(steady, items_per_step);
   std::optional<stream_seq> missing = scan();
-  if (!missing && expiry_.next_due() <= now) {
+  if (!missing && expiry_due() <= now) {
     missing = expiry_.expire(config_, *store_, now,
                              [&](const storage::message_view& m) { remove_expired(m, now, out); });
+    if (expiry_.next_due() > now) expiry_paused_until_ = steady + millisecond_ns;
     note_removals();
   }
   // The rest of a scan may find that a schedule was stopped.
   if (!missing && !scan_ && schedules_.next_due() <= now)
     missing = schedules_.fire(*store_, zones_, now,
                               [&](incoming_message& m) { return !accept(m, now, out).why; });
-  if (settle_due_ <= now)
-    settle_due_ = store_->settle(items_per_step) ? now + millisecond_ns : never;
+  if (settle_due_ <= steady)
+    settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
   return missing;
 }
 
 void stream_core::begin_scan() {
   expiry_ = {};
+  expiry_paused_until_ = 0;
   schedules_ = {};
   scan_.reset();
   const storage::store_state all = store_->totals();
+  expiry_.set_ordered_from(all.last + 1);
   if (config_.allow_msg_ttl || config_.allow_msg_schedules)
     scan_ = timer_scan{all.first, all.last, all.last_time};
 }

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/jetstream/commit/held_answers.hpp"
 #include "actors/jetstream/stream/dedupe_table.hpp"
@@ -22,6 +23,7 @@
 #include "actors/jetstream/stream/message_search.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/publish_checks.hpp"
+#include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_transforms.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "protocol/jetstream/stream_config.hpp"
@@ -39,11 +41,13 @@ public:
 
   // Messages. `out` gets the republished ones.
 
-  /// check(), then append().
+  /// check(), then append(). A rollup of many subjects takes several calls.
   publish_result accept(incoming_message& m, std::int64_t now, held_answers& out);
   /// Transforms the subject and runs the publish checks. Changes only the message.
   objection check(incoming_message& m, const batch_prefix* batch, std::int64_t now);
-  objection check_arrival(incoming_message& m) { return check_batch_arrival(checked(), m); }
+  objection check_arrival(incoming_message& m) {
+    return note_refusal(check_batch_arrival(checked(), m));
+  }
   /// Stores or skips a message that has passed check().
   publish_result append(const incoming_message& m, std::int64_t now, held_answers& out);
 
@@ -65,8 +69,15 @@ public:
   /// The disk has no space for more than removals: messages are refused until it has.
   void set_disk_full(bool full) { disk_is_full_ = full; }
 
+  // The log. Each text follows the stream's name in a line.
+
+  void warn(std::string text) { warnings_.push_back(std::move(text)); }
+  /// Includes the limits of storage that have refused messages since the last call.
+  std::vector<std::string> take_warnings(std::int64_t now);
+
   // Time.
 
+  stream_clock& clock() { return clock_; }
   std::int64_t next_due() const;
   /// One step of the work that is due. Returns the message that it needs from the disk, or 0 if it
   /// needs a zone.
@@ -94,7 +105,7 @@ private:
   };
 
   checked_stream checked() {
-    return {config_, *store_, *usage_, ids_, zones_, last_id_, disk_is_full_};
+    return {config_, *store_, *usage_, ids_, clock_, zones_, last_id_, disk_is_full_};
   }
   bool discards_old() const {
     return config_.discard == discard_policy::old_messages
@@ -102,11 +113,17 @@ private:
   }
   void update_usage() { usage_->set(static_cast<std::int64_t>(store_->totals().bytes)); }
   stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
+  void note_next_time(std::int64_t time);
+  objection note_refusal(objection found);
+  /// One step. False: the message has to wait for more.
+  bool roll_up_ahead(const incoming_message& m);
+  void roll_up_matching(const incoming_message& m, stream_seq seq);
   void roll_up(const incoming_message& m, stream_seq seq);
   void trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most);
   void trim_totals();
   void begin_trimming();
   void trim();
+  std::int64_t expiry_due() const;
   void begin_scan();
   std::optional<stream_seq> scan();
   void remove_expired(const storage::message_view& m, std::int64_t now, held_answers& out);
@@ -116,9 +133,12 @@ private:
   std::unique_ptr<stream_usage> usage_;
   std::function<bool(std::string_view)> is_wanted_;
   stream_transforms transforms_;
+  stream_clock clock_;
   dedupe_table ids_;
   std::string last_id_; // of the newest message, empty: it had none
   bool disk_is_full_ = false;
+  bool server_refused_ = false, account_refused_ = false;
+  std::vector<std::string> warnings_;
   std::uint64_t generation_ = 0;
 
   message_expiry expiry_;
@@ -127,7 +147,9 @@ private:
   std::optional<timer_scan> scan_;
   bool exceeds_totals_ = false;                        // max_msgs or max_bytes, possibly
   std::optional<storage::purge_request> subject_trim_; // to max_msgs_per_subject
-  std::int64_t settle_due_ = never;
+  std::optional<storage::purge_request> rollup_;       // of the client's message that waits
+  // Steady times. A busy stream does not expire in each of its turns.
+  std::int64_t settle_due_ = never, expiry_paused_until_ = 0;
 };
 
 } // namespace troupe::jetstream

@@ -54,8 +54,8 @@ void stream_intake::refuse(std::string_view reply, const api_error& why, held_an
 
 std::int64_t stream_intake::next_due() const {
   if (!backlog_.empty()) return 0;
-  return std::min(
-      {std::max(core_.next_due(), core_paused_until_), atomic_.next_due(), fast_.next_due()});
+  return std::min({std::max(core_.next_due(), core_.clock().wall(core_paused_until_)),
+                   atomic_.next_due(), fast_.next_due()});
 }
 
 blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
@@ -64,9 +64,9 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
     atomic_.expire(now, out);
     fast_.expire(now);
   }
-  if (now >= core_paused_until_) {
+  if (const std::int64_t steady = core_.clock().steady(now); steady >= core_paused_until_) {
     const auto missing = core_.advance(now, out);
-    if (core_reads_.is_hopeless(missing, now)) core_paused_until_ = now + second_ns;
+    if (core_reads_.is_hopeless(missing, steady)) core_paused_until_ = steady + second_ns;
     else if (missing) for_core = load(*missing);
   }
   if (!for_backlog || !for_core) return for_backlog ? for_backlog : for_core;
@@ -80,7 +80,7 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
   for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
     const waiting_message& m = backlog_.front();
     const auto missing = take({m.subject, m.reply, m.headers, m.body}, now, out);
-    if (backlog_reads_.is_hopeless(missing, now))
+    if (backlog_reads_.is_hopeless(missing, core_.clock().steady(now)))
       refuse(m.reply, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
              out);
     else if (missing) return load(*missing);

@@ -73,11 +73,12 @@ private:
   atomic_batches atomic_;
   fast_batches fast_;
 
-  /// The first one waits for a counter's value or a time zone; the others keep their order.
+  /// The first one waits for a counter's value, a time zone or its rollup; the others keep their
+  /// order.
   std::list<waiting_message> backlog_;
   std::size_t backlog_bytes_ = 0;
   read_attempts backlog_reads_, core_reads_;
-  std::int64_t core_paused_until_ = 0;
+  std::int64_t core_paused_until_ = 0; // steady
 };
 
 } // namespace troupe::jetstream

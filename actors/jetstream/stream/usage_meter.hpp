@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 
 #include "protocol/jetstream/stream_config.hpp"
@@ -15,10 +16,17 @@ namespace troupe::jetstream {
 struct storage_meter {
   std::atomic<std::int64_t> used{0};
   std::atomic<std::int64_t> limit{-1};
+  std::atomic<std::int64_t> warned_at{0};
 
   bool has_room(std::int64_t more) const {
     const std::int64_t most = limit.load(std::memory_order_relaxed);
     return most < 0 || used.load(std::memory_order_relaxed) + more <= most;
+  }
+  /// True once a minute for all streams together, and after a step of the clock.
+  bool takes_warning(std::int64_t now) {
+    constexpr std::int64_t minute_ns = 60'000'000'000;
+    std::int64_t last = warned_at.load(std::memory_order_relaxed);
+    return std::abs(now - last) >= minute_ns && warned_at.compare_exchange_strong(last, now);
   }
 };
 
@@ -48,6 +56,8 @@ public:
   }
   bool server_has_room() const { return server_->of(kind_).has_room(0); }
   bool account_has_room(std::int64_t more) const { return account_->of(kind_).has_room(more); }
+  storage_meter& server() const { return server_->of(kind_); }
+  storage_meter& account() const { return account_->of(kind_); }
 
 private:
   std::shared_ptr<usage_meter> server_, account_;

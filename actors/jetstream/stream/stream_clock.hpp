@@ -1,0 +1,50 @@
+// Converts between the wall clock and a steady one, so that a step of the wall clock neither ends
+// nor prolongs a span.
+//
+// The cores of a stream take wall times, and return their deadlines as such. A span (an ack wait, a
+// heartbeat, a duplicate window) is kept in steady time: the wall time less all steps since the
+// stream was opened. Times that are stored or shown stay wall times.
+//
+// Pure. Owned by the stream's core; actors keep it current through read_clock().
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "actors/jetstream/stream/wall_time.hpp"
+
+namespace troupe::jetstream {
+
+class stream_clock {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// Two clocks are never read at the same moment. Smaller steps count once they add up to this.
+  static constexpr nanos tolerance = std::chrono::milliseconds(20);
+
+  /// Whether two readings show no new step. `monotonic` has any epoch.
+  bool agrees(std::int64_t wall, nanos monotonic) const {
+    return distance_ && std::chrono::abs(nanos(wall) - monotonic - *distance_) <= tolerance;
+  }
+  void observe(std::int64_t wall, nanos monotonic) {
+    if (agrees(wall, monotonic)) return;
+    const nanos distance = nanos(wall) - monotonic;
+    steps_ += distance - distance_.value_or(distance);
+    distance_ = distance;
+  }
+
+  /// Both leave `never` as it is.
+  std::int64_t steady(std::int64_t wall) const {
+    return wall == never ? never : later_by(wall, -steps_);
+  }
+  std::int64_t wall(std::int64_t steady) const {
+    return steady == never ? never : later_by(steady, steps_);
+  }
+
+private:
+  std::optional<nanos> distance_; // of the wall clock from the monotonic one
+  nanos steps_{};
+};
+
+} // namespace troupe::jetstream
