@@ -1,7 +1,7 @@
 #include "storage/import/go_folder.hpp"
 
 #include <algorithm>
-#include <map>
+#include <deque>
 #include <utility>
 
 #include "protocol/client/go_quote.hpp"
@@ -21,17 +21,31 @@ bool is_readable_file(file_system& files, const std::string& path) {
 }
 
 /// Symbolic links count as folders, also broken ones: their stream may lie on a missing disk.
-/// nats-server renames a folder to begin with a dot before it removes it.
-result<std::vector<std::string>> go_folders(file_system& files, const std::string& path) {
+result<std::vector<std::string>> all_go_folders(file_system& files, const std::string& path) {
   const auto entries = files.list(path);
   if (!entries && entries.error().code != errc::not_found) return entries.error();
   std::vector<std::string> names;
   if (!entries) return names;
   for (const directory_entry& entry : *entries)
-    if (!entry.name.starts_with('.')
-        && (entry.is_directory || !is_readable_file(files, path + "/" + entry.name)))
+    if (entry.is_directory || !is_readable_file(files, path + "/" + entry.name))
       names.push_back(entry.name);
   return names;
+}
+
+/// nats-server renames the folder of a stream to begin with a dot before it removes it.
+result<std::vector<std::string>> go_folders(file_system& files, const std::string& path) {
+  auto names = all_go_folders(files, path);
+  if (names) std::erase_if(*names, [](const std::string& name) { return name.starts_with('.'); });
+  return names;
+}
+
+/// Each slash in an account's name gives a level of folders. Another store and the snapshots of a
+/// file system, such as `.zfs`, have the same shape, but are no accounts.
+bool continues_account_name(std::string_view account, const directory_entry& entry) {
+  constexpr int most_slashes = 4;
+  return entry.is_directory && entry.name != "streams" && entry.name != "jetstream"
+         && entry.name != "_js_" && !entry.name.starts_with('.') && account != "jetstream"
+         && !account.starts_with('.') && std::ranges::count(account, '/') < most_slashes;
 }
 
 result<go_meta> read_meta_inf(file_system& files, const std::string& folder) {
@@ -61,14 +75,10 @@ result<int64_t> read_go_config(file_system& files, const std::string& folder,
 
 /// A compressed block ends with the same checksum as the plain one.
 result<uint64_t> last_record_sum(file_system& files, const std::string& folder) {
-  const auto entries = files.list(folder);
-  if (!entries) return entries.error();
-  std::map<uint64_t, std::string, std::greater<>> blocks;
-  for (const directory_entry& entry : *entries)
-    if (const uint64_t number = file_number(entry.name, ".blk"); number != 0)
-      blocks[number] = folder + "/" + entry.name;
-  for (const auto& [number, path] : blocks) {
-    const auto block = files.open(path);
+  const auto blocks = list_go_blocks(files, folder);
+  if (!blocks) return blocks.error();
+  for (auto at = blocks->rbegin(); at != blocks->rend(); ++at) {
+    const auto block = files.open(at->second);
     const auto size = block ? (*block)->size() : block.error();
     if (!size) return size.error();
     if (*size < sizeof(uint64_t)) continue;
@@ -132,22 +142,37 @@ result<void> add_go_sources(file_system& files, const go_folder& folder, go_stre
 } // namespace
 
 result<go_store> list_go_store(file_system& files, const std::string& root) {
-  const auto accounts = go_folders(files, root);
-  if (!accounts) return accounts.error();
+  const auto folders = all_go_folders(files, root);
+  if (!folders) return folders.error();
   go_store store;
-  for (const std::string& account : *accounts) {
+  for (std::deque<std::string> accounts(folders->begin(), folders->end()); !accounts.empty();
+       accounts.pop_front()) {
+    const std::string account = accounts.front();
     if (account == "lost+found") continue;
     const std::string path = (root + "/").append(account);
     const auto entries = files.list(path);
     if (!entries) return entries.error();
     if (has_entry(*entries, "store.meta")) continue; // a store of Troupe
-    store.is_of_cluster = store.is_of_cluster || has_entry(*entries, "_js_");
+    if (has_entry(*entries, "_js_")) store.meta_group = path + "/_js_/_meta_";
+    for (const directory_entry& entry : *entries)
+      if (continues_account_name(account, entry)) accounts.push_back(account + "/" + entry.name);
     const auto names = go_folders(files, path + "/streams");
     if (!names) return names.error();
     for (const std::string& name : *names)
       store.streams.push_back({account, name, (path + "/streams/").append(name)});
   }
   return store;
+}
+
+result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
+                                                       const std::string& folder) {
+  const auto entries = files.list(folder);
+  if (!entries) return entries.error();
+  std::map<uint64_t, std::string> blocks;
+  for (const directory_entry& entry : *entries)
+    if (const uint64_t number = file_number(entry.name, ".blk"); number != 0)
+      blocks[number] = folder + "/" + entry.name;
+  return blocks;
 }
 
 result<go_mark> read_go_mark(file_system& files, const go_folder& folder) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,11 +23,15 @@ struct go_folder {
 
 struct go_store {
   std::vector<go_folder> streams;
-  bool is_of_cluster = false;
+  std::string meta_group; // its folder; empty unless the server was one of a cluster
 };
 
 /// `root` has a folder for each account. If it is missing, the store is empty.
 result<go_store> list_go_store(file_system& files, const std::string& root);
+
+/// The paths of the blocks in a folder `msgs`, by their numbers.
+result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
+                                                       const std::string& folder);
 
 /// Tells the streams of one name apart, and the times of one stream.
 struct go_mark {

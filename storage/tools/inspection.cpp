@@ -10,6 +10,7 @@
 #include "protocol/json/writer.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/journal.hpp"
+#include "storage/source_checkpoint.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -171,6 +172,8 @@ result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stre
   if (!log) return log.error();
   stream.damage.insert(stream.damage.end(), (*log)->notes().begin(), (*log)->notes().end());
   stream.consumers = (*log)->take_consumers();
+  stream.has_source_checkpoint = std::ranges::any_of(
+      stream.consumers, [](const stored_consumer& c) { return c.name == source_checkpoint_name; });
   std::erase_if(stream.consumers, [](const stored_consumer& c) { return c.name.starts_with('>'); });
   return {};
 }

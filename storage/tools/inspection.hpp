@@ -33,6 +33,7 @@ struct inspected_stream {
   std::unique_ptr<stream_store> store;
   std::vector<stored_consumer> consumers;
   std::vector<std::string> damage;
+  bool has_source_checkpoint = false;
 
   std::string label() const { return meta.account + " > " + meta.name + ": "; }
 };

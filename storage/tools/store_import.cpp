@@ -1,15 +1,17 @@
 #include "storage/tools/store_import.hpp"
 
 #include <algorithm>
-#include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "storage/consumer_log.hpp"
+#include "storage/import/go_assignments.hpp"
 #include "storage/import/go_folder.hpp"
 #include "storage/import/go_stream.hpp"
 #include "storage/source_checkpoint.hpp"
 #include "storage/store_directory.hpp"
+#include "storage/tools/cluster_gaps.hpp"
 #include "storage/tools/dry_run_file_system.hpp"
 #include "storage/tools/import_record.hpp"
 #include "storage/tools/stream_comparison.hpp"
@@ -19,6 +21,8 @@ namespace {
 
 constexpr std::string_view replace_advice =
     "; --replace puts the store's stream aside and imports that of nats-server";
+constexpr std::string_view cluster_advice =
+    "; import all servers into an empty folder, first the one that is furthest ahead";
 
 struct import_context {
   const tool_context& tool;
@@ -26,6 +30,7 @@ struct import_context {
   store_directory& into;
   import_record& record;
   on_difference policy;
+  std::string_view advice; // for a difference
 };
 
 class stream_import {
@@ -34,12 +39,13 @@ public:
       : context_(context), tool_(context.tool), folder_(folder),
         label_(folder.account + " > " + folder.name + ": "), unchanged_(*tool_.files) {}
 
-  /// `known`: the store's stream of that name, or null.
-  void run(const stream_meta* known) {
+  /// `known`: the store's stream of that name, or null. Returns the stream that was created.
+  std::optional<stream_meta> run(const stream_meta* known) {
     if (const auto done = import(known); !done)
       tool_.problem(label_ + "not imported: " + done.error().context);
     for (const std::string& note : theirs_.notes)
       tool_.problem(label_ + note);
+    return created_;
   }
 
 private:
@@ -67,6 +73,7 @@ private:
     tool_.print(label_ + "imported " + std::to_string(messages_.messages) + " messages, "
                 + std::to_string(theirs_.consumers.size()) + " consumers");
     note_in_record(*meta);
+    created_ = std::move(*meta);
     return {};
   }
 
@@ -100,17 +107,20 @@ private:
     auto found = ours ? compare_streams(theirs_, messages_, *ours) : ours.error();
     if (!found) return found.error();
     if (!found->difference.empty())
-      return error{errc::malformed, found->difference.append(replace_advice)};
-    if (const size_t missing = found->missing_consumers.size(); missing > 0) {
+      return error{errc::malformed, found->difference.append(context_.advice)};
+    const size_t missing = found->missing_consumers.size();
+    if (const bool adds_sources = found->lacks_source_positions; adds_sources || missing > 0) {
+      if (adds_sources) found->missing_consumers.push_back(source_checkpoint());
       if (auto done = add_consumers(*ours, found->missing_consumers); !done) return done;
       found = compare_streams(theirs_, messages_, *ours);
       if (!found) return found.error();
-      if (!found->missing_consumers.empty())
+      if (!found->missing_consumers.empty() || found->lacks_source_positions)
         return error{errc::io_failed, "the consumers that were added cannot be read back"};
-      tool_.print(label_ + "added " + std::to_string(missing) + " consumers");
+      if (missing > 0) tool_.print(label_ + "added " + std::to_string(missing) + " consumers");
+      if (adds_sources) tool_.print(label_ + "added the positions of its sources");
     }
     for (const std::string& difference : found->consumer_differences)
-      tool_.problem((label_ + difference).append(replace_advice));
+      tool_.problem((label_ + difference).append(context_.advice));
     if (found->has_all()) confirm(known);
     return {};
   }
@@ -146,12 +156,7 @@ private:
       if (!one) return one.error();
       consumers.push_back(std::move(*one));
     }
-    if (const go_sources& sources = theirs_.sources; !sources.positions.empty()) {
-      stored_consumer& checkpoint = consumers.emplace_back();
-      checkpoint.name = source_checkpoint_name;
-      checkpoint.config =
-          write_source_checkpoint(std::min(sources.last, messages_.last), sources.positions);
-    }
+    if (!theirs_.sources.positions.empty()) consumers.push_back(source_checkpoint());
     if (auto done = add_consumers(*ours, consumers); !done) return done;
     return verify(*ours);
   }
@@ -219,6 +224,15 @@ private:
     return read_inspected_consumers(unchanged_, ours);
   }
 
+  stored_consumer source_checkpoint() const {
+    const go_sources& sources = theirs_.sources;
+    stored_consumer checkpoint;
+    checkpoint.name = source_checkpoint_name;
+    checkpoint.config =
+        write_source_checkpoint(std::min(sources.last, messages_.last), sources.positions);
+    return checkpoint;
+  }
+
   void add_notes(const go_stream_end& end) {
     theirs_.notes.insert(theirs_.notes.end(), end.notes.begin(), end.notes.end());
   }
@@ -240,6 +254,7 @@ private:
   dry_run_file_system unchanged_;
   go_stream_setup theirs_;
   message_digest messages_; // of nats-server
+  std::optional<stream_meta> created_;
 };
 
 result<go_store> find_go_store(file_system& source, const std::string& from) {
@@ -251,32 +266,54 @@ result<go_store> find_go_store(file_system& source, const std::string& from) {
   return found;
 }
 
+/// `streams`: all that the store has now.
+void warn_of_cluster(const import_context& context, const std::string& meta_group,
+                     const streams_by_name& streams) {
+  const auto cluster = read_go_assignments(context.source, meta_group);
+  const auto gaps = cluster
+                        ? find_cluster_gaps(*cluster, *context.tool.files, context.into, streams)
+                        : cluster.error();
+  context.tool.warn("this is the store of one server of a cluster. Import those of all its servers "
+                    "before Troupe starts: each has only what was placed on it");
+  if (!gaps)
+    return context.tool.warn("cannot tell from " + meta_group
+                             + " what is still missing: " + gaps.error().context
+                             + ". No store has memory streams, or consumers with mem_storage");
+  for (const std::string& gap : *gaps)
+    context.tool.warn(gap);
+}
+
 } // namespace
 
 result<void> import_store(const tool_context& tool, file_system& source, const std::string& from,
                           on_difference policy) {
   const auto theirs = find_go_store(source, from);
   if (!theirs) return theirs.error();
+  const bool is_of_cluster = !theirs->meta_group.empty();
+  if (is_of_cluster && policy == on_difference::replace)
+    return error{errc::malformed,
+                 (from + " is the store of one server of a cluster, so --replace would drop the "
+                  + "consumers of the others")
+                     .append(cluster_advice)};
   const auto into = store_directory::open(*tool.files, tool.store_dir, tool.keys);
   if (!into) return into.error();
   for (const std::string& note : (*into)->notes())
     tool.problem(note);
   auto record = import_record::read(*tool.files, **into);
   if (!record) return record.error();
-  std::map<std::pair<std::string, std::string>, stream_meta> known;
+  streams_by_name known;
   for (const stream_meta& meta : (*into)->streams())
     if (!meta.config.empty()) known[{meta.account, meta.name}] = meta;
     else if (auto done = (*into)->remove(meta.id); !done) return done;
-  const import_context context{tool, source, **into, *record, policy};
+  const std::string_view advice = is_of_cluster ? cluster_advice : replace_advice;
+  const import_context context{tool, source, **into, *record, policy, advice};
   for (const go_folder& folder : theirs->streams) {
     const auto ours = known.find({folder.account, folder.name});
-    stream_import{context, folder}.run(ours == known.end() ? nullptr : &ours->second);
+    const stream_meta* const meta = ours == known.end() ? nullptr : &ours->second;
+    if (auto created = stream_import{context, folder}.run(meta))
+      known[{folder.account, folder.name}] = std::move(*created);
   }
-  if (theirs->is_of_cluster)
-    tool.warn(from
-              + " is the store of one server of a cluster. Import those of all its servers before "
-                "Troupe starts: each has only the streams and consumers that were placed on it. "
-                "No store has memory streams, or consumers with mem_storage");
+  if (is_of_cluster) warn_of_cluster(context, theirs->meta_group, known);
   return {};
 }
 

@@ -135,7 +135,8 @@ result<stream_comparison> compare_streams(const go_stream_setup& theirs,
                                           const message_digest& their_messages,
                                           const inspected_stream& ours) {
   stream_comparison out;
-  if (ours.meta.created != theirs.mark.created) {
+  // In earlier releases of nats-server each replica has its own time of creation.
+  if (!theirs.had_replicas && ours.meta.created != theirs.mark.created) {
     out.difference = "another stream has its name: it was created "
                      + both_sides(to_text(api_time::at(ours.meta.created)),
                                   to_text(api_time::at(theirs.mark.created)));
@@ -149,6 +150,7 @@ result<stream_comparison> compare_streams(const go_stream_setup& theirs,
     out.difference = "it has another configuration in the store";
   if (!out.difference.empty()) return out;
   out.has_more = ours.store->totals().last > their_messages.last;
+  out.lacks_source_positions = !theirs.sources.positions.empty() && !ours.has_source_checkpoint;
   if (auto done = compare_consumers(theirs, ours, out); !done) return done.error();
   return out;
 }

@@ -33,11 +33,13 @@ struct stream_comparison {
   std::string difference;
   std::vector<stored_consumer> missing_consumers;
   std::vector<std::string> consumer_differences;
+  bool lacks_source_positions = false;
   /// It has later messages or more consumers, as the copy on another server of a cluster may.
   bool has_more = false;
 
   bool has_all() const {
-    return difference.empty() && missing_consumers.empty() && consumer_differences.empty();
+    return difference.empty() && missing_consumers.empty() && consumer_differences.empty()
+           && !lacks_source_positions;
   }
 };
 

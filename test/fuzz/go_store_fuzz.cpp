@@ -8,6 +8,7 @@
 
 #include "storage/bytes.hpp"
 #include "storage/files/memory_file_system.hpp"
+#include "storage/import/go_assignments.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
 #include "storage/import/highway_hash.hpp"
@@ -62,6 +63,14 @@ void check_consumer(std::string_view bytes) {
   }
 }
 
+/// A record that is applied again changes no stream's presence.
+void check_assignments(std::string_view bytes) {
+  go_assignments all;
+  if (!apply_go_log_record(bytes, all)) return;
+  const size_t streams = all.size();
+  require(apply_go_log_record(bytes, all) && all.size() == streams);
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -72,6 +81,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     for (const source_position& at : sources->positions)
       require(at.sequence <= INT64_MAX / 2
               && at.identity.find_first_of(" \n") == std::string::npos);
+  check_assignments(bytes);
   if (kind == 3) format::put_fixed(bytes, highway_hash(highway_key_of("S"), bytes));
   if (kind < 2) check_copy("1.blk", kind == 0 ? bytes : block_of(bytes));
   else if (kind < 4) check_copy(kind == 2 ? "1.idx" : "index.db", bytes);

@@ -133,14 +133,36 @@ class Compares(StreamCase):
         self.assertIn(b"S 3 s.* c.{{wildcard(1)}} >", b"".join(p.read_bytes() for p in pathlib.Path(self.store).rglob("consumers.log")))
         found = self.in_troupe(lambda a: (a.publish("s.a", "new"), copies(a, 4))[1])
         self.assertEqual([m["data"] for m in found], ["bmV3"])
-        pathlib.Path(self.store, "jetstream/$G/streams/COPY/sources.db").write_bytes(b"\1")
-        self.imports(1, "sources.db: the file is damaged", self.store, self.folder())
+        positions, into = pathlib.Path(self.store, "jetstream/$G/streams/COPY/sources.db"), self.folder()
+        intact = positions.read_bytes()
+        positions.write_bytes(b"\1")
+        self.imports(1, "sources.db: the file is damaged", self.store, into)
+        # Release 0.1.0 left the same: no positions and no record.
+        positions.write_bytes(intact)
+        shutil.rmtree(into + "/troupe/imported")
+        self.imports(0, "COPY: added the positions of its sources", self.store, into)
+        found = self.in_troupe(lambda a: (a.publish("s.a", "new"), copies(a, 4))[1], store=into)
+        self.assertEqual([m["data"] for m in found], ["bmV3"])
 
     def test_a_folder_that_cannot_be_read_is_no_missing_one(self) -> None:
         self.in_go(orders)
         self.go_stream.with_name("ELSEWHERE").symlink_to(self.store + "/unmounted")
         self.go_stream.with_name("notes.txt").write_text("no stream")
         self.imports(1, r"\A[^\n]*ELSEWHERE: not imported: listing [^\n]*\n\Z")
+
+    def test_accounts_with_odd_names(self) -> None:
+        users = {".dot": "a", "x": "b", "x/y": "c"}
+        accounts = ", ".join(f'"{name}": {{jetstream: on, users: [{{user: {user}}}]}}' for name, user in users.items())
+        self.config = f"jetstream {{}}\naccounts {{ {accounts} }}"
+        with Server("-sd", self.store, config=self.config, binary=recent_go_server()) as server:
+            for user in users.values():
+                orders(Asker(self, server, user=user))
+        for copy in (".zfs/snapshot", "jetstream"):
+            shutil.copytree(self.store + "/jetstream/x", f"{self.store}/jetstream/{copy}/x")
+        self.imports(0, "imported")
+        self.assertEqual([line["account"] for line in dump(self.store) if line["type"] == "stream"], list(users))
+        server = self.start(store=self.store)
+        self.assertEqual([len(messages_of(Asker(self, server, user=user), "S")) for user in users.values()], [3, 3, 3])
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_root_gives_the_files_to_the_owner(self) -> None:
