@@ -76,22 +76,43 @@ bool stream_store::subjects(
   return more;
 }
 
+std::optional<stream_seq> stream_store::last_of(std::string_view subject) const {
+  const auto e = index_.subjects().find(subject);
+  if (e && index_.find(e->last)) return e->last;
+  const auto state = e ? this->subject(subject) : std::nullopt;
+  return state ? std::optional{state->last} : std::nullopt;
+}
+
 std::optional<stream_seq> stream_store::last(std::string_view filter) const {
-  if (!has_wildcard(filter)) {
-    const auto e = index_.subjects().find(filter);
-    if (!e) return std::nullopt;
-    if (index_.find(e->last)) return e->last; // without a walk over the messages left to settle
-  }
+  constexpr size_t few_subjects = 256;
+  if (!has_wildcard(filter)) return last_of(filter);
   stream_seq found{};
+  const auto note = [&](std::string_view, const subject_state& state) {
+    found = std::max(found, state.last);
+  };
   if (filter == any_tail) {
     found = index_.last_live();
-  } else {
-    std::string from;
-    subjects(filter, from, ~size_t{0}, [&](std::string_view, const subject_state& state) {
-      found = std::max(found, state.last);
-    });
+  } else if (std::string from; subjects(filter, from, few_subjects, note)) {
+    if (const auto newest = last_among_newest(filter)) return newest;
+    subjects(filter, from, ~size_t{0}, note);
   }
   return found == stream_seq{} ? std::nullopt : std::optional{found};
+}
+
+std::optional<stream_seq> stream_store::last_among_newest(std::string_view filter) const {
+  constexpr uint64_t most_sequences = 64, most_bytes = 256 << 10;
+  const stream_seq newest = index_.last_live();
+  uint64_t bytes = 0;
+  for (uint64_t back = 0; back < std::min(most_sequences, value(newest)); ++back, ++index_.steps) {
+    const stream_seq at = newest - back;
+    if (!contains(at)) continue;
+    bytes += size_of(at);
+    if (bytes > most_bytes) break;
+    const auto message = reader_->read(at);
+    if (!message) break;
+    if (matches_filter(message->subject, filter)) return at;
+  }
+  return std::nullopt;
 }
 
 search_result stream_store::next(std::string_view filter, stream_seq from, size_t at_most) const {

@@ -122,12 +122,7 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
   const auto message = reader_->read(sequence);
   if (message) return remove_known(sequence, message->subject, erase);
   if (message.error().code != errc::malformed) return message.error();
-  // Damaged since the store was opened: nothing says what its subject was.
-  if (erase) writer_->erase(*index_.find(sequence).in, index_.find(sequence).slot);
-  const removed gone = index_.remove_unreadable(sequence);
-  writer_->removed(sequence);
-  if (observer_) observer_->on_remove(sequence, {});
-  return gone;
+  return remove_known(sequence, index_.subject_of(sequence), erase); // the record is damaged
 }
 
 removed stream_store::remove_before(stream_seq sequence) {

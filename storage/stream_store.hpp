@@ -98,7 +98,7 @@ class store_observer : public settle_observer {
 public:
   virtual ~store_observer() = default;
   virtual void on_append(stream_seq sequence, std::string_view subject) = 0;
-  /// After each single removal, also within purge(). The subject of a damaged record is empty.
+  /// After each single removal, also within purge().
   virtual void on_remove(stream_seq sequence, std::string_view subject) = 0;
   /// The messages before `sequence` are still there.
   virtual void before_remove_before(stream_seq sequence) = 0;
@@ -164,14 +164,17 @@ public:
   }
   /// The share of a message in `bytes`; 0 if it is not there.
   uint64_t size_of(stream_seq sequence) const;
-  /// Nothing if it has no messages. O(its messages) once after its last one was removed.
+  /// Nothing if it has no messages. O(its messages) once after its last one was removed, or many
+  /// from the front; the observer then hears of those.
   std::optional<subject_state> subject(std::string_view subject) const;
+  /// Its `last` alone, which a removal from the front leaves at hand.
+  std::optional<stream_seq> last_of(std::string_view subject) const;
   bool contains(stream_seq sequence) const;
   /// The first message at or after `from` whose subject matches; at once for `>`. Otherwise it
   /// takes about `at_most` steps of a match_search, which a caller with more to find keeps for
   /// itself.
   search_result next(std::string_view filter, stream_seq from, size_t at_most) const;
-  /// O(matching subjects).
+  /// O(matching subjects), unless one of the newest messages matches; may read those.
   std::optional<stream_seq> last(std::string_view filter) const;
   /// The first message that is not older than `time`, if times rise with the sequence.
   search_result first_at(int64_t time) const;
@@ -246,6 +249,7 @@ private:
   result<void> recover(const message_visitor& known);
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
   int64_t first_time() const;
+  std::optional<stream_seq> last_among_newest(std::string_view filter) const;
   search_result first_in(const segment& in, int64_t time) const;
 
   std::shared_ptr<const stream_files> files_;

@@ -9,7 +9,7 @@ bool message_count::advance(const message_index& index, const subject_filters& f
                             size_t at_most) {
   if (first_ == stream_seq{}) {
     from_ = std::max({from_, index.marks.live, stream_seq{1}});
-    first_ = std::max(from_, index.marks.next);
+    end_ = first_ = std::max(from_, index.marks.next);
     if (from_ >= index.marks.next) return true;
     bool takes_all = filters.takes_all();
     if (!takes_all && index.subjects().size() == 1)
@@ -21,20 +21,25 @@ bool message_count::advance(const message_index& index, const subject_filters& f
       return true;
     }
   }
+  const uint64_t gone = value(index.marks.next) - index.messages();
+  if (told_ == changes::unreported && gone_ != gone) is_stale_ = true;
+  gone_ = index.is_unsettled() ? std::nullopt : std::optional{gone};
   const auto begin = [this](std::string_view, const subject_walk::entry& e) {
-    earlier_ = 0;
+    earlier_ = later_ = 0;
+    is_stale_ = false;
     if (e.first < from_) return e.last >= from_;
     messages_ += e.messages;
     first_ = std::min(first_, e.first);
     return false;
   };
   const auto message = [this](stream_seq sequence) {
-    if (sequence < from_) ++earlier_;
-    else first_ = std::min(first_, sequence);
-    return sequence < from_;
+    ++(sequence < from_ ? earlier_ : later_);
+    if (sequence < from_) return true;
+    first_ = std::min(first_, sequence);
+    return is_stale_ && sequence < end_;
   };
   const auto end = [this](std::string_view, const subject_walk::entry& e) {
-    messages_ += e.messages - std::min<uint64_t>(e.messages, earlier_);
+    messages_ += is_stale_ ? later_ : e.messages - std::min<uint64_t>(e.messages, earlier_);
   };
   return walk_.advance(index, filters, at_most, begin, message, end);
 }
@@ -44,7 +49,6 @@ void message_count::on_append(stream_seq sequence, std::string_view subject) {
 }
 
 void message_count::on_remove(stream_seq sequence, std::string_view subject) {
-  if (subject.empty()) return; // of a damaged message; too high a count does less harm
   if (walk_.has_visited(subject, sequence)) --earlier_;
   else if (sequence >= from_ && walk_.has_passed(subject)) --messages_;
 }

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -19,7 +20,12 @@ namespace troupe::storage {
 /// settle_observer has yet to hear of.
 class message_count {
 public:
-  explicit message_count(stream_seq from) : from_(from) {}
+  /// Without reports it may count messages that go meanwhile and miss those that come, and a
+  /// removal makes it walk over the later messages of one subject too.
+  enum class changes : uint8_t { reported, unreported };
+
+  explicit message_count(stream_seq from, changes told = changes::reported)
+      : from_(from), told_(told) {}
 
   bool advance(const message_index& index, const subject_filters& filters, size_t at_most);
   // Changes of matching subjects since the first call of advance().
@@ -35,6 +41,12 @@ private:
   stream_seq from_, first_{};
   uint64_t messages_ = 0;
   uint64_t earlier_ = 0; // visited messages before from_, in the subject of the pause
+  changes told_;
+  // Without reports.
+  stream_seq end_{};             // of the stream, at the first step
+  uint64_t later_ = 0;           // the other visited messages of that subject
+  std::optional<uint64_t> gone_; // sequences without a message at the last step, if it was settled
+  bool is_stale_ = false;        // earlier_ may count removed messages
 };
 
 /// Finds the last message up to a sequence of each matching subject.

@@ -161,8 +161,31 @@ bool message_index::normalize(entry& e) const {
 
 std::optional<message_index::entry> message_index::subject(std::string_view subject) const {
   auto e = subjects_.find(subject);
-  if (!e || !normalize(*e)) return std::nullopt;
-  return e;
+  if (!e || e->last < marks.live) return std::nullopt;
+  if (e->first < marks.live && subjects_.size() > 1) {
+    settle_entry(subject, *e, ~size_t{0});
+    if (e->messages == 0) {
+      subjects_.erase(subject);
+      return std::nullopt;
+    }
+    subjects_.put(subject, *e);
+  }
+  return normalize(*e) ? e : std::nullopt;
+}
+
+std::string message_index::subject_of(stream_seq sequence) const {
+  stream_seq last = sequence;
+  for (stream_seq at = sequence; at != stream_seq{}; at = next_counted(at))
+    last = at;
+  const spot end = slot_of(last);
+  const stream_seq bridge = end.in->index.next_of_subject(end.slot);
+  std::string found;
+  subjects_.visit("", [&](std::string_view subject, const entry& e) {
+    if (e.last != last && e.last != bridge) return true;
+    found = subject;
+    return false;
+  });
+  return found;
 }
 
 void message_index::find_last(std::string_view subject, entry& e) const {
@@ -185,14 +208,14 @@ void message_index::take_off(const spot& at) {
   bytes_ -= size;
 }
 
-void message_index::drop_first(entry& e) {
+void message_index::drop_first(entry& e) const {
   const stream_seq next = next_counted(e.first);
   if (next == stream_seq{}) end_chain(e.first);
   e.messages = next == stream_seq{} ? 0 : e.messages - 1;
   e.first = next;
 }
 
-void message_index::settle_entry(std::string_view subject, entry& e, size_t at_most) {
+void message_index::settle_entry(std::string_view subject, entry& e, size_t at_most) const {
   constexpr size_t reported_at_once = 2048;
   while (e.messages > 0 && e.first < marks.live && at_most > 0) {
     settled_.push_back(e.first);
@@ -210,8 +233,7 @@ removed message_index::remove(stream_seq sequence, std::string_view subject) {
   const spot at = find(sequence);
   if (!at) return {};
   auto e = subjects_.find(subject);
-  // Otherwise normalize() walks over the same messages again, unless there is only one subject.
-  if (e) settle_entry(subject, *e, subjects_.size() == 1 ? settled_beside : ~size_t{0});
+  if (e) settle_entry(subject, *e, settled_beside);
   const uint64_t before = bytes_;
   take_off(at);
   const bool is_bridge = e && e->first != sequence;
@@ -329,24 +351,6 @@ void message_index::mark_removed(sequence_range range) {
     take_off({&in, slot});
     in.index.remove(slot, false);
   });
-}
-
-removed message_index::remove_unreadable(stream_seq sequence) {
-  const removed gone{1, accounted(find(sequence))};
-  mark_removed({sequence, 1});
-  std::vector<std::pair<std::string, entry>> changed;
-  subjects_.visit("", [&](std::string_view subject, entry e) {
-    const entry before = e;
-    recount(e);
-    if (e.messages != before.messages || e.first != before.first || e.last != before.last)
-      changed.emplace_back(subject, e);
-    return true;
-  });
-  for (const auto& [subject, e] : changed)
-    if (e.messages > 0) subjects_.put(subject, e);
-    else subjects_.erase(subject);
-  find_first();
-  return gone;
 }
 
 void message_index::find_first() {

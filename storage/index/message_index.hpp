@@ -1,7 +1,7 @@
 // Which messages a stream has, where they stand, and how those of a subject follow each other.
 //
 // Removing from the front costs nothing per message: `marks.live` moves, and a subject's entry goes
-// on counting the messages before it until settle() or a removal in that subject takes them off.
+// on counting the messages before it until settle(), subject() or a removal takes them off.
 // Until then the slots of removed segments are kept, since they lead from message to message.
 //
 // A message that is removed behind an older one of its subject stays in the chain as a *bridge*.
@@ -85,7 +85,11 @@ public:
   /// After a message that its entry counts, the next one; 0 if there is none.
   stream_seq next_counted(stream_seq sequence) const;
 
+  /// Settles that subject first, so only the first call after a large removal is slow. Not during a
+  /// visit.
   std::optional<entry> subject(std::string_view subject) const;
+  /// Of a message that is there, without a read. O(subjects + messages of its subject).
+  std::string subject_of(stream_seq sequence) const;
   /// The `last` of a normalized entry is exact after this. May be called during a visit.
   void find_last(std::string_view subject, entry& e) const;
   /// What an entry says once messages that are gone have been taken off; false if none are left.
@@ -112,8 +116,6 @@ public:
         visit(**in, slot);
     }
   }
-  /// Removes a message whose subject is unknown. O(messages).
-  removed remove_unreadable(stream_seq sequence);
   /// Lets go of segments at the front whose file is removed.
   void drop_ghosts();
 
@@ -141,9 +143,9 @@ private:
   void take_off(const spot& at);
   /// The last message of its subject leads nowhere from now on.
   void end_chain(stream_seq last) const;
-  void drop_first(entry& e);
+  void drop_first(entry& e) const;
   /// Takes up to `at_most` messages before marks.live off the entry, and reports them.
-  void settle_entry(std::string_view subject, entry& e, size_t at_most);
+  void settle_entry(std::string_view subject, entry& e, size_t at_most) const;
   void unlink_bridges();
   void forget_if_empty();
   void recount(entry& e);
@@ -156,7 +158,7 @@ private:
   bool unsettled_again_ = false; // more of them since the pass over the subjects began
   std::string settled_to_;       // how far that pass is
   stream_seq settled_before_{}, settling_before_{};
-  std::vector<stream_seq> settled_; // scratch
+  mutable std::vector<stream_seq> settled_; // scratch
   size_t new_bridges_ = 0;
   std::string unlinked_to_;  // the subject at which unlink_bridges() has paused
   stream_seq unlinked_at_{}; // and the message

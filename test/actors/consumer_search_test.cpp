@@ -201,6 +201,72 @@ TEST_CASE("consumer search: a watcher begins in steps, and misses no key that ch
             R"("num_pending":1,)"));
 }
 
+TEST_CASE("consumer search: a watcher gets the first keys that come while it begins") {
+  search_bench b;
+  b.fill(5000);
+  std::vector<std::pair<uint64_t, uint64_t>> expected;
+  b.create("C", R"("filter_subject":"k.*.failed","deliver_policy":"last_per_subject")", [&] {
+    if (expected.empty()) expected = {{b.publish("k.0.failed"), 1}, {b.publish("k.9.failed"), 0}};
+  });
+  REQUIRE(expected.size() == 2);
+  CHECK(b.pull(*b.set->find("C"), 10) == expected);
+}
+
+TEST_CASE("consumer search: the count of a removed damaged message ends with it") {
+  search_bench b;
+  for (const char* subject : {"a.1", "a.2", "b"})
+    b.publish(subject);
+  b.create("C", R"("filter_subject":"a.*")");
+  REQUIRE(b.store().commit_here());
+  const auto in = b.store().index().find(stream_seq{2});
+  b.f.files.flip("/s/1.seg", 8 * (in.in->index.offset(in.slot) + in.in->index.size(in.slot) - 1));
+  b.store().rest();
+  b.f.files.is_cached = true;
+  REQUIRE(b.store().read(stream_seq{2}).error().code == errc::malformed);
+  REQUIRE(b.store().remove(stream_seq{2}));
+  CHECK(has(b.call("INFO.S.C", ""), R"("num_pending":1,)"));
+}
+
+TEST_CASE("stream search: a batch is counted while earlier messages of its subject go") {
+  search_bench b;
+  for (int i = 0; i < 6000; ++i)
+    b.publish("a");
+  b.publish("b");
+  const bool is_settling = GENERATE(false, true);
+  if (is_settling) b.store().remove_before(stream_seq{5000});
+  const auto answers =
+      b.f.ask(api_call::direct_get, R"({"next_by_subj":"a","seq":5991,"batch":2})", [&] {
+        if (is_settling) b.store().settle(1000);
+        else b.store().remove_before(b.store().totals().first + 20);
+      });
+  CHECK(has(answers.back(), "Nats-Num-Pending: 8\r\nNats-Last-Sequence: 5992\r\n"));
+}
+
+TEST_CASE("stream search: a get ends although each newest message goes before it is sent") {
+  search_bench b;
+  b.fill(5000);
+  stream_seq job{b.publish("k.0.job")};
+  int pauses = 0;
+  const auto answers = b.f.ask(api_call::direct_get, R"({"last_by_subj":"k.*.*"})", [&] {
+    REQUIRE(++pauses < 20);
+    REQUIRE(b.store().remove(job));
+    job = stream_seq{b.publish("k.0.job" + std::to_string(pauses))};
+  });
+  CHECK(has(answers.at(0), "Nats-Sequence: " + std::to_string(value(job))));
+}
+
+TEST_CASE("stream search: the rollup of the only subject does not visit its messages") {
+  search_bench b;
+  for (int i = 0; i < 6000; ++i)
+    b.publish("a");
+  b.create("C", R"("filter_subject":"a")");
+  const uint64_t before = b.steps();
+  b.f.intake->publish({"a", "r", b.f.block("Nats-Rollup: sub"), "all"}, b.f.now, b.f.out);
+  CHECK(b.steps() - before < 1000);
+  CHECK(b.store().totals().first == stream_seq{6001});
+  CHECK(has(b.call("INFO.S.C", ""), R"("num_pending":1,)"));
+}
+
 TEST_CASE("consumer search: a work queue compares a new consumer only with those nearby") {
   search_bench b(retention_policy::workqueue);
   for (int n = 0; n < 20; ++n)

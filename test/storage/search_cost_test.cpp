@@ -131,3 +131,39 @@ TEST_CASE_METHOD(searched_store, "search: a subject's last message is at hand af
   CHECK(store->last("a") == stream_seq{3999});
   CHECK(steps() == before);
 }
+
+TEST_CASE_METHOD(searched_store, "search: the messages of a large removal are settled once") {
+  for (int i = 0; i < 8000; ++i)
+    add(i % 2 == 0 ? "a" : "b");
+  store->remove_before(stream_seq{6001});
+  uint64_t before = steps();
+  REQUIRE(store->remove(stream_seq{6001}));
+  REQUIRE(store->remove(stream_seq{7001}));
+  CHECK(steps() - before < 300);
+  CHECK(store->subject("a")->messages == 998);
+  before = steps();
+  CHECK(store->subject("a")->first == stream_seq{6003});
+  CHECK(steps() == before);
+}
+
+TEST_CASE_METHOD(searched_store, "search: a recent match of a wildcard spares most subjects") {
+  add("old.x");
+  for (int i = 0; i < 3000; ++i)
+    add("k." + std::to_string(i));
+  add("other");
+  REQUIRE(store->remove(stream_seq{3001}));
+  CHECK(store->last("k.*") == stream_seq{3000});
+  CHECK(steps() < 400);
+  CHECK(store->last("*.x") == stream_seq{1});
+  CHECK(store->last("*.y") == std::nullopt);
+}
+
+TEST_CASE_METHOD(searched_store, "search: the index knows the subject of each message") {
+  const std::vector<std::string> subjects{"a", "b", "c", "a", "b", "a", "b"};
+  for (const std::string& subject : subjects)
+    add(subject);
+  REQUIRE(store->remove(stream_seq{4}));
+  REQUIRE(store->remove(stream_seq{7}));
+  for (const uint64_t n : {1, 2, 3, 5, 6})
+    CHECK(store->index().subject_of(stream_seq{n}) == subjects[n - 1]);
+}

@@ -60,7 +60,8 @@ answer<stream_seq> start_of(const consumer_config& config, const stream_core& st
   const storage::store_state state = store.totals();
   const auto has_lasts = [&] {
     if (!progress.lasts) progress.lasts.emplace(config.filters());
-    return progress.lasts->step(store);
+    return config.deliver == deliver_policy::last ? progress.lasts->step(store)
+                                                  : progress.lasts->step_to_oldest(store);
   };
   stream_seq start{};
   switch (config.deliver) {

@@ -87,7 +87,7 @@ struct direct_get_step {
                                                        : answer<stream_seq>{stream_seq{what.seq}};
       if (!start.value) return request_step::after(start);
       batch.next = *start.value;
-      batch.count.emplace(batch.next);
+      batch.count.emplace(batch.next, storage::message_count::changes::unreported);
       batch.matches.emplace(what.next_by_subj.empty() ? std::string(any_tail) : what.next_by_subj,
                             static_cast<std::size_t>(std::max<std::int64_t>(what.batch, 1)));
     }

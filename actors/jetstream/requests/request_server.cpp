@@ -53,10 +53,14 @@ void request_server::take_direct_get(const routing::message& m) {
   added->key = parse_api_subject(m.subject).rest;
 }
 
+void request_server::end_removal(const stream_request& request) {
+  if (!removals_.empty() && removals_.front() == request.number) removals_.pop_front();
+}
+
 void request_server::pop(lane& from) {
   const stream_request& request = from.requests.front();
   waiting_bytes_ -= request.headers.size() + request.body.size();
-  if (is_removal(request.call)) removals_.pop_front();
+  end_removal(request);
   from.requests.pop_front();
   from.missing.reset();
   if (&from == &gets_) return;
@@ -111,7 +115,9 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);
     consumers.set_purging(false);
-    if (step.what == request_step::outcome::done && request.purge && request.purge->removal.done) {
+    if (!request.purge || !request.purge->removal.done) return step;
+    end_removal(request); // only the purge's answer waits until the store has settled
+    if (step.what == request_step::outcome::done) {
       consumers.on_purged(request.purge->removal.filter);
       left_ -= setup_.facts.consumers / steps_per_weight;
     }

@@ -45,6 +45,8 @@ private:
   bool is_held_up(const lane& one);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
   void answer(std::string_view headers, std::string_view body, stream_seq depends_on) override;
+  /// Later gets need not wait for this request any more.
+  void end_removal(const stream_request& request);
   void pop(lane& from);
 
   stream_setup& setup_;

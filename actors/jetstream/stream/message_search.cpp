@@ -33,21 +33,28 @@ answer<stream_seq> next_search::step(const storage::stream_store& store, stream_
   return {from};
 }
 
-bool lasts_range_search::step(const storage::stream_store& store) {
+bool lasts_range_search::step_to_oldest(const storage::stream_store& store) {
+  oldest_ = std::min(oldest_, store.index().marks.next);
   const auto note = [this](std::string_view subject, stream_seq last) {
     oldest_ = std::min(oldest_, last);
     if (last <= newest_) return;
     newest_ = last;
     newest_subject_ = subject;
   };
-  if (!lasts_.advance(store.index(), filters_, items_per_step, note)) return false;
+  return lasts_.advance(store.index(), filters_, step_size_, note);
+}
+
+bool lasts_range_search::step(const storage::stream_store& store) {
+  if (!step_to_oldest(store)) return false;
   if (newest_ == stream_seq{} || store.contains(newest_)) return true;
   // It was replaced or removed between the steps.
-  const stream_seq successor = store.last(newest_subject_).value_or(stream_seq{});
+  const stream_seq successor = store.last_of(newest_subject_).value_or(stream_seq{});
   const bool is_replaced = successor > newest_;
   newest_ = is_replaced ? successor : stream_seq{};
-  if (!is_replaced) lasts_ = storage::last_search{};
-  return is_replaced;
+  if (is_replaced) return true;
+  lasts_ = storage::last_search{};
+  step_size_ *= 2;
+  return false;
 }
 
 answer<stream_seq> single_search::step(const storage::stream_store& store,

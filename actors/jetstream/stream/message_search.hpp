@@ -58,8 +58,10 @@ public:
   explicit lasts_range_search(std::vector<std::string> filters) : filters_(std::move(filters)) {}
   /// True at the end.
   bool step(const storage::stream_store& store);
+  /// The same if only oldest() is needed.
+  bool step_to_oldest(const storage::stream_store& store);
 
-  /// The highest number if no subject matches.
+  /// Not behind a message that has come during the search.
   stream_seq oldest() const { return oldest_; }
   /// 0 if no subject matches. It is in the store when step() ends.
   stream_seq newest() const { return newest_; }
@@ -69,6 +71,7 @@ private:
   storage::last_search lasts_;
   stream_seq oldest_{UINT64_MAX}, newest_{};
   std::string newest_subject_;
+  std::size_t step_size_ = items_per_step; // grows with each new start, so that the search ends
 };
 
 /// The one message that a get request names; 0 if there is none.

@@ -61,9 +61,9 @@ struct publish_checks {
   objection read_last(std::string_view subject, std::optional<counter_message>& out) const {
     if (const incoming_message* last = staged(subject).last) {
       out = {last->headers, last->body};
-    } else if (const auto there = store.subject(subject)) {
-      const auto read = store.read(there->last);
-      if (would_wait(read)) return publish_result{publish_result::outcome::needs_read, there->last};
+    } else if (const auto there = store.last_of(subject)) {
+      const auto read = store.read(*there);
+      if (would_wait(read)) return publish_result{publish_result::outcome::needs_read, *there};
       if (!read) return store_failed("the last message of the subject cannot be read");
       out = {read->headers, read->body};
     }

@@ -121,11 +121,11 @@ void stream_core::note_next_time(std::int64_t time) {
 
 stream_seq stream_core::store_message(const incoming_message& m, std::int64_t now,
                                       held_answers& out) {
-  const auto before = transforms_.republishes() ? store_->subject(m.subject) : std::nullopt;
+  const auto before = transforms_.republishes() ? store_->last_of(m.subject) : std::nullopt;
   const storage::message_view stored{store_->append(m.subject, m.headers, m.body, now), now,
                                      m.subject, m.headers, m.body};
   if (transforms_.republishes())
-    transforms_.republish(config_, stored, before ? before->last : stream_seq{}, out);
+    transforms_.republish(config_, stored, before.value_or(stream_seq{}), out);
   if (config_.max_age.count() > 0) expiry_.check_age_at(later_by(now, config_.max_age));
   if (config_.allow_msg_ttl && m.said.ttl.what == message_ttl::kind::seconds)
     expiry_.add_ttl(*store_, stored, m.said.ttl.seconds);
@@ -204,7 +204,13 @@ void stream_core::roll_up(const incoming_message& m, stream_seq seq) {
 void stream_core::trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most) {
   for (; at_most > 0; --at_most) {
     const auto there = store_->subject(subject);
-    if (!there || there->messages <= keep || !store_->remove(there->first, subject)) return;
+    if (!there || there->messages <= keep) return;
+    if (keep <= 1 && std::min<std::uint64_t>(at_most, there->messages) > items_per_step
+        && there->messages == store_->totals().messages) {
+      store_->remove_before(there->last + (1 - keep));
+      return note_removals();
+    }
+    if (!store_->remove(there->first, subject)) return;
   }
 }
 
