@@ -12,8 +12,15 @@ from harness.server import Server, is_troupe, server_binary, wait_until
 from harness.stored import add_consumer, dump, store_tool
 
 
+def reaches_leader(a: Asker) -> bool:
+    """A cluster that has just formed drops requests, so this does not wait for the answer to its own."""
+    a.c.send("PUB $JS.API.STREAM.NAMES _INBOX.a.probe 0\r\n\r\n")
+    return any(b"stream_names_response" in op and b'"error"' not in op for op in a.c.read_to_fence())
+
+
 def fill(a: Asker) -> None:
-    a.publish("BOTH", "order")
+    wait_until(lambda: "error" not in a.api("STREAM.CREATE.BOTH", {"name": "BOTH", "num_replicas": 2}), "both members")
+    wait_until(lambda: a.ask("BOTH", "order")[1], "a responder")
     for tag in ("first", "second"):
         a.create(tag.upper(), placement={"tags": [tag]})
     for name in ("CACHE", "GONE"):
@@ -43,10 +50,10 @@ class Cluster(StreamCase):
             unanswered.bind(("127.0.0.1", 0))
             servers = [self.member(binary, "first", stores[0], f"127.0.0.1:{unanswered.getsockname()[1]}")]
             servers.append(self.member(binary, "second", stores[1], servers[0].ports["cluster"][0].split("//")[1]))
-            wait_until(lambda: any(re.search("(?i)metadata leader", s.log()) for s in servers), "a leader", 30)
-            a = Asker(self, servers[0])
-            wait_until(lambda: "error" not in a.api("STREAM.CREATE.BOTH", {"name": "BOTH", "num_replicas": 2}), "both members")
-            fill(a)
+            askers = [Asker(self, server) for server in servers]
+            for a in askers:
+                wait_until(lambda a=a: reaches_leader(a), "a leader", 30)
+            fill(askers[0])
             for store in stores:
                 blocks = pathlib.Path(store, "jetstream/$G/streams/BOTH/msgs")
                 wait_until(lambda blocks=blocks: any(b"order" in p.read_bytes() for p in blocks.glob("*.blk")), "each replica")
