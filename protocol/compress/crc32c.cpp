@@ -2,10 +2,19 @@
 
 #include <array>
 #include <cstddef>
-#include <cstring>
 
-#ifdef __x86_64__
+#include "protocol/text_scan.hpp"
+
+#if defined(__x86_64__)
 #include <nmmintrin.h>
+#define TROUPE_CRC_TARGET __attribute__((target("sse4.2")))
+#elif defined(__aarch64__) && !defined(__AARCH64EB__)
+#include <sys/auxv.h>
+#ifdef __clang__
+#define TROUPE_CRC_TARGET __attribute__((target("crc")))
+#else
+#define TROUPE_CRC_TARGET __attribute__((target("+crc")))
+#endif
 #endif
 
 namespace troupe {
@@ -44,10 +53,39 @@ uint32_t crc_by_tables(uint32_t sum, const char* at, size_t n) {
   return sum;
 }
 
+#ifdef TROUPE_CRC_TARGET
+
 #ifdef __x86_64__
 
-/// The instruction takes three cycles and can begin anew in each: three lanes of this many bytes
-/// are summed side by side.
+bool has_crc_instruction() { return __builtin_cpu_supports("sse4.2") != 0; }
+
+TROUPE_CRC_TARGET inline uint64_t crc_of_word(uint64_t sum, const char* at) {
+  return _mm_crc32_u64(sum, load_word<uint64_t>(at));
+}
+
+TROUPE_CRC_TARGET inline uint32_t crc_of_byte(uint32_t sum, uint8_t byte) {
+  return _mm_crc32_u8(sum, byte);
+}
+
+#else
+
+bool has_crc_instruction() { return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+
+// Assembly, because clang 14 declares the intrinsics only if the whole file may use them.
+TROUPE_CRC_TARGET inline uint64_t crc_of_word(uint64_t sum, const char* at) {
+  asm("crc32cx %w0, %w0, %x1" : "+r"(sum) : "r"(load_word<uint64_t>(at)));
+  return sum;
+}
+
+TROUPE_CRC_TARGET inline uint32_t crc_of_byte(uint32_t sum, uint8_t byte) {
+  asm("crc32cb %w0, %w0, %w1" : "+r"(sum) : "r"(uint32_t{byte}));
+  return sum;
+}
+
+#endif
+
+/// The instruction takes up to three cycles and can begin anew in each: three lanes of this many
+/// bytes are summed side by side.
 constexpr size_t lane_bytes = 1024;
 
 /// [i][b]: what the byte b at place i of a sum becomes when a lane of zeros follows.
@@ -73,29 +111,22 @@ uint32_t past_lane(uint64_t sum) {
          ^ lane_tables[2][(sum >> 16) & 0xff] ^ lane_tables[3][(sum >> 24) & 0xff];
 }
 
-uint64_t word_at(const char* at) {
-  uint64_t word;
-  std::memcpy(&word, at, sizeof word);
-  return word;
-}
-
-__attribute__((target("sse4.2"))) uint32_t crc_by_instruction(uint32_t begin, const char* at,
-                                                              size_t n) {
+TROUPE_CRC_TARGET uint32_t crc_by_instruction(uint32_t begin, const char* at, size_t n) {
   uint64_t sum = begin;
   for (; n >= 3 * lane_bytes; at += 3 * lane_bytes, n -= 3 * lane_bytes) {
     uint64_t second = 0, third = 0;
     for (size_t i = 0; i < lane_bytes; i += 8) {
-      sum = _mm_crc32_u64(sum, word_at(at + i));
-      second = _mm_crc32_u64(second, word_at(at + lane_bytes + i));
-      third = _mm_crc32_u64(third, word_at(at + 2 * lane_bytes + i));
+      sum = crc_of_word(sum, at + i);
+      second = crc_of_word(second, at + lane_bytes + i);
+      third = crc_of_word(third, at + 2 * lane_bytes + i);
     }
     sum = past_lane(past_lane(sum) ^ second) ^ third;
   }
   for (; n >= 8; at += 8, n -= 8)
-    sum = _mm_crc32_u64(sum, word_at(at));
+    sum = crc_of_word(sum, at);
   auto rest = static_cast<uint32_t>(sum);
   for (; n > 0; ++at, --n)
-    rest = _mm_crc32_u8(rest, static_cast<uint8_t>(*at));
+    rest = crc_of_byte(rest, static_cast<uint8_t>(*at));
   return rest;
 }
 
@@ -108,8 +139,8 @@ uint32_t portable_crc32c(std::string_view bytes) {
 }
 
 uint32_t crc32c(std::string_view bytes) {
-#ifdef __x86_64__
-  static const bool has_instruction = __builtin_cpu_supports("sse4.2") != 0;
+#ifdef TROUPE_CRC_TARGET
+  static const bool has_instruction = has_crc_instruction();
   if (has_instruction) return ~crc_by_instruction(~0U, bytes.data(), bytes.size());
 #endif
   return portable_crc32c(bytes);

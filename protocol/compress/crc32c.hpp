@@ -1,6 +1,6 @@
 // CRC-32C (Castagnoli): the checksum of snappy's and S2's frames.
 //
-// Pure. x86-64 processors with SSE 4.2 compute it by an instruction.
+// Pure. x86-64 with SSE 4.2 and arm64 with its CRC extension compute it by an instruction.
 #pragma once
 
 #include <cstdint>
