@@ -155,6 +155,8 @@ private:
   /// libcurl would wait for its own lookups when it is to stop, and begin one for each request.
   result<void> look_up(const http_url& first, steady::time_point deadline, const std::stop_token& stop) {
     static name_lookup& names = *new name_lookup(system_addresses);  // its threads may outlive main()
+    // A kept connection that has to be made anew must not go to the addresses of its first lookup.
+    if (is_open_) set(CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     if (is_open_ || is_address(first.host)) return {};
     const auto found = names.find(first.host, deadline, stop);
     const std::string what = dial_ + ": lookup " + first.host + ": ";
@@ -165,7 +167,7 @@ private:
       if (address.find('%') == std::string::npos)  // libcurl takes none with a zone
         list += (list.empty() ? "" : ",") + bracketed(address);
     if (list.empty()) return error{errc::unavailable, what + "no such host"};
-    append(addresses_, first.host + ":" + first.port + ":" + list);
+    append(addresses_, "+" + first.host + ":" + first.port + ":" + list);  // "+": they expire
     set(CURLOPT_RESOLVE, addresses_);
     return {};
   }
