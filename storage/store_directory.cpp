@@ -107,7 +107,14 @@ result<void> store_directory::read_streams() {
 result<void> store_directory::read_stream(const directory_entry& entry) {
   const std::string path = path_ + "/streams/" + entry.name;
   if (entry.name.ends_with(removed_suffix)) return remove_tree(files_, path);
-  if (!entry.is_directory) return put_away(path, "not a stream");
+  if (!entry.is_directory) {
+    // A symbolic link may lead to a folder on another disk. An empty one is an unmounted disk
+    // rather than an interrupted creation.
+    const auto inside = files_.list(path);
+    if (!inside && inside.error().code == errc::io_failed) return inside.error();
+    if (!inside) return put_away(path, "not a stream: " + inside.error().context);
+    if (inside->empty()) return put_away(path, "the folder that it links to is empty");
+  }
   const auto bytes = read_file(files_, path + "/meta");
   if (!bytes) {
     if (bytes.error().code != errc::not_found) return bytes.error();

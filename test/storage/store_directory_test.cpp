@@ -138,3 +138,25 @@ TEST_CASE("store directory: a crash at any call leaves whole streams") {
     if (all) break;
   }
 }
+
+TEST_CASE("store directory: a stream's folder may be a symbolic link") {
+  const test::temporary_directory root;
+  posix_file_system files;
+  const auto open_root = [&] { return std::move(store_directory::open(files, root.path).value()); };
+  const uint64_t id = open_root()->create("A", "S", "{}", 1).value().id;
+  const std::string link = open_root()->directory_of(id), target = root.path + "/elsewhere";
+  std::filesystem::rename(link, target);
+  std::filesystem::create_directory_symlink(target, link);
+  CHECK(open_root()->streams().size() == 1);
+
+  SECTION("deleting the stream empties the folder") {
+    REQUIRE(open_root()->remove(id));
+    CHECK(files.list(target).value().empty());
+    CHECK(files.list(root.path + "/troupe/streams").value().empty());
+  }
+  SECTION("a link to an empty mount point is kept") {
+    std::filesystem::remove(target + "/meta");
+    CHECK(open_root()->streams().empty());
+    CHECK(files.list(root.path + "/troupe/quarantine").value().size() == 1);
+  }
+}
