@@ -2,6 +2,8 @@
 
 #include "http/render.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <span>
 
@@ -25,6 +27,27 @@ void write_consumer_details(json_writer& w, const jsz_options& options,
   w.end_array();
 }
 
+/// In a cluster nats-server names a group also for a single replica, and `nats server stream-check`
+/// and `consumer-check` tell their rows apart by it. They split it at '/' and '|', hence the hash.
+void write_replica_groups(json_writer& w, const jsz_options& options,
+                          const observe::stream_snapshot& stream) {
+  const std::string& name = stream.info.config.name;
+  const auto group = [](char kind, const std::string& of) {
+    return fmt::format("{}-R1-{:016x}", kind, std::hash<std::string>{}(of));
+  };
+  w.member("stream_raft_group", group('S', name));
+  if (!options.consumers || stream.consumers.empty()) return;
+  w.key("consumer_raft_groups");
+  w.begin_array();
+  for (const consumer_info& consumer : stream.consumers) {
+    w.begin_object();
+    w.member("name", consumer.name);
+    w.member("raft_group", group('C', name + '.' + consumer.name));
+    w.end_object();
+  }
+  w.end_array();
+}
+
 void write_stream_detail(json_writer& w, const jsz_options& options,
                          const observe::stream_snapshot& stream) {
   const stream_info& info = stream.info;
@@ -42,6 +65,8 @@ void write_stream_detail(json_writer& w, const jsz_options& options,
   if (options.consumers && options.direct_consumers)
     write_consumer_details(w, options, stream.consumers, true);
   write_origins(w, info);
+  if (options.raft && info.cluster && !info.cluster->name.empty())
+    write_replica_groups(w, options, stream);
   w.end_object();
 }
 
