@@ -85,12 +85,16 @@ public:
     node_.serve_system_account(make_system_hooks(windows_.pages(), windows_.profiles()));
     // Clients come last: whoever is let in finds the monitoring pages there.
     std::optional<result<void>> opened;
-    auto listening = node_.start([&] {
-      log_banner(cli_, node_);
-      opened = windows_.open(options());
-    });
+    bool has_banner = false;
+    auto listening = node_.start([&] { opened = windows_.open(options()); },
+                                 [&] {
+                                   log_banner(cli_, node_);
+                                   has_banner = true;
+                                   if (options().jetstream) service_.opening_streams();
+                                 });
+    service_.streams_opened();
     if (!opened) {
-      log_banner(cli_, node_);
+      if (!has_banner) log_banner(cli_, node_);
       if (node_.told_to_stop()) {
         log::info("Stopped before the server was ready");
         return 0;

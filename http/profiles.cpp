@@ -13,7 +13,7 @@ result<std::string> profiles::take(std::string_view name, std::chrono::milliseco
     return troupe::error{errc::not_found, "Unknown profile"};
   if (heap ? !heap_is_sampled() : !waits_are_noted())
     return troupe::error{errc::unavailable,
-                         "nothing was noted: it is while prof_port is set, and not under a sanitizer"};
+                         "set prof_port to collect this profile; a build with a sanitizer has none"};
   if (heap) return heap_profile();
   return name == "mutex" ? mutex_profile() : block_profile();
 }

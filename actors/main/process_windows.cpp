@@ -1,6 +1,7 @@
 #include "actors/main/process_windows.hpp"
 
 #include <condition_variable>
+#include <filesystem>
 
 #include "actors/main/profile_hooks.hpp"
 #include "actors/main/subject_warnings.hpp"
@@ -71,9 +72,13 @@ void process_windows::put_in_place(monitor_ptr fresh, const http::monitor_config
   monitor_ = std::move(fresh);
   config_ = config;
   bridge_.set_monitor_port(monitor_ ? monitor_->port() : 0);
-  if (monitor_)
-    log::info("Starting {} monitor on {}", config.tls ? "https" : "http",
-              join_host_port(config.host, monitor_->port()));
+  if (!monitor_) return;
+  const char* const scheme = config.tls ? "https" : "http";
+  log::info("Starting {} monitor on {}", scheme, join_host_port(config.host, monitor_->port()));
+  const bool is_any_host = config.host.empty() || config.host == "0.0.0.0" || config.host == "::";
+  log::info("Dashboard at {}://{}{}", scheme,
+            join_host_port(is_any_host ? "localhost" : config.host, monitor_->port()),
+            (std::filesystem::path("/" + config.base_path) / "ui").lexically_normal().string());
 }
 
 result<void> process_windows::open_profiler(const config::server_options& o) {

@@ -1,5 +1,6 @@
 #include "actors/main/service_notify.hpp"
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include <utility>
 
 #include "actors/observe/logger.hpp"
 
@@ -35,6 +37,17 @@ std::chrono::microseconds watchdog_span() {
   return std::chrono::microseconds{n};
 }
 
+constexpr std::string_view start_extension = "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Opening streams";
+
+/// Rises with each block that the process reads or writes, and with each 20 ms that it computes.
+int64_t work_of_process() {
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  const int64_t micros = (used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1'000'000
+                         + used.ru_utime.tv_usec + used.ru_stime.tv_usec;
+  return used.ru_inblock + used.ru_oublock + micros / 20'000;
+}
+
 } // namespace
 
 service_notify::service_notify()
@@ -57,6 +70,23 @@ void service_notify::send(std::string_view text) const {
                      == static_cast<ssize_t>(text.size());
   if (!sent) log::warn("Could not tell the service manager: {}", std::strerror(errno));
   if (fd >= 0) ::close(fd);
+}
+
+void service_notify::opening_streams() {
+  if (socket_.empty()) return;
+  send(start_extension);
+  extender_ = std::jthread([this](const std::stop_token& stop) { extend_start(stop); });
+}
+
+void service_notify::extend_start(const std::stop_token& stop) const {
+  constexpr std::chrono::seconds pause{5};
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any stopped;
+  int64_t work = work_of_process();
+  while (!stopped.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); }))
+    if (const int64_t before = std::exchange(work, work_of_process()); work > before)
+      send(start_extension);
 }
 
 void service_notify::ready(std::function<bool()> is_alive, std::function<bool()> is_leaving) {

@@ -24,6 +24,11 @@ public:
   service_notify(const service_notify&) = delete;
   service_notify& operator=(const service_notify&) = delete;
 
+  /// EXTEND_TIMEOUT_USEC now, and again until `streams_opened` while the process reads, writes or
+  /// computes: a long recovery goes on, and a start that hangs still times out.
+  void opening_streams();
+  void streams_opened() { extender_ = {}; }
+
   /// READY=1, and from now on the watchdog. `is_alive` runs on the watchdog's thread and may block
   /// a while; `is_leaving` tells that the node lets its clients go, so STOPPING=1 is due.
   void ready(std::function<bool()> is_alive, std::function<bool()> is_leaving);
@@ -41,6 +46,7 @@ public:
 
 private:
   void send(std::string_view text) const;
+  void extend_start(const std::stop_token& stop) const;
   void watch(const std::function<bool()>& is_alive, const std::function<bool()>& is_leaving);
 
   std::string socket_;                       // empty: nobody listens
@@ -50,6 +56,7 @@ private:
   bool ended_ = false;
   bool said_stopping_ = false;
   std::thread thread_;
+  std::jthread extender_; // last: it uses the socket
 };
 
 } // namespace troupe

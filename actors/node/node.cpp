@@ -189,7 +189,7 @@ std::shared_ptr<const authenticator> node::parts::usual_authenticator(
                                     std::move(asking));
 }
 
-result<void> node::parts::build_context() {
+result<void> node::parts::build_context(const std::function<void()>& before_streams) {
   const early_stop asked(stops);  // others may be waited for
   node_context& c = *context;
   if (options.operators.enabled()) {
@@ -231,6 +231,7 @@ result<void> node::parts::build_context() {
   c.accounts = std::make_shared<routing::account_directory>(shards);
   c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
   if (auto ok = links.bind(*c.policy()); !ok) return ok;
+  if (before_streams) before_streams();
   if (auto ok = jetstream->open(options); !ok) return ok;
   return resolve_system_account();
 }
@@ -409,7 +410,8 @@ node::node(config::server_options options, reload_hooks hooks) : p_(std::make_un
 
 node::~node() { finish(); }
 
-result<void> node::start(const std::function<void()>& before_clients) {
+result<void> node::start(const std::function<void()>& before_clients,
+                         const std::function<void()>& before_streams) {
   if (sodium_init() < 0) return error{errc::unavailable, "libsodium cannot be initialised"};
   p_->keys = std::make_shared<const node_keys>(
     node_keys{generate_server_identity(), curve_key::generate()});
@@ -423,7 +425,7 @@ result<void> node::start(const std::function<void()>& before_clients) {
   if (!bound) return bound.error();
   p_->port = bound->port;
   p_->not_open.push_back(*bound);
-  if (auto ok = p_->build_context(); !ok) {
+  if (auto ok = p_->build_context(before_streams); !ok) {
     ::close(bound->fd);
     return ok.error();
   }

@@ -42,7 +42,9 @@ public:
   void authenticate_by(custom_authentication custom);
   /// Starts listening. The error names what failed and what to do. `before_clients` is called when all
   /// is there and nobody can connect; after an error behind it the node runs and has to be stopped as usual.
-  result<void> start(const std::function<void()>& before_clients = {});
+  /// `before_streams` is called when the node has its name and id, before it opens its store.
+  result<void> start(const std::function<void()>& before_clients = {},
+                     const std::function<void()>& before_streams = {});
   /// Whether a signal has ended the start, or the node is about to stop. Any thread.
   bool told_to_stop() const;
   /// Blocks until the node has stopped; returns the process's exit code. Once.

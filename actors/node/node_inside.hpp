@@ -86,7 +86,7 @@ struct node::parts {
   std::shared_ptr<const authenticator> usual_authenticator(const config::server_options& options,
                                                            const node_policy& policy) const;
   std::shared_ptr<const reload_parts> make_reload_parts();
-  result<void> build_context();
+  result<void> build_context(const std::function<void()>& before_streams);
   result<void> resolve_system_account();
   void make_system_account(node& owner);
   void serve_traces();

@@ -62,6 +62,12 @@ class Notify(unittest.TestCase):
         self.addCleanup(server.kill)
         return server
 
+    def test_the_timeout_is_extended_while_streams_open(self):
+        manager = Manager(self)
+        self.server(manager, "-js", "-sd", "{dir}")
+        self.assertEqual(manager.receive(), ["EXTEND_TIMEOUT_USEC=60000000", "STATUS=Opening streams"])
+        wait_until(lambda: "READY=1" in manager.receive(), "READY=1")
+
     def test_ready_then_stopping(self):
         for abstract in (False, True):
             for number in (signal.SIGTERM, signal.SIGINT):

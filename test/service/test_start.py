@@ -49,6 +49,7 @@ class Banner(unittest.TestCase):
                 rf"\[INF\] Using configuration file: {server.config_path} {digest}",
                 r"\[WRN\] Maximum payloads over 8\.00 MB are generally discouraged and could lead to poor performance",
                 rf"\[INF\] Starting http monitor on 127\.0\.0\.1:{server.monitor_port}",
+                rf"\[INF\] Dashboard at http://127\.0\.0\.1:{server.monitor_port}/ui",
                 r"\[INF\] Cluster name is c", r"\[INF\] Listening for route connections on 127\.0\.0\.1:\d+",
                 rf"\[INF\] Listening for client connections on 127\.0\.0\.1:{server.port}", r"\[INF\] Server is ready"]
         self.assertEqual(len(got), len(want), got)
