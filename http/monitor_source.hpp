@@ -13,6 +13,7 @@
 #include "actors/observe/snapshots.hpp"
 #include "protocol/auth/claims.hpp"
 #include "protocol/result.hpp"
+#include "storage/files/sync_meter.hpp"
 
 #include <cstdint>
 #include <map>
@@ -68,6 +69,7 @@ struct process_facts {
   uint64_t descriptors = 0, descriptors_max = 0;
   uint64_t descriptors_reserved = 0; // for JetStream: no connection gets them
   uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
+  storage::sync_figures syncs;
   uint64_t log_lines_lost = 0;
   std::vector<certificate_facts> certificates;
   std::vector<operator_claims> operators;

@@ -3,6 +3,8 @@
 #include "protocol/text.hpp"
 #include "protocol/utf8.hpp"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -63,8 +65,8 @@ std::string_view content_type_of(metrics_format format) {
 
 void metrics_writer::family(std::string_view name, metric_type type, std::string_view help,
                             std::string_view unit) {
-  constexpr std::string_view types[] = {"gauge", "counter", "info"};
-  constexpr std::string_view endings[] = {"", "_total", "_info"};
+  constexpr std::string_view types[] = {"gauge", "counter", "info", "histogram"};
+  constexpr std::string_view endings[] = {"", "_total", "_info", ""};
   const bool open = format_ == metrics_format::open_metrics;
   auto t = static_cast<size_t>(type);
   (sample_name_ = name) += endings[t];
@@ -99,6 +101,23 @@ void metrics_writer::sample(std::initializer_list<label> labels, double value) {
   char digits[32];
   auto end = std::to_chars(digits, digits + sizeof digits, value).ptr;
   line(labels, {digits, static_cast<size_t>(end - digits)});
+}
+
+void metrics_writer::histogram(std::span<const double> bounds, std::span<const uint64_t> at_most,
+                               uint64_t count, double sum) {
+  const std::string name = sample_name_;
+  sample_name_ = name + "_bucket";
+  for (size_t i = 0; i < bounds.size(); ++i) {
+    // OpenMetrics wants bounds in one spelling: Go's %g, with ".0" behind a whole number.
+    std::string bound = fmt::format("{:g}", bounds[i]);
+    if (bound.find_first_of(".e") == std::string::npos) bound += ".0";
+    sample({{"le", bound}}, at_most[i]);
+  }
+  sample({{"le", "+Inf"}}, count);
+  sample_name_ = name + "_count";
+  sample(count);
+  sample_name_ = name + "_sum";
+  sample(sum);
 }
 
 std::string metrics_writer::finish() {

@@ -8,6 +8,7 @@
 #include <concepts>
 #include <cstdint>
 #include <initializer_list>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,7 +22,7 @@ enum class metrics_format : uint8_t { open_metrics, prometheus_text };
 metrics_format format_for(std::string_view accept);
 std::string_view content_type_of(metrics_format format);
 
-enum class metric_type : uint8_t { gauge, counter, info };
+enum class metric_type : uint8_t { gauge, counter, info, histogram };
 
 class metrics_writer {
 public:
@@ -42,6 +43,10 @@ public:
   void sample(T value) {
     sample({}, value);
   }
+
+  /// All samples of a histogram. `at_most` has the count for each of the rising `bounds`.
+  void histogram(std::span<const double> bounds, std::span<const uint64_t> at_most, uint64_t count,
+                 double sum);
 
   /// The whole text; the writer is spent.
   std::string finish();

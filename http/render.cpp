@@ -3,8 +3,6 @@
 #include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
 
-#include <fmt/core.h>
-
 namespace troupe::http {
 
 std::string format_time(wall_time t) { return rfc3339_nano(t.time_since_epoch().count()); }
@@ -15,13 +13,6 @@ std::string format_rtt(nanoseconds span) {
   using namespace std::chrono;
   if (span > microseconds{1} && span < milliseconds{1}) span = duration_cast<microseconds>(span);
   return go_duration_text(span.count());
-}
-
-std::string format_bytes(double bytes) {
-  constexpr const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-  size_t unit = 0;
-  for (; bytes >= 1024 && unit + 1 < std::size(units); ++unit) bytes /= 1024;
-  return fmt::format("{:.{}f} {}", bytes, unit == 0 ? 0 : 1, units[unit]);
 }
 
 bool matches_search(std::string_view search, std::initializer_list<std::string_view> texts) {

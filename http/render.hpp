@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/observe/snapshots.hpp"
+#include "actors/observe/units.hpp"
 #include "http/query.hpp"
 #include "protocol/json/writer.hpp"
 
@@ -11,6 +12,9 @@
 
 namespace troupe::http {
 
+using observe::format_bytes;
+using observe::format_count;
+using observe::format_span;
 using observe::nanoseconds;
 using observe::wall_time;
 
@@ -22,9 +26,6 @@ std::string format_uptime(nanoseconds span);
 
 /// A round trip as /connz shows it: whole microseconds below a millisecond.
 std::string format_rtt(nanoseconds span);
-
-/// "512 B", "1.5 MiB".
-std::string format_bytes(double bytes);
 
 /// The parameter `search`: whether one of the texts contains it, whatever the case of ASCII letters.
 bool matches_search(std::string_view search, std::initializer_list<std::string_view> texts);

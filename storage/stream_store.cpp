@@ -39,7 +39,8 @@ store_options completed(store_options options) {
 } // namespace
 
 stream_store::stream_store(file_system& files, store_options options)
-    : files_(std::make_shared<stream_files>(stream_files{&files, options.directory, options.key})),
+    : files_(std::make_shared<stream_files>(
+        stream_files{&files, options.directory, options.key, options.on_lost})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() = default;
@@ -56,6 +57,7 @@ result<void> stream_store::recover(const message_visitor& known) {
   auto report = recover_stream(*files_, options_.mode, index_, known);
   if (!report) return report.error();
   recovery_ = std::move(*report);
+  if (options_.on_lost) std::ranges::for_each(recovery_.lost, options_.on_lost);
   writer_.emplace(files_,
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
                                  options_.random, options_.kind},

@@ -49,6 +49,8 @@ struct store_options {
   std::function<uint64_t()> random;
   data_key_ptr key; // stream_meta::key
   open_mode mode = open_mode::serve;
+  /// Told of damaged and missing messages, each time that open() or a read finds them.
+  std::function<void(sequence_range)> on_lost{};
 };
 
 struct store_state {

@@ -72,6 +72,7 @@ http::process_facts survey_process(const std::string& store_directory) {
     out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
     out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
   }
+  out.syncs = storage::disk_syncs().figures(std::chrono::steady_clock::now());
   out.log_lines_lost = log::dropped() + log::lost_by_sinks.load();
   out.incidents = observe::recorded_incidents();
   return out;

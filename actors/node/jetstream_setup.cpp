@@ -11,12 +11,15 @@
 
 #include "actors/auth/operator_accounts.hpp"
 #include "actors/jetstream/manager/manager.hpp"
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "storage/files/posix_file_system.hpp"
+#include "storage/files/sync_meter.hpp"
 #include "storage/tools/import_record.hpp"
 
 namespace troupe {
@@ -31,15 +34,36 @@ void warn_of_unimported_streams(const node_storage& storage,
   const std::string theirs = options.store_dir.empty() ? storage.path : storage.path + "/jetstream";
   storage::posix_file_system files{storage::file_access::read_only};
   const auto found = storage::find_unimported_streams(files, theirs, *storage.directory);
-  if (!found)
+  if (!found) {
+    storage.watch->set_unimported({0, theirs, storage.path, found.error().context});
     return log::warn("JetStream: cannot tell whether the streams of nats-server are imported: {}",
                      found.error().context);
+  }
   const std::size_t missing = found->size();
   if (missing == 0) return;
+  storage.watch->set_unimported({missing, theirs, storage.path, {}});
   log::error(
       "JetStream: {} streams of nats-server in \"{}\" are NOT served. Their files are untouched. "
       "To take them over, stop this server and run: troupe store import \"{}\"",
       missing, theirs, storage.path);
+}
+
+void log_store(const jetstream::manager_parts& parts) {
+  const auto size = [](const auto& use) {
+    return observe::format_bytes(static_cast<double>(use.limit.load()));
+  };
+  const std::string& directory = parts.storage->directory->path();
+  log::info("  Max Memory:      {}", size(parts.catalog->usage->memory));
+  log::info("  Max Storage:     {}", size(parts.catalog->usage->disk));
+  log::info("  Store Directory: \"{}\"", directory);
+  const std::chrono::nanoseconds interval = parts.tools->sync_interval;
+  const auto time = storage::probe_sync_time(*parts.storage->disk, directory);
+  log::info("  Sync:            {}; {}",
+            interval.count() == 0
+                ? "before each PubAck (sync_interval: always)"
+                : "every " + observe::format_span(interval) + ", after the PubAck (sync_interval)",
+            time ? "a sync takes " + observe::format_span(*time)
+                 : "its time is unknown: " + time.error().context);
 }
 
 void apply_feature_flags(jetstream::subject_formats& formats,
@@ -176,9 +200,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->parts = make_manager_parts(env_, std::move(storage));
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
-  log::info("  Max Memory:      {}", made->parts.catalog->usage->memory.limit.load());
-  log::info("  Max Storage:     {}", made->parts.catalog->usage->disk.limit.load());
-  log::info("  Store Directory: \"{}\"", made->directory);
+  log_store(made->parts);
   {
     const std::lock_guard lock(mutex_);
     engine_ = std::move(made);
@@ -254,6 +276,9 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   jetstream::api_front& front = *now->parts.front;
   all->uptime = std::chrono::steady_clock::now() - now->started;
   all->directory = now->directory;
+  jetstream::store_watch& watch = *now->parts.storage->watch;
+  if (query.depth == observe::jetstream_depth::consumers) all->store = watch.refreshed();
+  else if (query.depth != observe::jetstream_depth::totals) all->store = watch.latest();
   all->api = {config::jetstream_api_level, front.counters().total, front.counters().errors,
               front.queue().waiting()};
   return std::make_shared<const observe::jetstream_snapshot>(std::move(*all));

@@ -25,7 +25,10 @@ void write_jetstream_config(json_writer& w, const jetstream_snapshot& all) {
   w.member("max_memory", o.max_memory);
   w.member("max_storage", o.max_storage);
   w.member_if("store_dir", all.directory);
-  w.member_if("sync_interval", o.sync_interval.count());
+  // nats-server shows its default beside `sync_always`, and its tools read neither without it.
+  constexpr std::chrono::nanoseconds beside_always = std::chrono::minutes(2);
+  w.member("sync_interval",
+           (o.sync_interval.count() == 0 ? beside_always : o.sync_interval).count());
   w.member_if("sync_always", o.sync_interval.count() == 0);
   w.member_if("domain", o.domain);
   w.member_if("unique_tag", o.unique_tag);

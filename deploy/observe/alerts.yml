@@ -45,6 +45,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream is offline or cannot write"
           runbook_url: docs/troubleshooting.md#stream_failed
+      - alert: TroupeMessagesLost
+        expr: troupe_problems{kind="messages_lost"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has lost messages to damage on the disk"
+          runbook_url: docs/troubleshooting.md#messages_lost
+      - alert: TroupeStreamQuarantined
+        expr: troupe_problems{kind="stream_quarantined"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream is in the quarantine and is not served"
+          runbook_url: docs/troubleshooting.md#stream_quarantined
+      - alert: TroupeStreamsNotImported
+        expr: troupe_problems{kind="streams_not_imported"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Streams of nats-server are not served"
+          runbook_url: docs/troubleshooting.md#streams_not_imported
       - alert: TroupeSecondJetStream
         expr: troupe_problems{kind="second_jetstream"} > 0
         for: 1m
@@ -136,6 +157,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: JetStream is running out of space"
           runbook_url: docs/troubleshooting.md#storage_low
+      - alert: TroupeDiskSlow
+        expr: troupe_problems{kind="disk_slow"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Publishers mostly wait for the disk"
+          runbook_url: docs/troubleshooting.md#disk_slow
       - alert: TroupeStreamFull
         expr: troupe_problems{kind="stream_full"} > 0
         for: 1m
@@ -164,6 +192,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A JetStream consumer lags"
           runbook_url: docs/troubleshooting.md#consumer_lagging
+      - alert: TroupeAcksDropped
+        expr: troupe_problems{kind="acks_dropped"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A JetStream consumer drops acks"
+          runbook_url: docs/troubleshooting.md#acks_dropped
       - alert: TroupeLineRefused
         expr: troupe_problems{kind="line_refused"} > 0
         for: 0m

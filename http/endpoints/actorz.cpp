@@ -16,7 +16,7 @@ void write_actor(json_writer& w, const observe::actor_snapshot& a) {
   w.member("restarts", a.restarts);
   w.member_if("last_error", a.last_error);
   w.member("uptime", format_uptime(a.uptime));
-  if (a.longest_turn) w.member("longest_turn", format_rtt(*a.longest_turn));
+  if (a.longest_turn) w.member("longest_turn", format_span(*a.longest_turn));
   if (a.link) {
     w.member_if("rid", a.link->rid);
     w.member("rtt", format_rtt(a.link->rtt));

@@ -1,10 +1,14 @@
 #include "http/endpoints/stream_metrics.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "actors/observe/store_snapshot.hpp"
 
 namespace troupe::http {
 namespace {
@@ -69,10 +73,23 @@ void write_jetstream_totals(metrics_writer& w, const observe::jetstream_snapshot
   w.sample(all.api.errors);
 }
 
+void write_store_metrics(metrics_writer& w, const observe::store_snapshot& store) {
+  w.family("troupe_jetstream_unserved_streams", metric_type::gauge,
+           "Stored streams that are in the quarantine or were not imported.");
+  w.sample({{"reason", "quarantined"}}, store.quarantined.size());
+  w.sample({{"reason", "not_imported"}}, store.unimported.count);
+  w.family("troupe_stream_lost_messages", metric_type::gauge,
+           "Messages lost to damage, until the operator clears the loss.");
+  const size_t shown = std::min<size_t>(store.losses.size(), metrics_assets_max);
+  for (const observe::stream_loss& loss : std::span(store.losses).first(shown))
+    w.sample({{"account", loss.account}, {"stream", loss.stream}}, loss.messages);
+}
+
 } // namespace
 
 void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapshot& all) {
   write_jetstream_totals(w, all);
+  if (all.store) write_store_metrics(w, *all.store);
   std::vector<std::pair<std::string_view, const stream_info*>> streams;
   std::vector<std::pair<std::string_view, const consumer_info*>> consumers;
   for (const observe::jetstream_account_snapshot& account : all.accounts)

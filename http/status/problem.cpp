@@ -15,6 +15,15 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"stream_failed", "critical", "",
      "If the disk is full, free space or purge a stream: writing resumes by itself. Otherwise stop "
      "the server and run `troupe store check`."},
+    {"messages_lost", "critical", "",
+     "Check the disk. Restore the stream from a backup, or accept the loss and delete the report: "
+     "that clears this problem."},
+    {"stream_quarantined", "critical", "",
+     "The log of that start has the cause. Repair the folder and move it back, or restore the "
+     "stream from a backup. Taking the folder out of the quarantine clears this problem."},
+    {"streams_not_imported", "critical", "",
+     "Stop the server and run `troupe store import` with store_dir. If the streams are not "
+     "needed, move nats-server's folder away."},
     {"second_jetstream", "critical", "",
      "Keep JetStream on one server of the cluster. Back up the streams of the others, remove "
      "`jetstream` or `-js` there and restart them: their clients use the one that is left."},
@@ -50,6 +59,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "run `troupe reload`."},
     {"storage_low", "warning", "",
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
+    {"disk_slow", "warning", "",
+     "Publish asynchronously, or move the store to a faster disk. If a power cut may take "
+     "confirmed messages, set `sync_interval` in the `jetstream` block and restart."},
     {"stream_full", "warning", "",
      "Consume or purge its messages, or raise the limit with `nats stream edit`."},
     {"source_failed", "warning", "",
@@ -59,6 +71,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "needed."},
     {"consumer_lagging", "warning", "",
      "Add workers, fetch larger batches, or raise `max_ack_pending`."},
+    {"acks_dropped", "warning", "acks dropped",
+     "Their messages may be delivered again. Check the load of the disk, or lower "
+     "`max_ack_pending`."},
     {"line_refused", "warning", "messages and subscriptions refused",
      "Correct the stream, consumer, import or client that has this subject or name."},
     {"descriptors_low", "warning", "",

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "http/render.hpp"
+#include "http/status/store_rules.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::http {
@@ -49,6 +50,7 @@ public:
     for (const auto& link : node_.links)
       check_link(link);
     if (node_.jetstream) check_jetstream(*node_.jetstream);
+    find_store_problems(node_, found_);
     return std::move(found_);
   }
 
@@ -111,6 +113,19 @@ private:
       add_incident(kind::connection_limit, e, "A connection limit refuses clients");
     for (const auto& e : all[event::line_refused].entries)
       add_incident(kind::line_refused, e, "Messages or subscriptions do not fit a protocol line");
+    for (const auto& e : all[event::acks_dropped].entries)
+      add_dropped_acks(e);
+  }
+
+  void add_dropped_acks(observe::incident e) {
+    const size_t first = found_.size();
+    const std::string stream = e.reason, consumer = std::exchange(e.user, {});
+    e.detail = "too many acks waited for their messages to be read from the disk";
+    add_incident(kind::acks_dropped, e,
+                 "Consumer " + go_quote(consumer) + " of stream " + go_quote(stream)
+                     + " drops acks");
+    attribute(first, &problem::stream, stream);
+    attribute(first, &problem::consumer, consumer);
   }
 
   void add_incident(kind what, const observe::incident& e, std::string title) {

@@ -9,6 +9,16 @@ namespace {
 
 constexpr size_t metrics_links_max = 1000;
 
+void write_sync_metrics(metrics_writer& w, const storage::sync_figures& syncs) {
+  std::array<double, storage::sync_figures::bounds_us.size()> bounds{};
+  std::ranges::transform(storage::sync_figures::bounds_us, bounds.begin(),
+                         [](int64_t us) { return static_cast<double>(us) / 1e6; });
+  w.family("troupe_jetstream_sync_duration_seconds", metric_type::histogram,
+           "Time of each sync of a file of the store.", "seconds");
+  w.histogram(bounds, syncs.at_most, syncs.all.count,
+              std::chrono::duration<double>(syncs.all.time).count());
+}
+
 void write_process_metrics(metrics_writer& w, const process_facts& p) {
   constexpr auto gauge = metric_type::gauge;
   w.family("troupe_open_fds", gauge, "Open file descriptors.");
@@ -37,6 +47,11 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
   w.sample(p.disk_free_bytes);
   w.family("troupe_jetstream_disk_size_bytes", gauge, "Size of the disk of the store.", "bytes");
   w.sample(p.disk_bytes);
+  write_sync_metrics(w, p.syncs);
+  w.family("troupe_jetstream_acks_dropped", metric_type::counter,
+           "Acks dropped because too many waited for the disk.");
+  const auto& dropped = p.incidents[event::acks_dropped].totals;
+  w.sample(dropped.empty() ? 0 : dropped.begin()->second);
 }
 
 void write_link_metrics(metrics_writer& w, std::span<const link_state> links) {

@@ -33,6 +33,9 @@ std::string whole_text(double n) { return fmt::format("{:.0f}", n); }
 std::string whole_at(json_element in, std::string_view path) {
   return whole_text(number_at(in, path));
 }
+std::string count_at(json_element in, std::string_view path, std::string_view noun) {
+  return format_count(static_cast<uint64_t>(std::clamp(number_at(in, path), 0.0, 1e19)), noun);
+}
 std::string bytes_at(json_element in, std::string_view path) {
   return format_bytes(number_at(in, path));
 }
@@ -63,21 +66,28 @@ std::string headline_text(json_element s) {
                      printable_at(s, "/version"), printable_at(s, "/uptime"));
 }
 
+std::string jetstream_text(json_element js) {
+  std::string out = fmt::format(
+      "JetStream  {}, {}, files {} of {}, memory {} of {}\n", count_at(js, "/streams", "stream"),
+      count_at(js, "/consumers", "consumer"), bytes_at(js, "/storage"),
+      bytes_at(js, "/max_storage"), bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
+  const std::string interval = printable_at(js, "/sync_interval");
+  const std::string time = printable_at(js, "/sync_time");
+  if (interval.empty()) return out; // an older server
+  return out + "Sync       " + (interval == "always" ? "before each PubAck" : "every " + interval)
+         + (time.empty() ? "" : "; a sync takes " + time) + '\n';
+}
+
 std::string figures_text(json_element s) {
-  std::string out =
-      fmt::format("\nClients    {} connections, {} subscriptions, {} slow consumers\n"
-                  "Process    {:.1f}% of a core, {}, {} of {} descriptors\n",
-                  whole_at(s, "/connections"), whole_at(s, "/subscriptions"),
-                  whole_at(s, "/slow_consumers"), number_at(s, "/cpu"), bytes_at(s, "/mem"),
-                  whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
-  if (json_element js; s["jetstream"].get(js) == simdjson::SUCCESS)
-    out += fmt::format("JetStream  {} streams, {} consumers, files {} of {}, memory {} of {}\n",
-                       whole_at(js, "/streams"), whole_at(js, "/consumers"),
-                       bytes_at(js, "/storage"), bytes_at(js, "/max_storage"),
-                       bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
+  std::string out = fmt::format(
+      "\nClients    {}, {}, {}\nProcess    {:.1f}% of a core, {}, {} of {} descriptors\n",
+      count_at(s, "/connections", "connection"), count_at(s, "/subscriptions", "subscription"),
+      count_at(s, "/slow_consumers", "slow consumer"), number_at(s, "/cpu"), bytes_at(s, "/mem"),
+      whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
+  if (json_element js; s["jetstream"].get(js) == simdjson::SUCCESS) out += jetstream_text(js);
   return out
-         + fmt::format("Traffic    in {} messages, {}; out {} messages, {}\n",
-                       whole_at(s, "/in_msgs"), bytes_at(s, "/in_bytes"), whole_at(s, "/out_msgs"),
+         + fmt::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
+                       bytes_at(s, "/in_bytes"), count_at(s, "/out_msgs", "message"),
                        bytes_at(s, "/out_bytes"));
 }
 
@@ -133,7 +143,7 @@ std::string links_text(json_element s) {
     rows.push_back({printable_at(l, "/kind"), printable_at(l, "/peer"), printable_at(l, "/account"),
                     printable_at(l, "/state"), printable_at(l, "/rtt"),
                     bytes_at(l, "/pending_bytes"), whole_at(l, "/losses"),
-                    printable_at(l, "/last_error")});
+                    text_at(l, "/state") == "up" ? "" : printable_at(l, "/last_error")});
   return text_table(rows);
 }
 

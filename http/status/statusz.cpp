@@ -98,6 +98,7 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("mem", view.usage.memory_bytes);
   w.member("cpu", view.usage.cpu_percent);
   w.member("cores", view.node.cores);
+  w.member("longest_turn", format_span(view.totals.longest_turn));
   w.member("descriptors", evidence.process.descriptors);
   w.member("max_descriptors", evidence.process.descriptors_max);
   if (!evidence.jetstream_peers.empty()) {
@@ -117,6 +118,10 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("storage", view.jetstream->storage);
   w.member("max_storage", view.jetstream->options.max_storage);
   w.member("disk_free", evidence.process.disk_free_bytes);
+  const nanoseconds interval = view.jetstream->options.sync_interval;
+  w.member("sync_interval", interval.count() == 0 ? "always" : format_span(interval));
+  if (evidence.process.syncs.all.count > 0)
+    w.member("sync_time", format_span(evidence.process.syncs.usual_time()));
   w.end_object();
 }
 
@@ -134,7 +139,7 @@ void write_status_links(json_writer& w, const statusz_view& view) {
     w.member("connections", link.connections);
     if (link.connections > 0) {
       w.member("uptime", format_uptime(view.now - link.start));
-      w.member("rtt", format_rtt(link.rtt));
+      w.member("rtt", format_span(link.rtt));
     }
     w.member("losses", link.losses);
     w.member_if("last_error", link.last_error);

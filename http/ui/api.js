@@ -13,9 +13,9 @@ import { withQuery } from "./dom.js";
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], jetstream_peers?: string[],
+ *   peers: Peer[], jetstream_peers?: string[], longest_turn: string,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
- *   max_storage: number, disk_free: number}}} Status
+ *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string}}} Status
  * @typedef {Traffic & {kind: string, peer: string, account?: string, server_id?: string, address: string, state: string,
  *   connections: number, uptime?: string, rtt?: string, losses: number, last_error?: string, pending_bytes: number}} Link
  * @typedef {Traffic & {rid: number, remote_name: string, ip: string, port: number, did_solicit: boolean, account?: string,
@@ -35,7 +35,7 @@ import { withQuery } from "./dom.js";
  *   max_age: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
  *   consumer_count: number}}} Stream
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
- *   reactor?: number, uptime: string, children?: Actor[]}} Actor
+ *   reactor?: number, longest_turn?: string, uptime: string, children?: Actor[]}} Actor
  * @typedef {import("./dom.js").Values} Values
  */
 

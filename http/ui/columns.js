@@ -114,7 +114,7 @@ export const links = [
   { title: "Address", value: (l) => l.address }, account,
   { title: "RTT", value: (l) => l.rtt }, pending, ...traffic,
   { title: "Lost", value: (l) => l.losses, format: whole, hot: (l) => l.losses },
-  { title: "Last error", value: (l) => l.last_error, wrap: true },
+  { title: "Last error", value: (l) => (l.state === "down" ? l.last_error : undefined), wrap: true },
   { title: "Up", value: (l) => l.uptime },
 ];
 
@@ -146,6 +146,7 @@ export const actors = [
   { title: "Kind", value: (a) => a.kind },
   { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
   { title: "Reactor", value: (a) => a.reactor },
+  { title: "Longest turn", value: (a) => a.longest_turn },
   { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
   { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
   { title: "Last error", value: (a) => a.last_error, wrap: true },

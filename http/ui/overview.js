@@ -57,6 +57,10 @@ function charts(status, wanted) {
     el("div", { class: "charts" }, ...all.map((one) => chart(one, samples, minutes * 60e3))));
 }
 
+/** @param {Status["jetstream"]} js */
+const syncs = (js) => js && (js.sync_interval === "always" ? "before each PubAck" : `every ${js.sync_interval}, after the PubAck`)
+  + (js.sync_time ? `; a sync takes ${js.sync_time}` : "");
+
 /** @param {import("./table.js").Place} place */
 const summary = ({ status, params }) => [
   allProblems(status),
@@ -67,7 +71,8 @@ const summary = ({ status, params }) => [
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],
     ["Started", `${moment(status.start)} (${status.uptime})`],
-    ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`]]),
+    ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`], ["Sync to disk", syncs(status.jetstream)],
+    ["Longest turn", `${status.longest_turn} of any reactor in the last 30 s`]]),
 ];
 
 /** With more, a list at each refresh would cost the server too much: they have their own view. */

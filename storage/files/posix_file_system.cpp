@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "protocol/system_error.hpp"
+#include "storage/files/sync_meter.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -100,6 +101,7 @@ public:
   }
 
   result<void> sync_data() override {
+    const timed_sync timed;
     if (uninterrupted([&] { return ::fdatasync(own_.fd); }) != 0) return failure("syncing", path_);
     return {};
   }

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -12,6 +13,7 @@
 #include "storage/data_key.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/segment/segment_format.hpp"
+#include "storage/sequence_range.hpp"
 
 namespace troupe::storage {
 
@@ -20,6 +22,7 @@ struct stream_files {
   file_system* system = nullptr;
   std::string directory;
   data_key_ptr key;
+  std::function<void(sequence_range)> on_lost{}; // store_options::on_lost
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

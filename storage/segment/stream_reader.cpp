@@ -62,7 +62,9 @@ result<message_view> stream_reader::read(stream_seq sequence) {
                         buffer_);
   const auto bytes = fetch(*at.in, offset, size);
   if (!bytes) return bytes.error();
-  return read_message(*bytes, sequence, key, buffer_);
+  auto message = read_message(*bytes, sequence, key, buffer_);
+  if (!message && files_.on_lost) files_.on_lost({sequence, 1});
+  return message;
 }
 
 bool stream_reader::follows_single_read(position begin, size_t size) {

@@ -1,3 +1,4 @@
+#include "actors/observe/units.hpp"
 #include "http/status/problem_rules.hpp"
 #include "http/status/status_text.hpp"
 #include "test/catch.hpp"
@@ -142,4 +143,61 @@ TEST_CASE("status: an operator is announced two weeks before it expires", "[http
 
 TEST_CASE("status: a screen is clipped between characters", "[http]") {
   CHECK(clip_to_screen("a\xc3\xa4z\n\nb\nc\n", 2, 3) == "a\xc3\xa4\n\nb\n");
+}
+
+TEST_CASE("status: a disk is slow while long syncs take half of the time", "[http]") {
+  surveyed_node node;
+  const auto all = std::make_shared<observe::jetstream_snapshot>();
+  node.jetstream = all;
+  storage::sync_figures& syncs = node.process.syncs;
+  const auto after_patience = [&](uint64_t count, std::chrono::seconds busy) {
+    syncs.recent = {count, busy};
+    syncs.recent_busy = busy;
+    node.after(1s);
+    return node.after(30s);
+  };
+  CHECK(after_patience(9000, 9s).empty());
+  CHECK(after_patience(4, 4s).empty());
+  REQUIRE(after_patience(1500, 6s) == "disk_slow");
+  CHECK(
+      node.problems[0].reason.starts_with("a sync takes 4ms, and the disk syncs 60% of the time"));
+  all->options.sync_interval = 1s;
+  CHECK(node.after(1s).empty());
+}
+
+TEST_CASE("status: dropped acks are counted for each consumer", "[http]") {
+  surveyed_node node;
+  observe::incident event;
+  event.kind = observe::incident_kind::acks_dropped;
+  event.reason = "S";
+  event.count = 3;
+  for (const char* consumer : {"a", "b", "a"}) {
+    event.user = consumer;
+    node.process.incidents.add(event, node.at);
+  }
+  REQUIRE(node.after(0s) == "acks_dropped acks_dropped");
+  const problem& first = node.problems[0];
+  CHECK(first.stream + first.consumer + first.user == "Sa");
+  CHECK(first.count == 6);
+  CHECK(node.after(301s).empty());
+}
+
+TEST_CASE("status: the text counts in the singular, and has errors of links that are down",
+          "[http]") {
+  const auto report = report_status(R"({"problems": [], "connections": 1,
+    "jetstream": {"streams": 1, "consumers": 2, "sync_interval": "2m0s", "sync_time": "1.2ms"},
+    "links": [{"state": "up", "last_error": "old"}, {"state": "down", "last_error": "new"}]})");
+  REQUIRE(report);
+  for (const char* part :
+       {"1 connection, 0 sub", "1 stream, 2 consumers", "every 2m0s; a sync takes 1.2ms", "new"})
+    CHECK(report->text.find(part) != std::string::npos);
+  CHECK(report->text.find("old") == std::string::npos);
+}
+
+TEST_CASE("status: a span has three digits", "[http]") {
+  CHECK(observe::format_span(108'445'524ns) == "108ms");
+  CHECK(observe::format_span(1'235'000ns) == "1.24ms");
+  CHECK(observe::format_span(999'600ns) == "1ms");
+  CHECK(observe::format_span(7ns) == "7ns");
+  CHECK(observe::format_span(1h + 1s) == "1h0m1s");
 }

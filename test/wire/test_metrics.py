@@ -78,7 +78,7 @@ class Metrics(WireCase):
         self.server.reload(config)
         with open(DOCS, encoding="utf-8") as f:
             described = set(re.findall(r"^\| `(troupe\w*)` \|", f.read(), re.M))
-        ending = {"counter": "_total", "info": "_info", "gauge": ""}
+        ending = {"counter": "_total", "info": "_info", "gauge": "", "histogram": ""}
         shown = {name + ending[f["type"]] for name, f in self.families().items()}
         self.assertEqual(described, shown)
 

@@ -2,6 +2,7 @@
 
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/jetstream/stream/read_clock.hpp"
+#include "actors/observe/dropped_acks.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
@@ -129,8 +130,9 @@ void consumer_actor::on_ack(const routing::message& m, std::string_view body, st
   if (!is_behind && take_ack(m.subject, m.reply, body, path, worker, now)) return;
   const waiting_acks::verdict verdict = waiting_acks_.add(
       {std::string(m.subject), std::string(m.reply), std::string(body), about(), path, worker});
-  if (verdict == waiting_acks::verdict::waits) wake();
-  else if (verdict == waiting_acks::verdict::dropped_warn)
+  if (verdict == waiting_acks::verdict::waits) return wake();
+  observe::record_dropped_acks(tools_.bus.account_name(), tools_.settings.stream, core_->name(), 1);
+  if (verdict == waiting_acks::verdict::dropped_warn)
     report_dropped(waiting_acks_.refused(), "so far");
 }
 

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "storage/files/posix_file_system.hpp"
 
@@ -48,6 +49,7 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
+  out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   out->journal = std::make_unique<storage::journal>(*disk, out->directory->path());
   out->reserve = std::make_unique<storage::disk_reserve>(*disk, out->directory->path());
   if (disk->sync_directory(out->directory->path()) && !disk->syncs_directories())
@@ -68,6 +70,7 @@ void node_storage::close() {
   compactors->stop();
   memory_compactors->stop();
   commits->stop();
+  watch->close();
   descriptors.reset();
   directory.reset();
 }

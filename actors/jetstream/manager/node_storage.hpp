@@ -16,6 +16,8 @@ namespace troupe::jetstream {
 
 storage::store_keys store_keys_of(const config::jetstream_options& options);
 
+class store_watch;
+
 struct node_storage {
   /// Its errors keep the node from starting, or refuse a reload.
   static result<std::shared_ptr<node_storage>> open(const config::server_options& options);
@@ -27,6 +29,7 @@ struct node_storage {
   space_meter disk_space, memory_space;
   std::shared_ptr<storage::file_system> disk;
   std::unique_ptr<storage::store_directory> directory;
+  std::shared_ptr<store_watch> watch;
   std::unique_ptr<storage::journal> journal;
   std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;

@@ -8,6 +8,7 @@
 
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
 #include "storage/files/memory_file_system.hpp"
@@ -79,6 +80,7 @@ stream_supervisor::place_of(const storage::stream_meta& meta, const stream_confi
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
     out.store.directory = parts_.storage->directory->directory_of(meta.id);
+    out.store.on_lost = parts_.storage->watch->listener(meta, out.store.directory);
     return out;
   }
   out.files = memory ? std::move(memory) : std::make_shared<storage::memory_file_system>();

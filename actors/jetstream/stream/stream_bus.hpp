@@ -22,6 +22,7 @@ public:
   stream_bus(routing::account& account, stream_turns& turns, client_id id)
       : account_(account), turns_(turns), id_(id) {}
 
+  const std::string& account_name() const { return account_.name(); }
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }

@@ -1,4 +1,4 @@
-"""A strict reader of OpenMetrics 1.0 text, as far as gauges, counters and infos go: what it does not know is an error."""
+"""A strict reader of OpenMetrics 1.0 text, as far as gauges, counters, infos and histograms go: what it does not know is an error."""
 
 import re
 
@@ -7,7 +7,7 @@ _META = re.compile(rf"# (TYPE|UNIT|HELP) ({_NAME}) (.*)")
 _SAMPLE = re.compile(rf"({_NAME})(?:\{{(.*)\}})? (\S+)")
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\["\\n])*)"(,|$)')
 _NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?|NaN|[+-]Inf")
-_ENDINGS = {"gauge": "", "counter": "_total", "info": "_info"}
+_ENDINGS = {"gauge": "", "counter": "_total", "info": "_info", "histogram": "_bucket"}
 _ESCAPES = {'\\"': '"', "\\\\": "\\", "\\n": "\n"}
 
 
@@ -57,6 +57,9 @@ def _sample(line, families, current):
     if not m or not _NUMBER.fullmatch(m[3]):
         raise Malformed(f"sample: {line!r}")
     family = families.get(current)
+    if family and family["type"] == "histogram" and m[1] in (current + "_count", current + "_sum") and not m[2]:
+        family[m[1].rpartition("_")[2]] = float(m[3])
+        return
     if not family or not family["type"] or m[1] != current + _ENDINGS[family["type"]]:
         raise Malformed(f"sample of another family: {line!r}")
     labels = _labels(m[2] or "", line)
@@ -73,8 +76,16 @@ def _sample(line, families, current):
     family["samples"][key] = value
 
 
+def _check_histogram(name, family):
+    bounds, counts = [float(dict(key)["le"]) for key in family["samples"]], list(family["samples"].values())
+    if bounds != sorted(bounds) or counts != sorted(counts) or bounds[-1:] != [float("inf")]:
+        raise Malformed(f"the buckets of {name} do not rise to +Inf")
+    if family.get("count") != counts[-1] or "sum" not in family:
+        raise Malformed(f"count or sum of {name}")
+
+
 def parse(text):
-    """{family name: {"type", "unit", "help", "samples": {((label, value), ...): number}}}"""
+    """{family name: {"type", "unit", "help", "samples": {((label, value), ...): number}}}; a histogram has "count" and "sum" too."""
     if not text.endswith("# EOF\n") or text.count("# EOF") != 1:
         raise Malformed("does not end with # EOF")
     families, current, started = {}, None, False
@@ -89,4 +100,6 @@ def parse(text):
     for name, family in families.items():
         if not family["type"] or not family["help"]:
             raise Malformed(f"family {name} without type or help")
+        if family["type"] == "histogram":
+            _check_histogram(name, family)
     return families

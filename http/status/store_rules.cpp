@@ -1,0 +1,86 @@
+#include "http/status/store_rules.hpp"
+
+#include <fmt/core.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "actors/observe/store_snapshot.hpp"
+#include "actors/observe/units.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::http {
+namespace {
+
+/// With longer syncs a publisher that awaits each PubAck stays below 500 messages a second.
+constexpr std::chrono::milliseconds slow_sync{2};
+constexpr std::chrono::seconds slow_disk_patience{30};
+
+finding store_finding(problem_kind kind, std::string title, std::string reason) {
+  finding f;
+  f.kind = kind;
+  f.title = std::move(title);
+  f.reason = std::move(reason);
+  return f;
+}
+
+finding loss_finding(const observe::stream_loss& loss) {
+  std::string reason = "the report is " + loss.report;
+  if (!loss.write_error.empty()) reason += ", which cannot be written: " + loss.write_error;
+  if (loss.messages > 0)
+    reason = fmt::format("damage on the disk has cost {} (sequence {}); {}",
+                         observe::format_count(loss.messages, "message"), loss.sequences, reason);
+  finding f = store_finding(problem_kind::messages_lost,
+                            "Stream " + go_quote(loss.stream) + " has lost messages", reason);
+  f.account = loss.account;
+  f.stream = loss.stream;
+  return f;
+}
+
+finding quarantine_finding(const std::string& path) {
+  finding f = store_finding(problem_kind::stream_quarantined,
+                            "A stream is in the quarantine and is not served",
+                            "a start could not read it, and moved it to " + path);
+  f.variant = path;
+  return f;
+}
+
+finding import_finding(const observe::unimported_streams& streams) {
+  constexpr problem_kind kind = problem_kind::streams_not_imported;
+  if (!streams.error.empty())
+    return store_finding(kind, "Streams of nats-server may not be served",
+                         streams.folder + " cannot be compared with this store: " + streams.error);
+  return store_finding(kind, "Streams of nats-server are not served",
+                       fmt::format("{} has {} to import; store_dir is {}", streams.folder,
+                                   observe::format_count(streams.count, "stream"),
+                                   streams.store_dir));
+}
+
+void check_syncs(const storage::sync_figures& syncs, std::vector<finding>& found) {
+  constexpr auto window = storage::sync_figures::window;
+  if (syncs.recent_busy * 2 < window || syncs.recent.mean() < slow_sync) return;
+  finding f = store_finding(
+      problem_kind::disk_slow, "Publishers mostly wait for the disk",
+      fmt::format("a sync takes {}, and the disk syncs {}% of the time; without a sync_interval "
+                  "each PubAck waits for one",
+                  observe::format_span(syncs.recent.mean()), syncs.recent_busy * 100 / window));
+  f.patience = slow_disk_patience;
+  found.push_back(std::move(f));
+}
+
+} // namespace
+
+void find_store_problems(const survey& node, std::vector<finding>& found) {
+  if (!node.jetstream) return;
+  if (node.jetstream->options.sync_interval.count() == 0) check_syncs(node.process.syncs, found);
+  if (!node.jetstream->store) return;
+  const observe::store_snapshot& store = *node.jetstream->store;
+  for (const observe::stream_loss& loss : store.losses)
+    found.push_back(loss_finding(loss));
+  for (const std::string& path : store.quarantined)
+    found.push_back(quarantine_finding(path));
+  if (store.unimported.any()) found.push_back(import_finding(store.unimported));
+}
+
+} // namespace troupe::http
