@@ -84,6 +84,15 @@ class Losses(StoreCase):
         self.assertEqual((folder / "lost").read_text(), "8\n")
         self.problem(server, "messages_lost")
 
+    def test_damage_that_a_backup_finds(self) -> None:
+        folder = self.store_orders()
+        server = self.boot()
+        self.assertEqual(server.json("/statusz")["problem_counts"].keys() - {"storage_low"}, set())
+        self.damage(folder, 8)
+        self.client(server).send("SUB chunks 1\r\n").fence()
+        Asker(self, server).api("STREAM.SNAPSHOT.S", {"deliver_subject": "chunks"})
+        self.assertIn("(sequence 8)", self.problem(server, "messages_lost")["reason"])
+
     def test_a_report_that_cannot_be_written(self) -> None:
         folder = self.store_orders()
         self.damage(folder, 8)

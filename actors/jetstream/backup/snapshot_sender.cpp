@@ -140,6 +140,10 @@ private:
       if (!moved && moved.error().code == errc::not_found) return {};
       message = moved ? moved->read(buffer_, storage::wait_mode::may_wait) : moved.error();
     }
+    // The store reports a loss when it reads the message itself.
+    if (!message && message.error().code == errc::malformed)
+      static_cast<void>(inspect(
+          [&](const stream_view& view) { static_cast<void>(view.store.read(place.sequence())); }));
     if (!message) return unreadable(place.sequence(), message.error());
     ++archived_;
     storage::append_archive_entry(plain_, *message);
