@@ -30,7 +30,8 @@ struct copy_options {
   uint64_t salt = 0;
   size_t segment_bytes = 0;
   bool compress = false;
-  unsigned parts = 2; // see space_rule
+  unsigned parts = 2; // these two as in space_rule
+  uint64_t most_copied = UINT64_MAX;
 };
 
 /// Null if no copy would free enough of what it replaces, and nothing is left to compress.

@@ -35,6 +35,7 @@ public:
   void offer(journal& shared);
   result<void> sync();
   result<void> finish();
+  void abandon() { file_->close(); }
   /// All three.
   result<void> run();
 

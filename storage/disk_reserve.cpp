@@ -9,7 +9,7 @@
 namespace troupe::storage {
 namespace {
 
-constexpr uint64_t spare_step_bytes = 1 << 20, most_spare_steps = 17;
+constexpr uint64_t spare_step_bytes = 1 << 20, most_spare_steps = 33;
 constexpr uint64_t large_message_bytes = 2 * spare_step_bytes;
 
 /// A file system that compresses cannot make it smaller.
@@ -62,14 +62,19 @@ void disk_reserve::recover(uint64_t stream_bytes) {
   const std::lock_guard lock(mutex_);
   const uint64_t needed = size_for(stream_bytes) + large_message_bytes;
   if (!is_full_ || files_.free_bytes(root_) < needed) return;
-  if (extend(needed, large_message_bytes)) is_full_ = false;
-  else give_up();
+  if (extend(needed, large_message_bytes)) {
+    granted_ = 0;
+    is_full_ = false;
+  } else {
+    give_up();
+  }
 }
 
 void disk_reserve::grow(uint64_t stream_bytes) {
   if (is_full_ || size_ >= size_for(stream_bytes)) return;
   const std::lock_guard lock(mutex_);
-  if (!is_full_ && is_no_space(extend(size_ + spare_step_bytes, 0))) give_up();
+  if (is_full_ || size_ >= size_for(stream_bytes)) return;
+  if (is_no_space(extend(size_for(stream_bytes), 0))) give_up();
 }
 
 void disk_reserve::shrink(uint64_t stream_bytes) {

@@ -2,7 +2,7 @@
 // acks and compaction then have room to free more.
 //
 // The file is written, since `fallocate` reserves nothing on btrfs, ZFS and NFS 3. It has 1 MiB and
-// half the size of the streams, up to 17 MiB: enough for the copy of one segment.
+// half the size of the streams, up to 33 MiB: enough for the copy of one segment.
 //
 // Any thread that may wait; is_full() on any.
 #pragma once
@@ -20,7 +20,8 @@ namespace troupe::storage {
 
 class disk_reserve {
 public:
-  /// Removes the file of an earlier run, which gives a start on a full disk some room.
+  /// Removes the file of an earlier run, which gives a start on a full disk some room. Call
+  /// grow() before the first message.
   disk_reserve(file_system& files, std::string root);
 
   /// The file is given up: refuse messages until recover() succeeds.
@@ -30,13 +31,19 @@ public:
   /// Writes the file again if the disk has room for it and for a large message.
   void recover(uint64_t stream_bytes);
 
-  /// Adds one MiB if the file is too small for the streams.
+  /// While the disk is full: true for the first few bytes of messages that were on their way.
+  bool grant(uint64_t bytes) { return (granted_ += bytes) <= most_granted_bytes; }
+
+  /// The disk counts as full if the file cannot get its size.
   void grow(uint64_t stream_bytes);
   void shrink(uint64_t stream_bytes);
   bool is_too_large(uint64_t stream_bytes) const { return size_ > size_for(stream_bytes); }
 
-private:
   static uint64_t size_for(uint64_t stream_bytes);
+
+private:
+  static constexpr uint64_t most_granted_bytes = 256 * 1024;
+
   /// Makes the file so long, then cuts `given_back` off again.
   result<void> extend(uint64_t size, uint64_t given_back);
   void give_up();
@@ -44,7 +51,7 @@ private:
   file_system& files_;
   std::string root_, path_;
   std::mutex mutex_; // of changes to what follows
-  std::atomic<uint64_t> size_{0};
+  std::atomic<uint64_t> size_{0}, granted_{0};
   std::atomic<bool> is_full_{false};
 };
 

@@ -28,6 +28,13 @@ void offer_all(std::span<commit_entry> entries, journal& shared, bool is_used) {
   shared.commit();
 }
 
+/// Messages that were on their way when the disk ran full must not use up the spare file's room.
+bool admit_late(write_job& job, disk_reserve& reserve) {
+  job.be_frugal();
+  return job.may_use_reserve() || reserve.grant(job.bytes());
+}
+bool admit_late(consumer_job& /*job*/, disk_reserve& /*reserve*/) { return true; }
+
 } // namespace
 
 void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve* reserve) {
@@ -40,7 +47,9 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   for (commit_entry& one : entries)
     if (one.lane->failure) one.how = *one.lane->failure;
 
-  run_phase(entries, [&](auto& job) {
+  run_phase(entries, [&](auto& job) -> result<void> {
+    if (reserve != nullptr && reserve->is_full() && !admit_late(job, *reserve))
+      return error{errc::limit_exceeded, "no space left on the disk"};
     auto done = job.write();
     const bool has_room = (is_no_space(done) || job.disk_is_full()) && make_room();
     return has_room && job.may_use_reserve() ? job.write() : done;
@@ -62,6 +71,11 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
     if (is_no_space(done)) make_room();
     return done;
   });
+  // A stream needs descriptors to open its files again.
+  for (const commit_entry& one : entries) {
+    if (!one.how && one.messages != nullptr) one.messages->abandon();
+    if (!one.how && one.consumers != nullptr) one.consumers->abandon();
+  }
 }
 
 } // namespace troupe::storage

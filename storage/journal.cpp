@@ -57,25 +57,38 @@ result<entries_by_path> decode_journal(std::string_view bytes) {
   return found;
 }
 
+result<void> write_again_from(file& target, uint64_t offset) {
+  for (;; offset += journal_step_bytes) {
+    const auto bytes = read_part(target, offset, journal_step_bytes);
+    if (!bytes) return bytes.error();
+    if (bytes->empty()) return {};
+    if (auto done = write_part(target, offset, *bytes); !done) return done;
+  }
+}
+
 result<void> redo(file_system& files, const std::string& path,
-                  const std::vector<journal_entry>& entries, size_t& restored) {
+                  const std::vector<journal_entry>& entries, replay_reach reach, size_t& restored) {
   const auto opened = files.open(path);
   if (!opened) return opened.error().code == errc::not_found ? result<void>{} : opened.error();
   const auto identity = identity_of(**opened);
   if (!identity) return identity.error();
+  uint64_t end = 0;
   for (const journal_entry& entry : entries) {
     if (entry.identity != *identity) continue;
+    end = std::max(end, entry.offset + entry.bytes.size());
     const auto there = read_part(**opened, entry.offset, entry.bytes.size());
     if (!there || *there != entry.bytes) ++restored;
     // Also if it seems to be there: after an I/O error the system's cache may differ from the disk.
     if (auto done = write_part(**opened, entry.offset, entry.bytes); !done) return done;
   }
+  if (reach == replay_reach::to_end_of_files && end > 0)
+    if (auto done = write_again_from(**opened, end); !done) return done;
   return (*opened)->sync_data();
 }
 
 } // namespace
 
-result<size_t> replay_journal(file_system& files, const std::string& root) {
+result<size_t> replay_journal(file_system& files, const std::string& root, replay_reach reach) {
   const std::string folder = root + "/journal";
   const auto parts = files.list(folder);
   if (!parts && parts.error().code == errc::not_found) return size_t{0};
@@ -90,7 +103,8 @@ result<size_t> replay_journal(file_system& files, const std::string& root) {
     const auto found = decode_journal(*bytes);
     if (!found) return error{found.error().code, path + ": " + found.error().context};
     for (const auto& [target, entries] : *found)
-      if (auto done = redo(files, root + "/" + std::string{target}, entries, restored); !done)
+      if (auto done = redo(files, root + "/" + std::string{target}, entries, reach, restored);
+          !done)
         return done.error();
     if (auto done = files.remove(path); !done) return done.error();
   }
@@ -208,7 +222,8 @@ result<void> journal::clear() {
 result<void> journal::replay() {
   current_.log.close();
   previous_.log.close();
-  if (auto done = replay_journal(files_, root_); !done) return done.error();
+  if (auto done = replay_journal(files_, root_, replay_reach::to_end_of_files); !done)
+    return done.error();
   current_ = previous_ = {};
   is_distrusted_ = false;
   return {};

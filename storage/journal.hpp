@@ -21,9 +21,15 @@
 
 namespace troupe::storage {
 
+enum class replay_reach : uint8_t {
+  entries,
+  to_end_of_files, // a failed sync has also dropped what was written behind them
+};
+
 /// Writes what the journal under `root` holds to its files, syncs them and removes the journal.
 /// Comes before any stream is opened. Returns the number of writes that the files had lost.
-result<size_t> replay_journal(file_system& files, const std::string& root);
+result<size_t> replay_journal(file_system& files, const std::string& root,
+                              replay_reach reach = replay_reach::entries);
 
 class journal {
 public:

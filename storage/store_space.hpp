@@ -19,8 +19,10 @@ struct space_rule {
   uint64_t slack = UINT64_MAX;
   /// Segments are copied if at least one part in so many is waste, the most wasteful ones first.
   unsigned parts = 2;
-  /// A copy of several segments stays below this.
+  /// No copy is larger.
   uint64_t most_copied = UINT64_MAX;
+  /// Only tidy() and shrink() end a segment early.
+  bool is_disk_full = false;
 };
 
 } // namespace troupe::storage

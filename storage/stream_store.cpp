@@ -214,15 +214,15 @@ void stream_store::rest() {
 
 void stream_store::set_space_rule(const space_rule& rule) {
   rule_ = rule;
-  writer_->set_slack(rule.slack);
+  writer_->set_rule(rule);
 }
 
 std::shared_ptr<compaction> stream_store::plan_compaction() {
   if (writer_->is_replacing()) return nullptr;
   if (index_.segments.size() < 2) return nullptr;
-  const size_t most = std::min(space().segment_bytes, rule_.most_copied);
   auto copy = plan_copy(*files_, index_,
-                        {options_.stream_id, options_.random(), most, compress_, rule_.parts});
+                        {options_.stream_id, options_.random(), space().segment_bytes, compress_,
+                         rule_.parts, rule_.most_copied});
   if (copy || options_.kind == medium::memory) return copy;
   return plan_summaries(*files_, index_);
 }

@@ -25,6 +25,7 @@ result<void> write_job::allocate(shared_file& target, uint64_t end) {
     else (void)target.handle->truncate(target.allocated); // a failed call keeps what it has got
     return done;
   };
+  if (is_frugal_) return allocate_to(end);
   const uint64_t step = std::max(least_step_bytes, std::min(end, most_ahead_));
   auto done = allocate_to(std::max(end + reserved_bytes, std::min(end + step, limit_)));
   if (is_no_space(done) && step > least_step_bytes) done = allocate_to(end + least_step_bytes);
@@ -107,6 +108,11 @@ result<void> write_job::finish() {
   for (const std::string& path : removals_)
     if (auto done = remove_file(system, path); !done) return done;
   return {};
+}
+
+void write_job::abandon() {
+  active_ = nullptr;
+  close_files();
 }
 
 result<void> write_job::run() {

@@ -40,6 +40,8 @@ public:
   result<void> sync();
   /// What had to wait for the sync: overwrites erased messages, removes superfluous files.
   result<void> finish();
+  /// In place of the phases that are left: closes its files.
+  void abandon();
   /// All three.
   result<void> run();
 
@@ -51,6 +53,8 @@ public:
   bool removes_files() const { return !removals_.empty(); }
   /// After write(): there was room for this job's messages, but there is none ahead.
   bool disk_is_full() const { return full_; }
+  /// The disk is full: write() allocates nothing ahead.
+  void be_frugal() { is_frugal_ = true; }
   /// It only removes. If write() found no space, call it again once there is some.
   bool may_use_reserve() const { return !has_messages_; }
 
@@ -88,7 +92,7 @@ private:
   uint64_t most_ahead_ = 0;             // space is allocated in such steps at most
   const shared_file* active_ = nullptr; // the others are closed at the end
   bool has_messages_ = false;
-  bool zeros_ahead_ = false;
+  bool zeros_ahead_ = false, is_frugal_ = false;
   bool full_ = false;
 };
 

@@ -199,6 +199,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->directory = storage->directory->path();
   made->parts = make_manager_parts(env_, std::move(storage));
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
+  made->parts.storage->commits->on_streams_opened();
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
   log_store(made->parts);
   {

@@ -60,6 +60,8 @@ public:
   result<void> sync(const written& what, bool now);
   /// Gives a new file its name.
   result<void> finish(const written& what);
+  /// After the last job.
+  void close() { now_->close(); }
 
 private:
   consumer_file(file_system& files, const std::string& directory);

@@ -37,8 +37,8 @@ struct segment {
   uint64_t number;
   uint64_t last_number; // greater than `number` for a copy of several
   uint64_t salt = 0;
-  std::shared_ptr<shared_file> file;      // null once it is removed; its slots may still lead on
-  std::shared_ptr<storage::file> unnamed; // a copy, until it has its name
+  std::shared_ptr<shared_file> file; // null once it is removed; its slots may still lead on
+  std::string temporary_path;        // of a copy, until it is known to have its name
   segment_index index;
 
   uint64_t end = 0;     // of what is staged

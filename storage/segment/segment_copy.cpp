@@ -29,6 +29,7 @@ size_t end_of_run(const message_index& index, size_t begin, const copy_options& 
       break;
     used += in.end;
     freed += in.wasted();
+    if (used - freed > options.most_copied) break;
     if (next > begin && used - freed > options.segment_bytes / 4 * 3) break;
     if (parts * freed >= used || (options.compress && !in.is_compressed)) end = next + 1;
   }
@@ -80,14 +81,14 @@ public:
     if (!created) return created.error();
     if (auto done = write_part(**created, 0, bytes); !done) return done;
     if (auto done = (*created)->sync_data(); !done) return done;
-    handle_ = std::move(*created);
+    is_written_ = true;
     return {};
   }
 
   void install(message_index& index, stream_writer& writer) const override {
     auto& segments = index.segments;
     const auto at = std::find(segments.begin(), segments.end(), sources_.front().in);
-    bool is_usable = handle_ && at != segments.end();
+    bool is_usable = is_written_ && at != segments.end();
     for (const source& from : sources_) {
       const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
       from.in->is_damaged = from.is_damaged && is_unchanged;
@@ -193,7 +194,7 @@ private:
   std::shared_ptr<segment> merged(const message_index& index) const {
     auto fresh = std::make_shared<segment>(header_, files_.segment_path(header_.number));
     fresh->set_stored(header_.complete_bytes);
-    fresh->unnamed = handle_;
+    fresh->temporary_path = new_path();
     for (const source& from : sources_) {
       const segment_index& old = from.in->index;
       fresh->messages += from.in->messages;
@@ -227,7 +228,7 @@ private:
   format::segment_header header_;
   format::frame_header frame_;
   std::string out_, body_;
-  std::shared_ptr<file> handle_;
+  bool is_written_ = false;
 };
 
 } // namespace

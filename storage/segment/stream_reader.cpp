@@ -11,7 +11,10 @@ result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
   for (const open_file& one : open_)
     if (one.known == in.file.get() && !one.of.expired())
       if (auto handle = one.handle.lock()) return handle;
-  auto opened = in.unnamed ? in.unnamed : files_.system->open(in.file->path);
+  const bool may_be_unnamed = !in.temporary_path.empty();
+  auto opened = files_.system->open(may_be_unnamed ? in.temporary_path : in.file->path);
+  if (may_be_unnamed && !opened && opened.error().code == errc::not_found)
+    opened = files_.system->open(in.file->path);
   // The index has the message, so a missing file is a failure of the disk.
   if (!opened && opened.error().code == errc::not_found)
     return error{errc::io_failed, opened.error().context};

@@ -206,6 +206,8 @@ size_t stream_writer::buffer_bytes() const {
 }
 
 void stream_writer::rotate_for_space() {
+  // A new segment needs a block, and its failure would take the removals of this job with it.
+  if (is_disk_full_) return;
   const uint64_t end = active().end;
   if (index_.messages() == 0 && end > options_.segment_bytes / 4) return rotate();
   if (end < slack_) return;
@@ -356,7 +358,7 @@ void stream_writer::committed(write_job& job) {
   }
   if (rename_job_ != 0 && rename_job_ <= job.number() && renames_.empty()) {
     rename_job_ = 0;
-    if (renamed_) std::exchange(renamed_, nullptr)->unnamed = nullptr;
+    if (renamed_) std::exchange(renamed_, nullptr)->temporary_path.clear();
   }
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();

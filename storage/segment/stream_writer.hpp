@@ -64,7 +64,10 @@ public:
   void vouch() { cover_ = true; }
 
   store_space space() const;
-  void set_slack(uint64_t bytes) { slack_ = bytes; }
+  void set_rule(const space_rule& rule) {
+    slack_ = rule.slack;
+    is_disk_full_ = rule.is_disk_full;
+  }
   /// Ends the last segment if it has `least` bytes of waste, and that is one part in `parts`.
   void close_if_wasted(uint64_t least, unsigned parts);
   /// The next job gives back the space that was allocated ahead.
@@ -141,7 +144,7 @@ private:
   bool rests_after_job_ = false; // that job only vouches for a stream at rest
   bool cover_ = false;           // the next job needs a frame, even without records
   bool has_messages_ = false;    // of the next job
-  bool has_room_ahead_ = false, shrinks_ = false;
+  bool has_room_ahead_ = false, shrinks_ = false, is_disk_full_ = false;
   unsigned small_syncs_ = 0; // jobs in a row
   uint64_t slack_ = UINT64_MAX;
   mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last

@@ -109,14 +109,21 @@ TEST_CASE_METHOD(small_disk, "space: a stricter rule copies the most wasteful se
     store->set_space_rule({UINT64_MAX, 16});
     store->tidy(1);
   }
-  store->set_space_rule({UINT64_MAX, 2, 100'000});
+  store->set_space_rule({UINT64_MAX, 16, 100'000}); // neither copy would fit
   compact();
   const uint64_t first = files.used("r/s/1.seg"), second = files.used("r/s/2.seg");
-  store->set_space_rule({UINT64_MAX, 16, 100'000});
+  store->set_space_rule({UINT64_MAX, 16, 200'000});
   const auto copy = store->plan_compaction();
   REQUIRE(copy->run());
+  store->rest();
+  CHECK(files.open_files() == 0); // thousands of copies may wait for their jobs
   store->compacted(*copy);
-  REQUIRE(commit());
+  const auto job = store->take_job();
+  REQUIRE(store->read(stream_seq{91}));
+  REQUIRE(job->run());
+  store->rest();
+  REQUIRE(store->read(stream_seq{91}));
+  store->committed(*job);
   CHECK(files.used("r/s/1.seg") == first);
   CHECK(files.used("r/s/2.seg") < second / 4 * 3);
 }
@@ -172,14 +179,24 @@ TEST_CASE_METHOD(small_disk, "space: jobs before one that finds no room are comm
   CHECK(is_no_space(group[1].how));
   CHECK(is_no_space(group[2].how));
   CHECK_FALSE(reserve.is_full()); // other streams go on
+  CHECK(files.open_files() == 0);
   files.crash();
   open();
   CHECK(store->totals().messages == 2);
 }
 
+TEST_CASE_METHOD(small_disk, "space: messages on their way do not take the spare file's room") {
+  REQUIRE(put("a", 10));
+  files.space = files.used() + (3 << 20);
+  reserve.grow(10 << 20);
+  REQUIRE(reserve.is_full());
+  CHECK(put("a", 100'000));
+  CHECK(files.used() < 110'000);
+  CHECK(is_no_space(put("a", 1'000'000)));
+}
+
 TEST_CASE_METHOD(small_disk, "space: the spare file follows the size of the streams") {
-  for (int i = 0; i < 30; ++i)
-    reserve.grow(6 << 20);
+  reserve.grow(6 << 20);
   CHECK(files.used("r/spare") == 4 << 20);
   reserve.shrink(0);
   CHECK(files.used("r/spare") == 1 << 20);

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import time
 import unittest
 from collections.abc import Iterator
 
@@ -108,6 +109,33 @@ class DiskFaults(ConsumerCase):
         self.assertEqual([a["error"]["err_code"] for a in answers], [NO_SPACE] * 3)
         self.assertNotIn(self.store, str(answers))
         self.await_recovery()
+
+    def test_a_consumer_log_without_room_tries_until_there_is_some(self) -> None:
+        self.stream("a")
+        self.consumer()
+        with self.failing("pwritev", errno.ENOSPC):
+            self.assertEqual(self.try_consumer("D")["error"]["err_code"], NO_SPACE)
+            refused = self.a.api("CONSUMER.DELETE.S.C")
+            self.assertEqual((refused["type"], refused["error"]["err_code"]),
+                             ("io.nats.jetstream.api.v1.consumer_delete_response", NO_SPACE))
+            retried_by = time.monotonic() + 2.5
+            wait_until(lambda: self.refusal() == NO_SPACE and time.monotonic() > retried_by, "two retries")
+        self.await_recovery()
+        self.assertNotIn("error", self.info())
+
+    def test_a_purge_that_cannot_be_written_is_refused(self) -> None:
+        self.stream("a")
+        with self.failing("pwritev", errno.ENOSPC):
+            self.assertEqual(self.a.api("STREAM.PURGE.S")["error"]["err_code"], NO_SPACE)
+        self.await_recovery()
+        self.assertEqual(self.state()["messages"], 2)
+
+    def test_a_start_restores_the_spare_file_before_any_message(self) -> None:
+        self.stream()
+        for _ in range(9):
+            self.assertEqual(self.refusal("x" * 500_000), 0)
+        self.restart()
+        self.assertEqual(pathlib.Path(self.store, "troupe/spare").stat().st_size, 3 << 20)
 
     def test_a_file_system_without_some_calls_serves_all_the_same(self) -> None:
         with self.failing("fallocate", errno.ENOSYS), self.failing("fsync", errno.EINVAL):

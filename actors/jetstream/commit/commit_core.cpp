@@ -40,7 +40,8 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   const bool rests = has_come(rest_at_, now);
   const bool is_awaited = std::exchange(is_log_tied_, false) || !after_consumers().empty();
   const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
-  const bool syncs_messages = syncs || is_durable, syncs_log = syncs || (is_durable && is_awaited);
+  const bool syncs_messages = syncs || is_durable,
+             syncs_log = syncs || retries || (is_durable && is_awaited);
   if (rests) store_.rest();
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
@@ -90,7 +91,7 @@ void commit_core::release(held_answers answers) {
 }
 
 held_answers commit_core::give_up() {
-  after_consumers_.give_up();
+  refused_.append(after_consumers_.give_up());
   return after_messages_.give_up();
 }
 

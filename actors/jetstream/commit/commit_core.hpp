@@ -53,9 +53,9 @@ public:
   void on_committed(const commit_unit& unit, nanos now);
   /// The answers that may leave now.
   held_answers take_ready() { return std::exchange(ready_, {}); }
-  /// Confirmations of changes for which the consumer log had no room. They are in memory only.
+  /// Confirmations of changes that the consumer log did not store.
   held_answers take_refused() { return std::exchange(refused_, {}); }
-  /// After a failure: the answers that waited for messages. The others are dropped.
+  /// After a failure: the answers that waited for messages. The others are refused.
   held_answers give_up();
 
   /// Readers see messages up to this one.

@@ -33,6 +33,13 @@ void commit_thread::on_no_space() {
   there_is_work_.notify_one();
 }
 
+void commit_thread::on_streams_opened() {
+  if (space_.taken_bytes() == 0) return;
+  reserve_.grow(space_.taken_bytes());
+  const std::lock_guard lock(mutex_);
+  there_is_work_.notify_one();
+}
+
 bool commit_thread::await(std::vector<entry>& jobs) {
   std::unique_lock lock(mutex_);
   done_ = submitted_ - waiting_.size();

@@ -44,7 +44,7 @@ public:
   /// A group has the files of `most_lanes` streams open. The others must outlive the thread.
   commit_thread(storage::journal& journal, storage::disk_reserve& reserve, const space_meter& space,
                 std::size_t most_lanes)
-      : journal_(journal), reserve_(reserve), chores_(journal, reserve, space),
+      : journal_(journal), reserve_(reserve), space_(space), chores_(journal, reserve, space),
         most_lanes_(most_lanes), thread_([this] { work(); }) {}
   ~commit_thread() { stop(); }
   commit_thread(const commit_thread&) = delete;
@@ -54,6 +54,8 @@ public:
   /// Another thread has found no space. Gives up the reserve, and looks for room from now on.
   /// Waits for the disk.
   void on_no_space();
+  /// The stored streams are open: restores the reserve for them. Waits for the disk.
+  void on_streams_opened();
   /// Waits until all that was submitted before is done. Any thread that may wait.
   void drain();
   /// Returns when all that was submitted has been written.
@@ -73,6 +75,7 @@ private:
 
   storage::journal& journal_;
   storage::disk_reserve& reserve_;
+  const space_meter& space_;
   disk_chores chores_;
   std::size_t most_lanes_;
   std::vector<storage::commit_entry> group_;

@@ -14,14 +14,10 @@ constexpr std::size_t files_per_idle_step = 4;
 
 } // namespace
 
-std::uint64_t disk_chores::stream_bytes() const {
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(space_.taken.load(), 0));
-}
-
 void disk_chores::after_commit(time_point now) {
   idle_at_ = journal_.is_empty() ? time_point::max() : now + journal_idle_after;
-  peak_bytes_ = std::max(peak_bytes_, stream_bytes());
-  reserve_.grow(stream_bytes());
+  peak_bytes_ = std::max(peak_bytes_, space_.taken_bytes());
+  reserve_.grow(space_.taken_bytes());
 }
 
 void disk_chores::advance(time_point now) {
@@ -30,8 +26,8 @@ void disk_chores::advance(time_point now) {
     check_at_ = now + check_disk_every;
     if (journal_.is_distrusted() || reserve_.is_full()) (void)journal_.clear();
     report();
-    reserve_.recover(stream_bytes());
-    reserve_.shrink(std::max(std::exchange(peak_bytes_, 0), stream_bytes()));
+    reserve_.recover(space_.taken_bytes());
+    reserve_.shrink(std::max(std::exchange(peak_bytes_, 0), space_.taken_bytes()));
   }
   report();
 }

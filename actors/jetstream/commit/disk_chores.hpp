@@ -28,7 +28,6 @@ public:
   void finish();
 
 private:
-  std::uint64_t stream_bytes() const;
   void report();
 
   storage::journal& journal_;

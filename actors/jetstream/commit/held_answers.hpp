@@ -10,18 +10,22 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/jetstream/api_subject.hpp"
+
 namespace troupe::jetstream {
 
 enum class answer_kind : uint8_t {
   plain,
   stored,            // says that a message is stored: not true if the disk fails
-  only_if_committed, // dropped if the disk fails
+  only_if_committed, // if the disk fails, a call of the API gets an error, and others nothing
 };
 
 class held_answers {
 public:
-  void add(answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
-    answers_.push_back({kind, static_cast<std::uint32_t>(to.size()),
+  /// With `call`, it is the response to that call of the API.
+  void add(answer_kind kind, std::string_view to, std::string_view headers, std::string_view body,
+           api_call call = api_call::unknown) {
+    answers_.push_back({kind, call, static_cast<std::uint32_t>(to.size()),
                         static_cast<std::uint32_t>(headers.size()),
                         static_cast<std::uint32_t>(body.size())});
     text_.append(to).append(headers).append(body);
@@ -47,10 +51,19 @@ public:
       f(a.kind, to, headers, cut(a.body_bytes));
     }
   }
+  /// f(call, to) for each response of the API.
+  template <class F>
+  void for_each_call(F&& f) const {
+    auto at = answers_.begin();
+    for_each([&](answer_kind, std::string_view to, std::string_view, std::string_view) {
+      if (const api_call call = (at++)->call; call != api_call::unknown) f(call, to);
+    });
+  }
 
 private:
   struct one {
     answer_kind kind;
+    api_call call;
     std::uint32_t to_bytes, header_bytes, body_bytes;
   };
   std::string text_;

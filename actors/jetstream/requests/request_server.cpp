@@ -15,6 +15,12 @@ bool is_removal(api_call call) {
   return call == api_call::stream_purge || call == api_call::message_delete;
 }
 
+bool changes_consumer(api_call call) {
+  return call == api_call::consumer_create || call == api_call::consumer_durable_create
+         || call == api_call::consumer_delete || call == api_call::consumer_pause
+         || call == api_call::consumer_reset;
+}
+
 } // namespace
 
 stream_request* request_server::add(lane& to, std::size_t bytes) {
@@ -123,6 +129,10 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     }
     return step;
   }
+  if (commits_->is_log_full() && changes_consumer(request.call)) {
+    refuse_call(make_api_error(api_errc::insufficient_resources));
+    return {};
+  }
   const consumer_answer said =
       serve_consumer_call({parse_api_subject(origins_.front()->subject), request.headers,
                            request.body, setup_.facts, setup_.limits, now, progress_},
@@ -136,7 +146,8 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
   commits_->touch_log(turns_.home().now());
   held_answers& out =
       said.confirms_change ? commits_->after_consumers() : commits_->after_messages();
-  if (!request.reply.empty()) out.add(answer_kind::plain, request.reply, said.headers, said.body);
+  if (!request.reply.empty())
+    out.add(answer_kind::only_if_committed, request.reply, said.headers, said.body, request.call);
   return {};
 }
 
@@ -149,19 +160,23 @@ void request_server::answer(std::string_view headers, std::string_view body,
   request.is_held =
       request.is_held || depends_on > commits_->committed() || is_removal(request.call);
   if (request.is_held)
-    commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body);
+    commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body,
+                                   serving_ == &calls_ ? request.call : api_call::unknown);
   else bus_.answer(request.reply, headers, body);
 }
 
 void request_server::refuse_all(const api_error& why) {
   for (; !gets_.requests.empty(); pop(gets_))
     bus_.post({gets_.requests.front().reply, status_headers({500, "Stream Offline"})});
-  for (; !calls_.requests.empty(); pop(calls_)) {
-    const stream_request& request = calls_.requests.front();
-    const std::string response = error_response(request.call, why);
-    setup_.manager->answered(origins_.front(), response);
-    if (!request.reply.empty()) bus_.post({request.reply, {}, response});
-  }
+  for (; !calls_.requests.empty(); pop(calls_))
+    refuse_call(why);
+}
+
+void request_server::refuse_call(const api_error& why) {
+  const stream_request& request = calls_.requests.front();
+  const std::string response = error_response(request.call, why);
+  setup_.manager->answered(origins_.front(), response);
+  if (!request.reply.empty()) bus_.post({request.reply, {}, response});
 }
 
 void request_server::give_back_all() {

@@ -40,6 +40,8 @@ private:
 
   /// Nothing if there is no room.
   stream_request* add(lane& to, std::size_t bytes);
+  /// The first one of calls_.
+  void refuse_call(const api_error& why);
   /// False if requests are left.
   bool serve_lane(lane& from, stream_core& core, consumer_set& consumers, std::int64_t now);
   bool is_held_up(const lane& one);

@@ -13,6 +13,10 @@ struct space_meter {
   std::atomic<std::int64_t> writers{0};         // streams that are not quiet
   std::atomic<std::int64_t> compacting{0};      // streams
 
+  std::uint64_t taken_bytes() const {
+    return static_cast<std::uint64_t>(taken.load(std::memory_order_relaxed));
+  }
+
   /// One stream's part of a sum. It goes when the stream does.
   class part {
   public:

@@ -6,7 +6,9 @@ stream_upkeep::stream_upkeep(storage::stream_store& store, storage::medium kind,
                              const storage_meter& usage, space_meter& node, nanos now)
     : store_(store), usage_(usage), node_(node), core_(kind, now), taken_(node.taken),
       waste_(node.waste), writer_(node.writers), compacting_(node.compacting),
-      seen_(store.totals()) {}
+      seen_(store.totals()) {
+  taken_.set(store.space().taken);
+}
 
 void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) {
   const storage::store_state state = store_.totals();
@@ -19,7 +21,8 @@ void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) 
   constexpr auto relaxed = std::memory_order_relaxed;
   node_space node{.writers = node_.writers.load(relaxed),
                   .is_compacting = node_.compacting.load(relaxed) > 0,
-                  .is_disk_full = is_disk_full};
+                  .spare_given_up =
+                      is_disk_full ? storage::disk_reserve::size_for(node_.taken_bytes()) : 0};
   if (const std::int64_t limit = usage_.limit.load(relaxed); limit >= 0)
     node.room = std::min(limit, node.room) - usage_.used.load(relaxed) - node_.waste.load(relaxed);
 
@@ -33,6 +36,11 @@ void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) 
 void stream_upkeep::on_committed(const commit_unit& unit, nanos now) {
   if (unit.messages) core_.on_written();
   if (unit.consumers && unit.consumers->has_changes()) core_.on_change(now);
+}
+
+void stream_upkeep::on_failure() {
+  writer_.set(0);
+  compacting_.set(0);
 }
 
 std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {

@@ -23,6 +23,8 @@ public:
   /// Before each unit is taken.
   void advance(commit_core& commits, bool is_disk_full, nanos now);
   void on_committed(const commit_unit& unit, nanos now);
+  /// The files keep their space, but other streams must not wait for their compaction.
+  void on_failure();
   /// Null if none is due. Otherwise run it, and call on_compacted().
   std::shared_ptr<storage::compaction> plan(nanos now);
   void on_compacted(const storage::compaction& done, const result<void>& how, nanos now);

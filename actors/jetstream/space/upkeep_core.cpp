@@ -23,8 +23,6 @@ constexpr std::chrono::nanoseconds quiet_after = 3s, tidy_every = 5s, plan_every
 constexpr std::chrono::nanoseconds urgently_every = 10ms, pause_after_failure = 60s;
 /// Less waste is not worth a copy: of a quiet stream, and of a busy one.
 constexpr std::uint64_t least_waste_at_rest = 32 << 10, least_waste = 128 << 10;
-/// A copy on a full disk has to fit into the spare file.
-constexpr std::uint64_t most_copied_when_full = 16 << 20;
 /// In parts of a segment: see space_rule.
 constexpr unsigned eager_parts = 16, utmost_parts = 256;
 /// No disk fills faster.
@@ -50,8 +48,8 @@ storage::space_rule upkeep_core::rule_for(const storage::store_space& own,
   rule.slack =
       std::max(may.least_slack,
                static_cast<std::uint64_t>(shared / std::max<std::int64_t>(node.writers, 1)));
-  if (node.is_disk_full) rule.most_copied = most_copied_when_full;
-  else if (node.room < -may.reserve) rule.parts = utmost_parts;
+  if (node.spare_given_up > 0) return {rule.slack, eager_parts, node.spare_given_up, true};
+  if (node.room < -may.reserve) rule.parts = utmost_parts;
   else if (node.room < -may.reserve / 2) rule.parts = eager_parts;
   else if (is_quiet_ && own.taken > own.live + own.live / 2 + 2 * least_waste_at_rest)
     rule.parts = eager_parts;
@@ -77,7 +75,7 @@ upkeep_core::orders upkeep_core::advance(const storage::store_space& own, const 
   }
   out.rule = rule_for(own, node);
   const std::int64_t reserve = allowance_of(kind_).reserve;
-  const bool is_pressed = node.is_disk_full || node.room < -reserve / 2;
+  const bool is_pressed = node.spare_given_up > 0 || node.room < -reserve / 2;
   if (is_pressed && !is_quiet_) tidy_at_ = std::min(tidy_at_, now + plan_every);
   if (out.shrinks || now >= tidy_at_) {
     out.tidies_from = is_quiet_ || is_pressed ? least_waste_at_rest : least_waste;

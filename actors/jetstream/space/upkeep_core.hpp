@@ -21,7 +21,7 @@ struct node_space {
   std::int64_t room = INT64_MAX / 2; // the limit, less messages and waste
   std::int64_t writers = 0;
   bool is_compacting = false;
-  bool is_disk_full = false;
+  std::uint64_t spare_given_up = 0; // on a full disk: all the room there is
 };
 
 class upkeep_core {

@@ -307,7 +307,7 @@ void stream_actor::work_sound() {
   if (sources_->checkpoint(now)) commits_->tie_log();
   for (const std::string& text : core_->take_warnings(now))
     log::warn("{} {}", label_of(setup_), text);
-  upkeep_->advance(*commits_, life_.phase() == stream_phase::full, home().now());
+  upkeep_->advance(*commits_, !is_in_memory() && setup_.tools->reserve->is_full(), home().now());
   write();
   if (!life_.is_sound()) return;
   compact();
@@ -377,13 +377,6 @@ void stream_actor::after_commit() {
   if (!held_.empty() && life_.releases_publishers(backlog()) && !upkeep_->holds_publishers())
     release_publishers();
   send_answers(commits_->take_ready());
-  // A double ack has no form for an error: its client asks again.
-  commits_->take_refused().for_each([&](answer_kind, auto to, auto, auto body) {
-    if (body.empty()) return;
-    bus_.answer(to, {},
-                error_response(api_call::consumer_create,
-                               make_api_error(api_errc::insufficient_resources)));
-  });
   supervisor_.on_answered(commits_->taken(), commits_->finished());
   if (std::exchange(announced_, committed) == committed) return;
   consumers_->set_committed(committed);
@@ -399,6 +392,13 @@ void stream_actor::send_answers(const held_answers& answers) {
         if (is_broken && kind == answer_kind::only_if_committed) return;
         bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
+  // A double ack has no form for an error: its client asks again.
+  const auto refuse = [&](api_call call, std::string_view to) {
+    const api_error why = is_broken ? failure() : make_api_error(api_errc::insufficient_resources);
+    bus_.answer(to, {}, error_response(call, why));
+  };
+  if (is_broken) answers.for_each_call(refuse);
+  commits_->take_refused().for_each_call(refuse);
 }
 
 void stream_actor::compact() {
@@ -448,7 +448,8 @@ void stream_actor::on_failure(const error& why) {
   life_.on_failure(why.code, home().now());
   if (life_.lacks_space()) setup_.manager->set_disk_full();
   else setup_.manager->set_write_error(why.context);
-  upkeep_.reset(); // other streams must not wait for its compactions
+  upkeep_->on_failure();
+  core_->store().rest(); // closes files
   supervisor_.stop_all();
   release_publishers();
   send_answers(commits_->give_up());
