@@ -49,11 +49,17 @@ struct copy_bench final : stream_port {
     sources->on_message(*sources->inboxes().begin(), m, f.now, f.out);
     sources->advance(f.now);
   }
-  void accept(const std::string& identity, const std::string& heartbeat = "1000000000") {
+  void accept(const std::string& identity, const std::string& heartbeat = "1000000000",
+              int starts_after = 0) {
     receive({"", "", stream_fixture::block("Nats-Stream-Identity: " + identity),
-             R"({"delivered":{"stream_seq":0},"config":{"ack_policy":"none","idle_heartbeat":)"
-                 + heartbeat + "}}"});
+             R"({"delivered":{"stream_seq":)" + std::to_string(starts_after)
+                 + R"(},"config":{"ack_policy":"none","idle_heartbeat":)" + heartbeat + "}}"});
     deliveries = 0;
+  }
+  void refuse_identity() {
+    const api_error why = make_api_error(api_errc::consumer_stream_identity_mismatch, "two");
+    receive(
+        {"", "", "", R"({"error":{"code":400,"err_code":)" + std::to_string(why.err_code) + "}}"});
   }
   void deliver(int seq, std::int64_t time) {
     receive({"a",
@@ -211,6 +217,21 @@ TEST_CASE("source: without a position it starts at the stream's last time", "[je
   }
 }
 
+TEST_CASE("source: one that an update adds starts at the beginning, also after an early restart",
+          "[jetstream]") {
+  copy_bench b(false);
+  b.next_request();
+  b.f.publish("a");
+  b.f.core->remove_acked(stream_seq{1});
+  stream_config config = b.f.core->config();
+  config.sources.front().name = "P";
+  b.f.core->change(config, b.f.now);
+  b.sources->configure();
+  b.sources->checkpoint(b.f.now);
+  b.reopen();
+  CHECK(has(b.next_request(), R"("deliver_policy":"all")"));
+}
+
 TEST_CASE("source: waits for three heartbeats, whatever the wall clock does", "[jetstream]") {
   copy_bench b(false);
   b.next_request();
@@ -229,11 +250,9 @@ TEST_CASE("mirror: stops at a message of a new origin whose sequence it has used
   b.sources->checkpoint(never);
   b.reopen();
   CHECK(has(b.next_request(), "Nats-Stream-Identity: one"));
-  const api_error mismatch = make_api_error(api_errc::consumer_stream_identity_mismatch, "two");
-  b.receive({"", "", "",
-             R"({"error":{"code":400,"err_code":)" + std::to_string(mismatch.err_code) + "}}"});
+  b.refuse_identity();
   for (int attempt = 0; attempt < 2; ++attempt) {
-    CHECK(has(b.next_request(), R"("opt_start_time":"1970-01-01T00:00:01.000000001Z")"));
+    CHECK(has(b.next_request(), R"("opt_start_time":"1970-01-01T00:00:01Z")"));
     b.accept("two");
     CHECK(b.mirror_error().empty() == (attempt == 0));
     b.deliver(1, 2 * second_ns);
@@ -250,4 +269,29 @@ TEST_CASE("mirror: stops at a message of a new origin whose sequence it has used
   b.reopen();
   CHECK(has(b.next_request(), "Nats-Stream-Identity: two"));
   CHECK(has(b.request.body, R"("opt_start_seq":4)"));
+}
+
+TEST_CASE("mirror: skips no message of a restored origin, whatever its time", "[jetstream]") {
+  copy_bench b(true);
+  b.next_request();
+  b.accept("one");
+  b.deliver(1, second_ns);
+  b.sources->checkpoint(never);
+  b.reopen();
+  b.next_request();
+  b.refuse_identity();
+  b.next_request();
+  b.accept("two", "1000000000", 5);
+  CHECK(b.f.core->store().totals().last == stream_seq{1});
+  CHECK(has(b.next_request(), "Nats-Stream-Identity: two"));
+  CHECK(has(b.request.body, R"("opt_start_seq":2)"));
+}
+
+TEST_CASE("mirror: stores its origin's identity without a message to copy", "[jetstream]") {
+  copy_bench b(true);
+  b.next_request();
+  b.accept("one");
+  b.sources->checkpoint(never);
+  b.reopen();
+  CHECK(has(b.next_request(), "Nats-Stream-Identity: one"));
 }

@@ -112,7 +112,7 @@ void source_core::choose_start(consumer_config& c) const {
   const storage::store_state own = host_.stream.store().totals();
   std::int64_t not_before = at_.sequence == 0 ? start_time_ : 0;
   if (new_identity_ && at_.sequence > 0 && at_.sequence >= config_.opt_start_seq)
-    not_before = later_by(own.last_time, 1ns);
+    not_before = own.last_time; // the messages of a batch share their time
   else c.opt_start_seq = at_.sequence > 0 ? at_.sequence + 1 : config_.opt_start_seq;
   if (c.opt_start_seq > 0) {
     c.deliver = deliver_policy::by_start_sequence;
@@ -212,6 +212,11 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
                  now);
   const std::string_view identity = find_header(m.headers, stream_identity_header).value_or("");
   if (!identity.empty() && is_valid_subject(identity)) on_identity(identity);
+  if (new_identity_ && made->starts_after > at_.sequence) {
+    // No message collides, and a start by time may have passed some: it asks by sequence.
+    at_.identity = *std::exchange(new_identity_, std::nullopt);
+    return retry({}, now);
+  }
   storage::stream_store& store = host_.stream.store();
   const storage::store_state state = store.totals();
   if (is_mirror_ && made->starts_after > value(state.last))

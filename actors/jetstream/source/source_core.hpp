@@ -8,7 +8,7 @@
 // is safe.
 //
 // A mirror keeps its origin's sequences. If the origin was created anew, the mirror asks for what
-// is newer than its own last message, and stops with an error at one whose sequence it has used.
+// that has stored since the mirror's last message, and stops at one whose sequence it has used.
 //
 // Pure; times are steady ones (see stream_clock.hpp).
 #pragma once

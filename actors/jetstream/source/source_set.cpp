@@ -46,7 +46,10 @@ void source_set::configure() {
   }
   if (const storage::store_state all = host_.stream.store().totals(); opens) {
     unknown_ = unplaced_;
+    is_recovering_ = !unplaced_.empty();
     if (all.first > stream_seq{1}) start_time_ = all.last_time;
+  } else if (!unplaced_.empty()) {
+    checkpoint_at_ = 0; // without a line, a restart would start the new source by time
   }
   deadline_ = 0;
 }
@@ -86,7 +89,7 @@ bool source_set::checkpoint(std::int64_t wall) {
   checkpoint_at_ = never;
   unsaved_.clear();
   saved_until_ = store.totals().last;
-  if (log_ == nullptr || !unplaced_.empty()) return false;
+  if (log_ == nullptr || (is_recovering_ && !unplaced_.empty())) return false;
   if (const auto mirror = sources_.find(""); mirror != sources_.end()) {
     const std::string& identity = mirror->second.position().identity;
     if (std::exchange(saved_identity_, identity) == identity) return false;
@@ -129,6 +132,7 @@ void source_set::finish_scan() {
                       + to_text(api_time::at(start_time_)));
   }
   unplaced_.clear();
+  is_recovering_ = false;
   deadline_ = checkpoint_at_ = 0;
 }
 
@@ -171,7 +175,8 @@ void source_set::on_message(std::string_view to, const published_message& m, std
   source.on_message(m, now, out);
   if (was_saved && source.newest_copy() > saved_until_) unsaved_.push_back(&source);
   if (source.inbox() != to || source.has_caught_up() != had_caught_up) deadline_ = 0;
-  if (source.position().sequence != before)
+  const bool may_know_identity = source.inbox() != to && sources_.contains("");
+  if (source.position().sequence != before || may_know_identity)
     checkpoint_at_ = std::min(checkpoint_at_, later_by(now, checkpoint_delay));
 }
 

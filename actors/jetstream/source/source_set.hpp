@@ -77,6 +77,7 @@ private:
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
   bool changed_ = false, is_open_ = false;
+  bool is_recovering_ = false; // the search for the positions at the opening is under way
 };
 
 } // namespace troupe::jetstream
