@@ -60,7 +60,8 @@ void stream_writer::begin_segment() {
   index_.segments.push_back(fresh);
   creating_.push_back(fresh);
   told_durable_ = 0;
-  told_end_ = cover_ ? format::header_bytes : 0; // a frame here has to vouch for the last job there
+  // A frame in the new segment must confirm that the last job of the old one is durable.
+  told_end_ = cover_ ? format::header_bytes : 0;
 
   add_block(format::header_bytes);
   block& in = *pieces_.back().data;

@@ -25,7 +25,7 @@ constexpr std::chrono::nanoseconds urgently_every = 10ms, pause_after_failure = 
 constexpr std::uint64_t least_waste_at_rest = 32 << 10, least_waste = 128 << 10;
 /// In parts of a segment: see space_rule.
 constexpr unsigned eager_parts = 16, utmost_parts = 256;
-/// No disk fills faster.
+/// The assumed top rate of writes. It sets how often a quiet stream checks the free space.
 constexpr std::int64_t fastest_bytes_per_second = 1 << 30;
 
 } // namespace

@@ -81,7 +81,6 @@ public:
 
   // Work on the files by another thread. It delays a reopening and the end.
 
-  bool is_compacting() const { return is_compacting_; }
   void begin_compaction();
   void end_compaction() { is_compacting_ = false; }
 
