@@ -140,7 +140,7 @@ TEST_CASE("store directory: a crash at any call leaves whole streams") {
 }
 
 TEST_CASE("store directory: a stream's folder may be a symbolic link") {
-  const test::temporary_directory root;
+  const troupe::storage::test::temporary_directory root;
   posix_file_system files;
   const auto open_root = [&] { return std::move(store_directory::open(files, root.path).value()); };
   const uint64_t id = open_root()->create("A", "S", "{}", 1).value().id;
