@@ -24,7 +24,7 @@ public:
     report_.cut_bytes = found->cut_bytes;
     report_.is_vouched = found->is_vouched;
     if (found->segments.empty()) return std::move(report_);
-    index_.marks.live = index_.marks.next = found->segments.front().header.first;
+    first_ = index_.marks.live = index_.marks.next = found->segments.front().header.first;
     for (segment_file& file : found->segments) {
       if (files_.key && mode_ == open_mode::serve && (file.header.cipher == 0 || !file.has_header))
         if (auto done = encrypt_segment(files_, file); !done) return done.error();
@@ -60,8 +60,9 @@ private:
     live_ = std::max(live_, summary->marks.live);
     for (const segment_damage& damage : summary->damage)
       damage_.emplace_back(in.get(), damage);
-    if (!damage_.empty() || !report_.lost.empty())
-      removed_.insert(removed_.end(), summary->removed.begin(), summary->removed.end());
+    const bool has_losses = !damage_.empty() || !report_.lost.empty();
+    for (const sequence_range& range : summary->removed)
+      if (has_losses || range.first < first_) removed_.push_back(range);
     erased_.insert(erased_.end(), summary->erased.begin(), summary->erased.end());
     report_.needs_new_segment = summary->is_closed || file.is_compressed() || in->end != file.size;
     const int64_t newest = summary->newest_with_headers;
@@ -106,6 +107,8 @@ private:
       report_.notes.push_back(in->file->path + ": damaged at " + std::to_string(damage.offset)
                               + " to " + std::to_string(damage.offset + damage.size));
     }
+    // A segment is deleted only after a durable frame has moved the stream's beginning past it.
+    if (live_ != stream_seq{} && live_ < first_) report_.lost.push_back({live_, first_ - live_});
     removed_.push_back({{}, value(live_)});
     join_ranges(removed_);
     join_ranges(report_.lost);
@@ -136,9 +139,10 @@ private:
   index_builder builder_;
   const message_visitor& known_;
   recovery_report report_;
+  stream_seq first_{}; // of the first segment
   stream_seq live_{};
   std::vector<std::pair<segment*, segment_damage>> damage_;
-  std::vector<sequence_range> removed_; // since the first damage: they are not lost
+  std::vector<sequence_range> removed_; // wherever messages may be missing: these are not lost
   std::vector<sequence_range> erased_;
   std::vector<message_bytes> unerased_;
 };

@@ -177,12 +177,26 @@ TEST_CASE_METHOD(counted_store, "store: a start merges subjects of any bytes and
 }
 
 TEST_CASE_METHOD(counted_store, "store: a missing segment is reported") {
+  const int number = GENERATE(1, 2);
   fill(2000);
   REQUIRE(store->commit_here());
-  REQUIRE(files.remove("s/2.seg"));
+  REQUIRE(files.remove("s/" + std::to_string(number) + ".seg"));
   open();
   REQUIRE(store->recovery().lost.size() == 1);
   CHECK(store->totals().messages + store->recovery().lost[0].count == 2000);
+}
+
+TEST_CASE_METHOD(counted_store, "store: removed messages of a missing first segment are not lost") {
+  fill(2000);
+  for (const uint64_t sequence : {1, 3})
+    REQUIRE(store->remove(stream_seq{sequence}, false));
+  REQUIRE(store->commit_here());
+  REQUIRE(files.remove("s/1.seg"));
+  open();
+  const auto& lost = store->recovery().lost;
+  REQUIRE(lost.size() == 2);
+  CHECK(value(lost[0].first) == 2);
+  CHECK(value(lost[1].first) == 4);
 }
 
 TEST_CASE_METHOD(counted_store, "store: no file keeps the subject of an erased message") {
