@@ -29,6 +29,39 @@ std::string name_of(uint64_t id) {
   return std::string(sizeof digits - name.size(), '0') + name;
 }
 
+result<bool> journal_mentions(file_system& files, const std::string& root, std::string_view path) {
+  const auto parts = files.list(root + "/journal");
+  if (!parts && parts.error().code == errc::not_found) return false;
+  if (!parts) return parts.error();
+  for (const directory_entry& part : *parts) {
+    if (part.is_directory) continue;
+    const auto bytes = read_file(files, root + "/journal/" + part.name);
+    if (!bytes) return bytes.error();
+    if (bytes->find(path) != std::string::npos) return true;
+  }
+  return false;
+}
+
+/// The replay takes a missing file for a deleted one, and would drop the confirmed writes of a
+/// stream whose disk is only not mounted.
+result<void> check_linked_streams(file_system& files, const std::string& root) {
+  const auto entries = files.list(root + "/streams");
+  if (!entries) return entries.error();
+  for (const directory_entry& entry : *entries) {
+    if (entry.is_directory || entry.name.ends_with(removed_suffix)) continue;
+    const std::string link = root + "/streams/" + entry.name;
+    if (const auto inside = files.list(link); inside && !inside->empty()) continue;
+    const auto is_needed = journal_mentions(files, root, "streams/" + entry.name + '/');
+    if (!is_needed) return is_needed.error();
+    if (*is_needed)
+      return error{errc::unavailable,
+                   link
+                       + " links to a missing or empty folder, and the journal has writes for it. "
+                         "Mount its disk, or remove the link to give up the stream"};
+  }
+  return {};
+}
+
 } // namespace
 
 result<std::unique_ptr<store_directory>>
@@ -38,6 +71,7 @@ store_directory::open(file_system& files, const std::string& store_dir, store_ke
   if (auto done = store->prepare(); !done) return done.error();
   if (auto done = store->check_streams(); !done) return done.error();
   if (auto done = store->check_store_meta(); !done) return done.error();
+  if (auto done = check_linked_streams(files, store->path_); !done) return done.error();
   if (auto done = replay_journal(files, store->path_); !done) return done.error();
   if (auto done = store->read_streams(); !done) return done.error();
   if (auto done = store->apply_keys(); !done) return done.error();

@@ -1,10 +1,12 @@
 #include "storage/store_directory.hpp"
 
+#include <array>
 #include <memory>
 #include <string>
 
 #include "storage/files/memory_file_system.hpp"
 #include "storage/files/posix_file_system.hpp"
+#include "storage/journal.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 #include "test/storage/temporary_directory.hpp"
@@ -153,6 +155,29 @@ TEST_CASE("store directory: a stream's folder may be a symbolic link") {
     REQUIRE(open_root()->remove(id));
     CHECK(files.list(target).value().empty());
     CHECK(files.list(root.path + "/troupe/streams").value().empty());
+  }
+  SECTION("the journal's writes wait for a disk that is not mounted") {
+    const std::string content(1024, 'x');
+    {
+      journal shared{files, root.path + "/troupe"};
+      std::array<shared_file, 2> written;
+      for (shared_file& one : written) {
+        one.path = link + (&one == written.data() ? "/1.seg" : "/consumers.log");
+        REQUIRE(replace_file(files, one.path, content));
+        REQUIRE(one.open(files));
+        one.durable = content.size() / 2;
+        one.end = content.size();
+        shared.offer(one);
+      }
+      shared.commit();
+      REQUIRE_FALSE(shared.is_empty());
+    }
+    std::filesystem::resize_file(target + "/1.seg", content.size() / 2);
+    std::filesystem::rename(target, target + ".unmounted");
+    REQUIRE_FALSE(store_directory::open(files, root.path));
+    std::filesystem::rename(target + ".unmounted", target);
+    CHECK(open_root()->streams().size() == 1);
+    CHECK(read_file(files, link + "/1.seg").value() == content);
   }
   SECTION("a link to an empty mount point is kept") {
     std::filesystem::remove(target + "/meta");
