@@ -16,6 +16,11 @@ struct stream_loss {
   std::string write_error;    // why that file is not up to date; empty: it is
 };
 
+/// A file or folder that an operator has to look at. Its removal clears the problem.
+struct stream_path {
+  std::string account, stream, path;
+};
+
 /// Streams of nats-server that were not imported.
 struct unimported_streams {
   std::uint64_t count = 0;
@@ -28,7 +33,9 @@ struct unimported_streams {
 
 struct store_snapshot {
   std::vector<stream_loss> losses;
-  std::vector<std::string> quarantined; // paths of streams' folders
+  std::vector<stream_path> damaged_consumers; // the copies of damaged consumer logs
+  std::vector<stream_path> stored_twice;      // folders behind a newer stream of the same name
+  std::vector<std::string> quarantined;       // paths of streams' folders
   unimported_streams unimported;
 };
 

@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream has lost messages to damage on the disk"
           runbook_url: docs/troubleshooting.md#messages_lost
+      - alert: TroupeConsumersDamaged
+        expr: troupe_problems{kind="consumers_damaged"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has lost state of its consumers to damage on the disk"
+          runbook_url: docs/troubleshooting.md#consumers_damaged
       - alert: TroupeStreamQuarantined
         expr: troupe_problems{kind="stream_quarantined"} > 0
         for: 0m
@@ -59,6 +66,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream is in the quarantine and is not served"
           runbook_url: docs/troubleshooting.md#stream_quarantined
+      - alert: TroupeStreamStoredTwice
+        expr: troupe_problems{kind="stream_stored_twice"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream is stored twice, and the older one is not served"
+          runbook_url: docs/troubleshooting.md#stream_stored_twice
       - alert: TroupeStreamsNotImported
         expr: troupe_problems{kind="streams_not_imported"} > 0
         for: 0m

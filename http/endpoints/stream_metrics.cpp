@@ -75,8 +75,9 @@ void write_jetstream_totals(metrics_writer& w, const observe::jetstream_snapshot
 
 void write_store_metrics(metrics_writer& w, const observe::store_snapshot& store) {
   w.family("troupe_jetstream_unserved_streams", metric_type::gauge,
-           "Stored streams that are in the quarantine or were not imported.");
+           "Stored streams that are in the quarantine, stored twice or not imported.");
   w.sample({{"reason", "quarantined"}}, store.quarantined.size());
+  w.sample({{"reason", "stored_twice"}}, store.stored_twice.size());
   w.sample({{"reason", "not_imported"}}, store.unimported.count);
   w.family("troupe_stream_lost_messages", metric_type::gauge,
            "Messages lost to damage, until the operator clears the loss.");

@@ -18,9 +18,14 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"messages_lost", "critical", "",
      "Check the disk. Restore the stream from a backup, or accept the loss and delete the report: "
      "that clears this problem."},
+    {"consumers_damaged", "critical", "",
+     "Check the disk, and create missing consumers again. Deleting the copy clears this problem."},
     {"stream_quarantined", "critical", "",
      "The log of that start has the cause. Repair the folder and move it back, or restore the "
      "stream from a backup. Taking the folder out of the quarantine clears this problem."},
+    {"stream_stored_twice", "critical", "",
+     "To serve the older stream, delete the newer one and restart. Otherwise move the older "
+     "folder out of the store."},
     {"streams_not_imported", "critical", "",
      "Stop the server and run `troupe store import` with store_dir. If the streams are not "
      "needed, move nats-server's folder away."},
@@ -60,8 +65,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"storage_low", "warning", "",
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
     {"disk_slow", "warning", "",
-     "Publish asynchronously, or move the store to a faster disk. If a power cut may take "
-     "confirmed messages, set `sync_interval` in the `jetstream` block and restart."},
+     "Move the store to a faster disk, or, if a power cut may take confirmed messages, set "
+     "`sync_interval` in the `jetstream` block and restart. Asynchronous publishers are not held "
+     "up, but keep this warning on."},
     {"stream_full", "warning", "",
      "Consume or purge its messages, or raise the limit with `nats stream edit`."},
     {"source_failed", "warning", "",

@@ -120,7 +120,7 @@ private:
   void add_dropped_acks(observe::incident e) {
     const size_t first = found_.size();
     const std::string stream = e.reason, consumer = std::exchange(e.user, {});
-    e.detail = "too many acks waited for their messages to be read from the disk";
+    e.detail = "they waited for reads from the disk, and were too many or the consumer ended";
     add_incident(kind::acks_dropped, e,
                  "Consumer " + go_quote(consumer) + " of stream " + go_quote(stream)
                      + " drops acks");

@@ -49,7 +49,7 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
   w.sample(p.disk_bytes);
   write_sync_metrics(w, p.syncs);
   w.family("troupe_jetstream_acks_dropped", metric_type::counter,
-           "Acks dropped because too many waited for the disk.");
+           "Acks dropped while they waited for the disk.");
   const auto& dropped = p.incidents[event::acks_dropped].totals;
   w.sample(dropped.empty() ? 0 : dropped.begin()->second);
 }

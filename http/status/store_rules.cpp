@@ -38,6 +38,15 @@ finding loss_finding(const observe::stream_loss& loss) {
   return f;
 }
 
+finding path_finding(problem_kind kind, const observe::stream_path& about, const char* title,
+                     const char* reason) {
+  finding f = store_finding(kind, "Stream " + go_quote(about.stream) + title, reason + about.path);
+  f.account = about.account;
+  f.stream = about.stream;
+  f.variant = about.path;
+  return f;
+}
+
 finding quarantine_finding(const std::string& path) {
   finding f = store_finding(problem_kind::stream_quarantined,
                             "A stream is in the quarantine and is not served",
@@ -78,6 +87,14 @@ void find_store_problems(const survey& node, std::vector<finding>& found) {
   const observe::store_snapshot& store = *node.jetstream->store;
   for (const observe::stream_loss& loss : store.losses)
     found.push_back(loss_finding(loss));
+  for (const observe::stream_path& copy : store.damaged_consumers)
+    found.push_back(path_finding(problem_kind::consumers_damaged, copy,
+                                 " has lost state of its consumers",
+                                 "consumers may be missing or deliver messages again; the copy of "
+                                 "their damaged file is "));
+  for (const observe::stream_path& folder : store.stored_twice)
+    found.push_back(path_finding(problem_kind::stream_stored_twice, folder, " is stored twice",
+                                 "the older one is not served; its folder is "));
   for (const std::string& path : store.quarantined)
     found.push_back(quarantine_finding(path));
   if (store.unimported.any()) found.push_back(import_finding(store.unimported));

@@ -4,9 +4,11 @@ import errno
 import pathlib
 import shutil
 import tempfile
+import time
 import unittest
 
 from harness import Server, run_binary, server_binary, wait_until
+from harness.client import pub
 from harness.jetstream import Asker
 from harness.openmetrics import parse
 from harness.status_case import StatusCase, metric, problems
@@ -104,7 +106,54 @@ class Losses(StoreCase):
         self.assertEqual((folder / "lost").read_text(), "8\n")
 
 
+class Consumers(StoreCase):
+    def add_consumer(self, server: Server) -> None:
+        Asker(self, server).api("CONSUMER.CREATE.S.billing", {"stream_name": "S", "config": {"durable_name": "billing", "ack_policy": "explicit"}})
+
+    def test_damage_lasts_until_its_copy_is_deleted(self) -> None:
+        folder = self.store_orders()
+        server = self.boot()
+        self.add_consumer(server)
+        server.stop()
+        log = folder / "consumers.log"
+        log.write_bytes(log.read_bytes().replace(b"billing", b"b?lling", 1))
+        for _ in "the start that finds it", "the next one":
+            server.kill()
+            server = self.boot()
+            found = self.problem(server, "consumers_damaged")
+            self.assertEqual((found["severity"], found["stream"], found["reason"].split()[-1]), ("critical", "S", f"{log}.damaged"))
+            self.assertEqual(problems(server, "messages_lost"), [])
+        (folder / "consumers.log.damaged").unlink()
+        self.assert_sound(server)
+
+    @unittest.skipUnless(FAULTS.exists(), "no test/disk_faults.so beside the server")
+    def test_acks_that_wait_at_a_consumers_end_are_counted(self) -> None:
+        self.store_orders()
+        (self.store / "preadv2").write_text(str(errno.EAGAIN))  # no message is ever in the system's cache
+        server = self.boot("jetstream { domain: hub }", {"LD_PRELOAD": str(FAULTS), "TROUPE_DISK_FAULTS": str(self.store)})
+        self.add_consumer(server)
+        a = Asker(self, server)
+        a.c.send(b"".join(pub(f"$JS.ACK.S.billing.1.{seq}.1.{time.time_ns()}.0", "-NAK") for seq in (8, 9)))
+        a.api("CONSUMER.DELETE.S.billing")
+        server.wait_log("has dropped 2 acks at its end")
+        self.assertEqual(self.problem(server, "acks_dropped")["consumer"], "billing")
+        self.assertEqual(metric(server, "troupe_jetstream_acks_dropped"), 2)
+
+
 class UnservedStreams(StoreCase):
+    def test_a_folder_that_returns_after_its_stream_was_created_anew(self) -> None:
+        folder = self.store_orders()
+        folder.rename(self.store / "aside")
+        server = self.boot()
+        Asker(self, server).create("S")
+        server.stop()
+        (self.store / "aside").rename(folder)
+        server = self.boot()
+        self.assertEqual(self.problem(server, "stream_stored_twice")["reason"].split()[-1], str(folder))
+        self.assertEqual(metric(server, "troupe_jetstream_unserved_streams", reason="stored_twice"), 1)
+        folder.rename(self.store / "aside")
+        self.assert_sound(server)
+
     def test_the_quarantine(self) -> None:
         folder = self.store_orders()
         (folder / "meta").write_bytes(b"garbage")

@@ -68,7 +68,11 @@ void consumer_actor::watch_interest() {
 }
 
 void consumer_actor::stop() {
-  if (!waiting_acks_.empty()) report_dropped(waiting_acks_.size(), "at its end");
+  if (!waiting_acks_.empty()) {
+    observe::record_dropped_acks(tools_.bus.account_name(), tools_.settings.stream, core_->name(),
+                                 waiting_acks_.size());
+    report_dropped(waiting_acks_.size(), "at its end");
+  }
   tools_.bus.shard().core().clear_notification(interest_watch_);
   for (std::size_t worker = 0; worker < workers_.size(); ++worker)
     tools_.hub.remove_internal_producer(producer_id(worker));

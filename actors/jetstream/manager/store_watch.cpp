@@ -60,7 +60,14 @@ void store_watch::add_loss(const std::string& directory, const watched_stream& s
                            storage::sequence_range range) {
   const std::lock_guard lock(mutex_);
   auto& ranges = found_.try_emplace(directory, stream).first->second.unreported;
-  if (ranges.size() < storage::most_lost_ranges) ranges.push_back(range);
+  if (range.count > 0 && ranges.size() < storage::most_lost_ranges) ranges.push_back(range);
+  schedule_refresh();
+}
+
+void store_watch::add_stored_twice(const storage::stream_meta& unserved,
+                                   const std::string& directory) {
+  const std::lock_guard lock(mutex_);
+  found_twice_.push_back({unserved.account, unserved.name, directory});
   schedule_refresh();
 }
 
@@ -106,6 +113,8 @@ void store_watch::refresh() {
   std::unique_lock lock(mutex_);
   const std::uint64_t number = begun_ = scheduled_;
   by_directory found = std::exchange(found_, {});
+  stored_twice_.insert(stored_twice_.end(), found_twice_.begin(), found_twice_.end());
+  found_twice_.clear();
   auto next = std::make_shared<observe::store_snapshot>();
   next->unimported = unimported_;
   lock.unlock();
@@ -113,8 +122,11 @@ void store_watch::refresh() {
   for (auto& [directory, stream] : found)
     add_lost_ranges(watched_.try_emplace(directory, stream).first->second.unreported,
                     stream.unreported);
-  for (auto at = watched_.begin(); at != watched_.end();)
-    at = refresh_stream(at->first, at->second, next->losses) ? std::next(at) : watched_.erase(at);
+  for (auto at = watched_.begin(); at != watched_.end();) {
+    const bool has_losses = refresh_losses(at->first, at->second, next->losses);
+    const bool has_damage = refresh_consumers(at->first, at->second, next->damaged_consumers);
+    at = has_losses || has_damage ? std::next(at) : watched_.erase(at);
+  }
   refresh_quarantine();
   next->quarantined = quarantined_;
   const auto is_missing = [this](const std::string& folder) {
@@ -122,16 +134,19 @@ void store_watch::refresh() {
     return !entries && entries.error().code == errc::not_found;
   };
   const bool theirs_is_gone = next->unimported.any() && is_missing(next->unimported.folder);
+  std::erase_if(stored_twice_, [&](const auto& one) { return is_missing(one.path); });
+  next->stored_twice = stored_twice_;
 
   lock.lock();
   if (theirs_is_gone) next->unimported = unimported_ = {};
-  is_sound_ = watched_.empty() && found_.empty() && quarantined_.empty() && !unimported_.any();
+  is_sound_ = watched_.empty() && found_.empty() && quarantined_.empty() && !unimported_.any()
+              && stored_twice_.empty() && found_twice_.empty();
   latest_ = std::move(next);
   done_ = number;
   refresh_done_.notify_all();
 }
 
-bool store_watch::refresh_stream(const std::string& directory, watched_stream& stream,
+bool store_watch::refresh_losses(const std::string& directory, watched_stream& stream,
                                  std::vector<observe::stream_loss>& losses) {
   observe::stream_loss loss;
   loss.report = storage::loss_report_path(directory);
@@ -163,6 +178,17 @@ bool store_watch::refresh_stream(const std::string& directory, watched_stream& s
   loss.sequences = first_ranges_text(all);
   losses.push_back(std::move(loss));
   return true;
+}
+
+bool store_watch::refresh_consumers(const std::string& directory, watched_stream& stream,
+                                    std::vector<observe::stream_path>& damaged) {
+  const std::string path = directory + "/consumers.log.damaged";
+  const auto copy = disk_->open(path);
+  // An error other than a missing file changes nothing.
+  const bool is_missing = !copy && copy.error().code == errc::not_found;
+  if (copy || is_missing) stream.has_damaged_consumers = !is_missing;
+  if (stream.has_damaged_consumers) damaged.push_back({stream.account, stream.name, path});
+  return !is_missing;
 }
 
 void store_watch::refresh_quarantine() {

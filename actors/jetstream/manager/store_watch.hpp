@@ -1,6 +1,6 @@
-// Keeps track of what the store does not serve: lost messages, streams in the quarantine, and
-// streams of nats-server that were not imported. The files are the truth, so a problem outlasts a
-// restart and ends when the operator removes its file.
+// Keeps track of what the store does not serve: lost messages, damaged consumer logs, streams that
+// are in the quarantine or stored twice, and streams of nats-server that were not imported. The
+// files are the truth, so a problem outlasts a restart and ends when the operator removes its file.
 //
 // Any thread unless noted. Files are read and written on a thread of its own, which a sound store
 // never starts: neither a reactor nor a page waits for a failing disk.
@@ -27,9 +27,12 @@ public:
   /// Reads the quarantine and the reports of earlier runs. Waits for the disk.
   store_watch(std::shared_ptr<storage::file_system> disk, const storage::store_directory& store);
 
-  /// For `store_options::on_lost` of the stream that is stored in `directory`.
+  /// For `store_options::on_lost` of the stream that is stored in `directory`. An empty range tells
+  /// of damage to its consumer log.
   std::function<void(storage::sequence_range)> listener(const storage::stream_meta& meta,
                                                         const std::string& directory);
+  /// Holds until that folder is gone.
+  void add_stored_twice(const storage::stream_meta& unserved, const std::string& directory);
   /// Holds until nats-server's folder is gone.
   void set_unimported(observe::unimported_streams streams);
 
@@ -44,6 +47,7 @@ private:
   struct watched_stream {
     std::string account, name;
     std::vector<storage::sequence_range> unreported;
+    bool has_damaged_consumers = false;
   };
   using by_directory = std::map<std::string, watched_stream>;
 
@@ -51,9 +55,11 @@ private:
                 storage::sequence_range range);
   void schedule_refresh();
   void refresh();
-  /// False: the stream needs no more watching.
-  bool refresh_stream(const std::string& directory, watched_stream& stream,
+  /// Both return false if they need not look at the stream again.
+  bool refresh_losses(const std::string& directory, watched_stream& stream,
                       std::vector<observe::stream_loss>& losses);
+  bool refresh_consumers(const std::string& directory, watched_stream& stream,
+                         std::vector<observe::stream_path>& damaged);
   void refresh_quarantine();
 
   const std::shared_ptr<storage::file_system> disk_;
@@ -63,10 +69,12 @@ private:
   by_directory watched_;
   std::map<std::string, std::vector<storage::sequence_range>> reported_; // as last read
   std::vector<std::string> quarantined_;
+  std::vector<observe::stream_path> stored_twice_;
 
   mutable std::mutex mutex_; // of what follows
   std::condition_variable refresh_done_;
-  by_directory found_; // since the last refresh began
+  by_directory found_;                            // since the last refresh began
+  std::vector<observe::stream_path> found_twice_; // likewise
   observe::unimported_streams unimported_;
   std::shared_ptr<const observe::store_snapshot> latest_;
   std::uint64_t scheduled_ = 0, begun_ = 0, done_ = 0; // numbers of refreshes

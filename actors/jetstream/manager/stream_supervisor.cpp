@@ -56,10 +56,13 @@ stream_supervisor::stream_supervisor(const manager_parts& parts,
       continue;
     }
     storage::stream_meta& known = catalog_.accounts[meta.account].streams[meta.name].meta;
-    if (known.id != 0)
+    if (known.id != 0) {
       log::error("Stream '{} > {}' is stored twice, in {} and {}: only the newer one is opened",
                  meta.account, meta.name, directory.directory_of(known.id),
                  directory.directory_of(meta.id));
+      const storage::stream_meta& older = known.created < meta.created ? known : meta;
+      parts_.storage->watch->add_stored_twice(older, directory.directory_of(older.id));
+    }
     if (known.id == 0 || known.created < meta.created) known = meta;
   }
 }

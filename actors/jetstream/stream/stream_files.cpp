@@ -28,6 +28,8 @@ result<stream_files> open_stream_files(storage::file_system& files,
   if (!consumers) return consumers.error();
   for (const std::string& note : (*consumers)->notes())
     log::warn("{}: {}", label, note);
+  // See store_watch::listener.
+  if (!(*consumers)->notes().empty() && options.on_lost) options.on_lost({});
   return stream_files{std::move(*messages), std::move(*consumers)};
 }
 
