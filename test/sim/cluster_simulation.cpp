@@ -142,7 +142,10 @@ void cluster_simulation::on_line(simulated_end& from, std::string_view line) {
   if (from.kind == link_port::route && from.is_dialer && line.starts_with("INFO ")
       && !std::exchange(from.has_introduced, true))
     on_introduction(from, line.substr(sizeof "INFO"));
-  if (!line.starts_with("-ERR")) return;
+  from.is_compressed = from.is_compressed || line.find("sNaPpY") != line.npos;
+  const auto is_text = [](char c) { return c >= ' ' && c <= '~'; };
+  if (!line.starts_with("-ERR") || (from.is_compressed && !std::ranges::all_of(line, is_text)))
+    return;
   if (line.find("Stale") != line.npos) ++paths[rare_path::stale_link];
   else if (line.find("cluster name") == line.npos && line.find("Duplicate") == line.npos)
     fail(host_of_node(from.server->node) + " sent " + std::string(line));

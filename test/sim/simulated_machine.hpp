@@ -44,6 +44,7 @@ struct simulated_end {
   bool is_reset = false;          // reads and writes fail
   bool is_mute = false;           // its writes are lost
   bool throws = false;            // at the next read
+  bool is_compressed = false;     // its lines are S2, where only literals can be read
   bool has_introduced = false;    // the dialer of a route has sent its INFO
 
   const socket_set* watcher = nullptr;
