@@ -85,7 +85,7 @@ bool link_feed::awaits_fence() const {
 
 bool link_feed::is_congested() const {
   return std::ranges::any_of(outlets_, [](const outlet& to) {
-    return to.is_congested || to.unconsumed > link_high_bytes;
+    return to.is_congested || to.unconsumed > batch_credit::most_bytes;
   });
 }
 

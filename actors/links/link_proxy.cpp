@@ -16,7 +16,7 @@ static_assert(peer_publishers::number_bits == link_kind_shift);
 /// A smaller payload is written with its line, in one piece; a larger one travels by reference.
 constexpr size_t small_payload = 4096;
 /// Consumed input is worth an output of its own from this size on.
-constexpr int64_t least_reported_input = link_high_bytes / 4;
+constexpr int64_t least_reported_input = batch_credit::most_bytes / 4;
 
 } // namespace
 

@@ -460,10 +460,9 @@ void link_shard::count_subscriptions(int64_t now_there) {
 
 void link_shard::send_batch(reactor_index target) {
   routing::delivery_batch_ptr batch = std::exchange(outgoing_[target], nullptr);
-  auto& in_flight = home().pool().in_flight(home().index(), target);
-  const int64_t load = in_flight.fetch_add(batch->bytes()) + batch->bytes();
+  const bool is_full = home().charge_batch(target, batch->bytes());
   caf::anon_send(shards_[target], std::move(batch));
-  if (load > link_high_bytes)
+  if (is_full)
     for (server_link* const link : contributors_)
       link->pause_for_link(target);
 }

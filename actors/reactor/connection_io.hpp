@@ -74,9 +74,8 @@ public:
 private:
   /// An operation of at least this size is read into a block of its own.
   static constexpr size_t own_block_bytes = size_t{32} * 1024;
-  /// The room that a read has at least, usually, and at least if it is wide.
+  /// The room that a read has at least, and at least if it is wide.
   static constexpr size_t least_read_bytes = size_t{64} * 1024;
-  static constexpr size_t usual_read_bytes = size_t{128} * 1024;
   static constexpr size_t least_wide_read_bytes = size_t{384} * 1024;
   static constexpr uint32_t unwatched = UINT32_MAX;
 
@@ -112,7 +111,7 @@ connection_io::read_outcome connection_io::read(reactor& home, Reader&& reader, 
   char* const at = home.read_at();
   if (lead != 0) std::memcpy(at, partial_->data(), lead);
   // An unfinished control line may itself be longer than a usual read.
-  const size_t most = std::max(usual_read_bytes, lead + least_read_bytes);
+  const size_t most = std::max(home.reads().bytes(), lead + read_width::narrow_bytes);
   const size_t room = (wide ? home.read_room() : std::min(home.read_room(), most)) - lead;
   if (!large || partial_bytes_ + direct == needed) pieces[count++] = {at + lead, room};
 
@@ -128,9 +127,12 @@ connection_io::read_outcome connection_io::read(reactor& home, Reader&& reader, 
     partial_.reset();
     partial_bytes_ = 0;
   }
+  const bool is_timed = !wide && behind >= read_width::least_telling_bytes;
+  const nanos began = is_timed ? steady_now() : nanos{};
   take(home, reader, block, {at, lead + behind});
+  if (is_timed) home.reads().on_read(behind, steady_now() - began);
   home.read_done(lead + behind);
-  return {got, got.bytes >= std::min(room, usual_read_bytes - least_read_bytes / 2)};
+  return {got, got.bytes >= std::min(room, read_width::usual_bytes - least_read_bytes / 2)};
 }
 
 template <class Reader>

@@ -29,7 +29,7 @@ driver_pool::thread_usage driver_pool::usage_of_this_thread() {
 }
 
 driver_pool::driver_pool(unsigned reactors, driver_policy_config policy)
-    : links_(size_t{reactors} * reactors),
+    : credits_(size_t{reactors} * reactors),
       policy_(reactors, policy),
       policy_config_(policy),
       busy_sample_(reactors),

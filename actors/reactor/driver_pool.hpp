@@ -18,14 +18,11 @@
 #include <thread>
 #include <vector>
 
+#include "actors/reactor/batch_credit.hpp"
 #include "actors/reactor/driver_policy.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe {
-
-/// How much one reactor may have in flight to another before its producers pause.
-inline constexpr int64_t link_high_bytes = 2 * 1024 * 1024;
-inline constexpr int64_t link_low_bytes = 512 * 1024;
 
 class driver_pool {
 public:
@@ -48,13 +45,8 @@ public:
   /// Any thread: after a push into `r`'s inbox.
   void wake_if_asleep(reactor& r);
 
-  /// Bytes handed from one reactor to another and not yet dealt with.
-  std::atomic<int64_t>& in_flight(reactor_index from, reactor_index to) {
-    return links_[from * reactors_.size() + to].bytes;
-  }
-  /// Set by `from` when it pauses producers for this link; cleared by `to` when it tells `from`.
-  std::atomic<bool>& link_waiting(reactor_index from, reactor_index to) {
-    return links_[from * reactors_.size() + to].waiting;
+  batch_credit& credit(reactor_index from, reactor_index to) {
+    return credits_[from * reactors_.size() + to];
   }
 
   /// Drivers that run at least one reactor now (for monitoring and tests).
@@ -71,10 +63,6 @@ private:
     std::vector<reactor*> incoming;
     std::atomic<bool> has_incoming{false};
     std::thread thread;
-  };
-  struct alignas(64) link {
-    std::atomic<int64_t> bytes{0};
-    std::atomic<bool> waiting{false};
   };
 
   struct thread_usage {
@@ -97,7 +85,7 @@ private:
   failure_listener on_failure_;
   std::vector<std::unique_ptr<reactor>> reactors_;
   std::vector<std::unique_ptr<driver>> drivers_;
-  std::vector<link> links_;
+  std::vector<batch_credit> credits_;
   driver_policy policy_;
   driver_policy_config policy_config_;
   nanos sampled_at_{};

@@ -9,6 +9,7 @@
 #include <sys/epoll.h>
 #include <time.h>
 
+#include <algorithm>
 #include <bit>
 #include <exception>
 
@@ -76,12 +77,31 @@ void reactor::put_in(parcel p) {
   pool_.wake_if_asleep(*this);
 }
 
+bool reactor::charge_batch(reactor_index target, int64_t bytes) {
+  batch_credit& credit = pool_.credit(index_, target);
+  const bool is_full = credit.on_sent(bytes, now_);
+  if (credit.is_low() && bytes >= int64_t{read_width::least_telling_bytes}) reads_.narrow();
+  return is_full;
+}
+
+void reactor::settle_batch(reactor_index from, int64_t bytes, nanos took) {
+  auto at = std::ranges::find(taken_, from, &taken_batches::from);
+  if (at == taken_.end()) at = taken_.insert(at, {.from = from});
+  at->bytes += bytes;
+  at->took += took;
+}
+
+void reactor::return_credits() {
+  for (const taken_batches& one : taken_)
+    if (pool_.credit(one.from, index_).on_taken(one.bytes, one.took))
+      pool_.at(one.from).link_opened(index_);
+  taken_.clear();
+}
+
 void reactor::wait_for_link(reactor_index target, link_waiter& waiter) {
   if (link_waiters_.size() <= target) link_waiters_.resize(target + size_t{1});
   link_waiters_[target].push_back(&waiter);
-  pool_.link_waiting(index_, target).store(true);
-  // It may have drained before the flag was up; then nobody else will say so.
-  if (pool_.in_flight(index_, target).load() <= link_low_bytes) link_opened(target);
+  if (pool_.credit(index_, target).await_room()) link_opened(target);
 }
 
 void reactor::stop_waiting(link_waiter& waiter) {
@@ -246,6 +266,7 @@ bool reactor::turn_with(Sockets&& sockets) {
 }
 
 void reactor::finish_turn(nanos began, bool worked) {
+  return_credits();
   // Flushing may close a connection, which may change interest: publish again before the next.
   do {
     publish_now();

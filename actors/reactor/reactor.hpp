@@ -30,6 +30,7 @@
 #include "actors/reactor/buffer.hpp"
 #include "actors/reactor/heap_return.hpp"
 #include "actors/reactor/inbox.hpp"
+#include "actors/reactor/read_width.hpp"
 #include "actors/reactor/recent_peak.hpp"
 #include "actors/reactor/socket_set.hpp"
 #include "actors/reactor/timer_wheel.hpp"
@@ -117,6 +118,7 @@ public:
   void read_done(size_t n) {
     if (!read_block_.sole_owner()) read_offset_ += n;
   }
+  read_width& reads() { return reads_; }
 
   // -- end of turn -------------------------------------------------------------------------------
 
@@ -138,6 +140,11 @@ public:
 
   // -- back-pressure between reactors ------------------------------------------------------------
 
+  /// Call it before sending a batch. True: pause the producers that filled it.
+  bool charge_batch(reactor_index target, int64_t bytes);
+  /// A batch has been handled. Its credit returns at the end of the turn: each socket read drains
+  /// the inbox, so a sender that could refill it would prolong the turn without bound.
+  void settle_batch(reactor_index from, int64_t bytes, nanos took);
   /// `waiter` hears `link_opened` when the link from here to `target` has drained.
   void wait_for_link(reactor_index target, link_waiter& waiter);
   void stop_waiting(link_waiter& waiter);
@@ -186,6 +193,7 @@ private:
   void discard_inbox();
   void run_jobs();
   void tell_link_waiters();
+  void return_credits();
   void flush_all_early();
   bool holds_spare_memory() const;
   static void trim_buffers(void* self, nanos now);
@@ -218,6 +226,14 @@ private:
 
   buffer_ref read_block_;
   size_t read_offset_ = 0;
+  read_width reads_;
+
+  struct taken_batches {
+    reactor_index from = 0;
+    int64_t bytes = 0;
+    nanos took{};
+  };
+  std::vector<taken_batches> taken_; // in this turn
 
   std::vector<turn_hook*> publish_, flush_, early_;
   std::vector<turn_hook*> spare_publish_, spare_flush_;

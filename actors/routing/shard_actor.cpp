@@ -410,12 +410,11 @@ void shard_actor::send_batch(reactor_index target) {
     contributors_[target].clear();
     return caf::anon_send(peers_->shards[target], std::move(batch));
   }
-  auto& in_flight = home().pool().in_flight(home().index(), target);
-  int64_t load = in_flight.fetch_add(batch->bytes()) + batch->bytes();
+  const bool is_full = home().charge_batch(target, batch->bytes());
   caf::anon_send(peers_->shards[target], std::move(batch));
   producer_list list;
   list.swap(contributors_[target]);
-  if (load > link_high_bytes)
+  if (is_full)
     for (producer* p : list) p->pause_for_link(target);
   list.clear();
   list.swap(contributors_[target]);
@@ -423,6 +422,7 @@ void shard_actor::send_batch(reactor_index target) {
 
 /// A message that cannot be delivered is left out: the shard, and what else came, stay.
 void shard_actor::take_batch(delivery_batch& batch) {
+  const nanos began = steady_now();
   batch.for_each([this](const message& m, const remote_delivery& how) {
     try {
       take_message(m, how);
@@ -437,7 +437,7 @@ void shard_actor::take_batch(delivery_batch& batch) {
       exchange_->untaken(m.watch->request());
   });
   if (exchange_) exchange_->publish_answers();
-  settle_link(batch);
+  home().settle_batch(batch.from(), batch.bytes(), steady_now() - began);
 }
 
 [[gnu::always_inline]]
@@ -479,15 +479,6 @@ bool shard_actor::take_queues(const message& m, const match_result& r, const rem
 
 void shard_actor::end_trace(message_trace& trace) {
   if (trace.leave() && exchange_) exchange_->publish_trace(trace);
-}
-
-void shard_actor::settle_link(const delivery_batch& batch) {
-  driver_pool& pool = home().pool();
-  reactor_index from = batch.from(), to = home().index();
-  int64_t left = pool.in_flight(from, to).fetch_sub(batch.bytes()) - batch.bytes();
-  if (left <= link_low_bytes && pool.link_waiting(from, to).load()
-      && pool.link_waiting(from, to).exchange(false))
-    pool.at(from).link_opened(to);
 }
 
 } // namespace troupe::routing

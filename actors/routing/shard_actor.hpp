@@ -165,7 +165,6 @@ private:
   void forget_queue_targets();
   std::string label() const;
   bool take_queues(const message& m, const match_result& r, const remote_delivery& how);
-  void settle_link(const delivery_batch& batch);
   void send_batch(reactor_index target);
 
   shard_core core_;

@@ -85,14 +85,16 @@ TEST_CASE("reactor: a producer that waits for a link hears when it has drained",
   reactor& r = pool.at(0);
   entered here(r);
   waiter w;
-  pool.in_flight(0, 1) = link_high_bytes + 1;
+  REQUIRE(pool.credit(0, 1).on_sent(batch_credit::most_bytes + 1, r.now()));
   r.wait_for_link(1, w);
   r.turn(0);
   CHECK(w.opened.empty());
-  CHECK(pool.link_waiting(0, 1));
-  pool.in_flight(0, 1) = link_low_bytes;
-  pool.link_waiting(0, 1) = false;
-  std::thread([&] { r.link_opened(1); }).join();
+  std::thread([&] {
+    entered there(pool.at(1));
+    pool.at(1).settle_batch(0, batch_credit::most_bytes, nanos(1));
+    CHECK_FALSE(r.has_work());
+    pool.at(1).turn(0);
+  }).join();
   CHECK(r.has_work());
   r.turn(0);
   CHECK(w.opened == std::vector<reactor_index>{1});
@@ -103,7 +105,6 @@ TEST_CASE("reactor: a link that drained before anybody waited opens at once", "[
   reactor& r = pool.at(1);
   entered here(r);
   waiter w, gone;
-  pool.in_flight(1, 0) = 0;
   r.wait_for_link(0, w);
   r.wait_for_link(0, gone);
   r.stop_waiting(gone);

@@ -56,8 +56,8 @@ TEST_CASE("shard: a message that throws is left out, what came with it is delive
   CHECK(failures(n, 1) == 2);
   CHECK(failures(n, 2) == 2);
   // Its link is not taken for full ever after.
-  CHECK(n.drivers.in_flight(0, 1).load() == 0);
-  CHECK(n.drivers.in_flight(0, 2).load() == 0);
+  CHECK(n.drivers.credit(0, 1).in_flight() == 0);
+  CHECK(n.drivers.credit(0, 2).in_flight() == 0);
   publish(n, 0, {"four"});
   n.turn_all();
   CHECK(a.got.back() == "four");
