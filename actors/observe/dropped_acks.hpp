@@ -10,14 +10,13 @@
 
 namespace troupe::observe {
 
-/// The incident has the stream as its `reason` and the consumer as its `user`.
 inline void record_dropped_acks(std::string_view account, std::string_view stream,
                                 std::string_view consumer, uint64_t acks) {
   incident event;
   event.kind = incident_kind::acks_dropped;
   event.account = account;
-  event.reason = stream;
-  event.user = consumer;
+  event.stream = stream;
+  event.consumer = consumer;
   event.count = acks;
   record_incident(std::move(event));
 }

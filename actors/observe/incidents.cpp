@@ -11,7 +11,8 @@ std::mutex process_incidents_mutex;
 incident_table process_incidents;
 
 bool is_repetition(const incident& a, const incident& b) {
-  return a.user == b.user && a.account == b.account && a.reason == b.reason
+  return a.user == b.user && a.account == b.account && a.reason == b.reason && a.stream == b.stream
+         && a.consumer == b.consumer
          && (a.kind != incident_kind::slow_consumer || a.client_name == b.client_name);
 }
 

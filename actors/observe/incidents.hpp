@@ -29,7 +29,7 @@ struct incident {
   /// One of a fixed set of texts, so it can be the label of a metric.
   std::string category;
   // Incidents with equal values here are repetitions.
-  std::string reason, account, user;
+  std::string reason, account, user, stream, consumer;
   // Of the latest repetition. The name tells slow consumers apart too.
   std::string client_name, ip, detail;
   uint64_t cid = 0;

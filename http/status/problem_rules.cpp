@@ -119,13 +119,12 @@ private:
 
   void add_dropped_acks(observe::incident e) {
     const size_t first = found_.size();
-    const std::string stream = e.reason, consumer = std::exchange(e.user, {});
     e.detail = "they waited for reads from the disk, and were too many or the consumer ended";
     add_incident(kind::acks_dropped, e,
-                 "Consumer " + go_quote(consumer) + " of stream " + go_quote(stream)
+                 "Consumer " + go_quote(e.consumer) + " of stream " + go_quote(e.stream)
                      + " drops acks");
-    attribute(first, &problem::stream, stream);
-    attribute(first, &problem::consumer, consumer);
+    attribute(first, &problem::stream, e.stream);
+    attribute(first, &problem::consumer, e.consumer);
   }
 
   void add_incident(kind what, const observe::incident& e, std::string title) {

@@ -169,10 +169,10 @@ TEST_CASE("status: dropped acks are counted for each consumer", "[http]") {
   surveyed_node node;
   observe::incident event;
   event.kind = observe::incident_kind::acks_dropped;
-  event.reason = "S";
+  event.stream = "S";
   event.count = 3;
   for (const char* consumer : {"a", "b", "a"}) {
-    event.user = consumer;
+    event.consumer = consumer;
     node.process.incidents.add(event, node.at);
   }
   REQUIRE(node.after(0s) == "acks_dropped acks_dropped");
