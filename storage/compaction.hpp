@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "protocol/result.hpp"
 #include "storage/index/message_index.hpp"
@@ -24,6 +25,15 @@ public:
   /// much.
   virtual void install(message_index& index, stream_writer& writer) const = 0;
 };
+
+/// Of a segment's file.
+struct damaged_bytes {
+  uint64_t begin = 0, end = 0;
+};
+
+/// For install(): reports the live messages that begin in `damage`, which is in order, as lost.
+void report_damaged_messages(const stream_files& files, const message_index& index,
+                             const segment& in, std::span<const damaged_bytes> damage);
 
 struct copy_options {
   uint64_t stream_id = 0;

@@ -25,7 +25,7 @@ void consumer_job::offer(journal& shared) {
 
 result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
 
-result<void> consumer_job::finish() { return file_->finish(written_); }
+result<void> consumer_job::finish() { return file_->finish(written_, vouches_); }
 
 result<void> consumer_job::run() {
   if (auto done = write(); !done) return done;
@@ -88,10 +88,12 @@ void consumer_log::reset(consumer_number number, const consumer_state& state) {
 std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability when) {
   const bool sync = when == stream_store::durability::now;
   std::string record = changes_.take(std::move(spare_));
-  if (record.empty() && !(sync && unsynced_) && shrinks_ == consumer_file::shrinking::none)
-    return nullptr;
+  const bool is_last = std::exchange(vouches_, false) && (jobs_ > 0 || !record.empty());
+  const bool tidies = is_last || shrinks_ != consumer_file::shrinking::none;
+  if (record.empty() && !(sync && unsynced_) && !tidies) return nullptr;
   auto job = std::make_shared<consumer_job>();
   job->has_changes_ = !record.empty();
+  job->vouches_ = tidies;
   job->shrinks_ = std::exchange(shrinks_, consumer_file::shrinking::none);
   may_shrink_ = may_shrink_ || job->has_changes_;
   job->file_ = file_;

@@ -54,7 +54,7 @@ private:
   std::shared_ptr<consumer_file> file_;
   std::string record_;
   uint64_t number_ = 0;
-  bool sync_ = false, has_changes_ = false;
+  bool sync_ = false, has_changes_ = false, vouches_ = false;
   consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
   consumer_file::written written_;
 };
@@ -109,6 +109,8 @@ public:
   void committed(consumer_job& job);
   /// The stream is quiet: the next job frees what the file does not need.
   void shrink(bool is_stream_empty);
+  /// The next job is the last: it marks all changes as durable, so that no damage goes unnoticed.
+  void vouch() { vouches_ = true; }
 
 private:
   consumer_log() = default;
@@ -121,7 +123,7 @@ private:
   consumer_number last_{};
   uint64_t jobs_ = 0;
   bool unsynced_ = false; // an earlier job left something to do
-  bool may_shrink_ = false;
+  bool may_shrink_ = false, vouches_ = false;
   consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
 };
 

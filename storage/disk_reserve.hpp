@@ -26,7 +26,7 @@ public:
 
   /// The file is given up: refuse messages until recover() succeeds.
   bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
-  /// A write has found no space. Gives the file up, unless the disk has room for a large message.
+  /// A write has found no space. Gives the file up, unless a probe shows room for a large message.
   void on_no_space();
   /// Writes the file again if the disk has room for it and for a large message.
   void recover(uint64_t stream_bytes);

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/group_commit.hpp"
 #include "storage/journal.hpp"
 
 namespace troupe::storage {
@@ -116,9 +117,10 @@ void write_job::abandon() {
 }
 
 result<void> write_job::run() {
-  if (auto done = write(); !done) return done;
-  if (auto done = sync(); !done) return done;
-  return finish();
+  commit_lane lane;
+  commit_entry alone{.lane = &lane, .messages = this};
+  commit_group({&alone, 1});
+  return alone.how;
 }
 
 } // namespace troupe::storage

@@ -42,7 +42,7 @@ public:
   result<void> finish();
   /// In place of the phases that are left: closes its files.
   void abandon();
-  /// All three.
+  /// All three, as a group of one.
   result<void> run();
 
   /// Jobs of a store are numbered from 1.

@@ -229,6 +229,7 @@ result<void> consumer_file::append() {
   const iovec piece{waiting_.data(), waiting_.size()};
   if (auto done = now_->handle->write_at({&piece, 1}, now_->end); !done) return done;
   now_->end = end;
+  now_->is_vouched = false;
   waiting_.clear();
   return {};
 }
@@ -238,8 +239,20 @@ result<void> consumer_file::sync(const written& what, bool now) {
   return what.in->sync(files_);
 }
 
-result<void> consumer_file::finish(const written& what) {
+/// Without a sync, and a failure is no error: a torn record is cut off.
+void consumer_file::vouch() {
+  if (now_->is_vouched || !now_->handle || now_->durable != now_->end) return;
+  std::string record(format::log_record_bytes, '\0');
+  format::seal_log_record(record, now_->salt, now_->durable, nullptr);
+  if (!write_part(*now_->handle, now_->end, record)) return;
+  now_->end += record.size();
+  now_->allocated = std::max(now_->allocated, now_->end);
+  now_->is_vouched = true;
+}
+
+result<void> consumer_file::finish(const written& what, bool vouches) {
   if (!what.in) return {};
+  if (vouches && what.in == now_) vouch();
   if (what.closes) what.in->close();
   what.in->close_unless_permitted(files_, file_use::consumers);
   if (what.in->named) return {};

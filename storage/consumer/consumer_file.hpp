@@ -44,7 +44,8 @@ public:
     uint64_t limit = 0; // a log of this size is replaced
     uint64_t snapshot_bytes = 0;
     uint32_t salt = 0;
-    bool named = false; // false while it stands beside the one that it replaces
+    bool is_vouched = true; // no changes were appended since the last empty record
+    bool named = false;     // false while it stands beside the one that it replaces
   };
   struct written {
     std::shared_ptr<life> in; // null if nothing was written
@@ -58,8 +59,9 @@ public:
   result<written> write(std::string& record, shrinking shrinks = shrinking::none);
   /// `now`: also if it need not be durable yet.
   result<void> sync(const written& what, bool now);
-  /// Gives a new file its name.
-  result<void> finish(const written& what);
+  /// Gives a new file its name. `vouches`: appends an empty record if the last one is durable and
+  /// none says so, since damage to that one would pass for a torn write.
+  result<void> finish(const written& what, bool vouches = false);
   /// After the last job.
   void close() { now_->close(); }
 
@@ -73,6 +75,7 @@ private:
   bool wants_snapshot(shrinking shrinks) const;
   result<void> write_snapshot();
   result<void> append();
+  void vouch();
 
   file_system& files_;
   std::string directory_;

@@ -92,6 +92,7 @@ public:
     for (const source& from : sources_) {
       const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
       from.in->is_damaged = from.is_damaged && is_unchanged;
+      if (is_unchanged) report_damaged_messages(files_, index, *from.in, from.damage);
       is_usable = is_usable && is_unchanged;
     }
     if (!is_usable) return writer.discard(new_path());
@@ -117,6 +118,7 @@ private:
     size_t erasures = 0;
     std::vector<item> live;
     bool is_damaged = false;
+    std::vector<damaged_bytes> damage{};
   };
 
   std::string new_path() const { return files_.segment_path(header_.number) + ".tmp"; }
@@ -140,13 +142,16 @@ private:
     auto next = from.live.begin();
     for (segment_walk walk{*bytes, file->header}; walk.next();) {
       if (walk.what == segment_walk::item::frame_end) continue;
-      if (walk.what == segment_walk::item::damage)
-        return error{errc::malformed, file->path + ": damaged at " + std::to_string(walk.offset)};
+      if (walk.what == segment_walk::item::damage) from.damage.push_back({walk.offset, walk.end()});
+      if (!from.damage.empty()) continue;
       if (next == from.live.end() || next->offset != walk.offset) add_other(walk);
       else if (format::open_message(walk.record, &(*bytes)[walk.offset], key))
         add_message(walk.record.message, *next++);
       else if (walk.record.kind == format::record_kind::skip) ++next; // erased: install() refuses
     }
+    if (!from.damage.empty())
+      return error{errc::malformed,
+                   file->path + ": damaged at " + std::to_string(from.damage.front().begin)};
     if (next == from.live.end()) return {};
     return error{errc::malformed, file->path + ": messages are missing"};
   }

@@ -16,6 +16,7 @@ public:
     uint64_t number = 0;
     size_t erasures = 0;
     result<void> how = error{errc::unavailable, "not written"};
+    std::vector<damaged_bytes> damage{};
   };
   static constexpr size_t max_sources = 8;
 
@@ -24,17 +25,18 @@ public:
 
   result<void> run() override {
     for (source& from : sources_) {
-      from.how = write(from.number);
+      from.how = write(from.number, from.damage);
       if (!from.how && from.how.error().code != errc::not_found) return from.how;
     }
     return {};
   }
 
-  void install(message_index&, stream_writer& writer) const override {
+  void install(message_index& index, stream_writer& writer) const override {
     for (const source& from : sources_) {
       const std::string path = files_.summary_path(from.number);
       const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
       from.in->is_damaged = is_unchanged && !from.how && from.how.error().code == errc::malformed;
+      if (is_unchanged) report_damaged_messages(files_, index, *from.in, from.damage);
       from.in->has_summary = is_unchanged && from.how;
       if (from.in->has_summary) writer.rename(path + ".tmp", path);
       else writer.discard(path + ".tmp");
@@ -43,12 +45,15 @@ public:
 
 private:
   /// Without a sync: a torn summary is not used.
-  result<void> write(uint64_t number) const {
+  result<void> write(uint64_t number, std::vector<damaged_bytes>& damage) const {
     const auto file = find_segment(files_, number);
     if (!file) return file.error();
     auto bytes = load_segment(files_, *file);
     if (!bytes) return bytes.error();
     const auto summary = scan_segment(*bytes, *file, files_.key.get());
+    if (summary)
+      for (const segment_damage& one : summary->damage)
+        damage.push_back({one.offset, one.offset + one.size});
     if (!summary || !file->has_header || !summary->damage.empty())
       return error{errc::malformed, file->path + " is damaged"};
     const auto created = files_.system->create(files_.summary_path(number) + ".tmp");

@@ -122,6 +122,25 @@ TEST_CASE_METHOD(counted_store, "store: damage to a summary costs nothing, behin
   CHECK(store->totals().subjects == 1999);
 }
 
+TEST_CASE_METHOD(counted_store, "store: a compaction reports the live message that is damaged") {
+  std::vector<uint64_t> lost;
+  options.on_lost = [&](sequence_range range) { lost.push_back(value(range.first)); };
+  open();
+  const bool copies = GENERATE(false, true); // otherwise it writes a summary
+  for (int i = 0; i < 2000; ++i)
+    store->append("k." + std::to_string(i), "", std::string(200, 'x'), i);
+  if (copies) compact();
+  for (uint64_t sequence = 3; copies && sequence < 2000; ++sequence)
+    REQUIRE(store->remove(stream_seq{sequence}, false));
+  REQUIRE(store->commit_here());
+  files.flip("s/1.seg", 8 * 500);
+  const auto work = store->plan_compaction();
+  REQUIRE(work);
+  CHECK_FALSE(work->run());
+  store->compacted(*work);
+  CHECK(lost == std::vector<uint64_t>{2});
+}
+
 TEST_CASE_METHOD(counted_store, "store: a missing file is no missing message") {
   fill(2000);
   REQUIRE(files.remove("s/1.seg"));

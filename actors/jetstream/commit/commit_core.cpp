@@ -27,6 +27,11 @@ void commit_core::touch_log(nanos now) {
 
 void commit_core::touch_readers(nanos now) { rest_at_ = std::min(rest_at_, now + rest_after); }
 
+void commit_core::flush() {
+  sync_at_ = log_at_ = nanos::min();
+  if (log_ != nullptr) log_->vouch();
+}
+
 void commit_core::shrink() {
   store_.shrink();
   if (log_ == nullptr) return;

@@ -42,8 +42,8 @@ public:
   void touch_readers(nanos now);
   /// The next unit makes the consumer log as durable as its messages.
   void tie_log() { is_log_tied_ = true; }
-  /// The next unit writes and syncs everything.
-  void flush() { sync_at_ = log_at_ = nanos::min(); }
+  /// The next unit is the last: it writes and syncs everything.
+  void flush();
   /// The next unit frees the space that a quiet stream does not need.
   void shrink();
 
