@@ -232,6 +232,25 @@ TEST_CASE("source: one that an update adds starts at the beginning, also after a
   CHECK(has(b.next_request(), R"("deliver_policy":"all")"));
 }
 
+TEST_CASE("source: one that is added again finds its copies, also after an early restart",
+          "[jetstream]") {
+  copy_bench b(false);
+  b.next_request();
+  b.accept("one");
+  b.deliver(1, second_ns);
+  b.deliver(2, second_ns);
+  const stream_config with = b.f.core->config();
+  stream_config without = with;
+  without.sources.clear();
+  for (const stream_config& config : {without, with}) {
+    b.f.core->change(config, b.f.now);
+    b.sources->configure();
+  }
+  REQUIRE(b.sources->checkpoint(b.f.now));
+  b.reopen();
+  CHECK(has(b.next_request(), R"("opt_start_seq":3)"));
+}
+
 TEST_CASE("source: waits for three heartbeats, whatever the wall clock does", "[jetstream]") {
   copy_bench b(false);
   b.next_request();

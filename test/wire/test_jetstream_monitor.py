@@ -5,6 +5,8 @@ import unittest
 from typing import Any
 
 from harness import Server, openmetrics, pub
+from harness.bulk import BulkClient
+from harness.jetstream import Asker
 from harness.jetstream_accounts import AccountCase, accounts
 from harness.peer import recent_go_server
 from harness.reload_case import troupe_only
@@ -33,6 +35,17 @@ class Pages(AccountCase):
         a.c.send(pub("$JS.API.CONSUMER.MSG.NEXT.S.c", "1", "_INBOX.a.pull")).read_op()
         a.api("STREAM.INFO.X")
         return server
+
+    def test_jsz_has_each_of_many_consumers(self) -> None:
+        server = Server("-js", "-sd", "{dir}/store", monitor=True)
+        self.addCleanup(server.kill)
+        Asker(self, server).create("S")
+        names = [f"c{n:03}" for n in range(600)]
+        many = BulkClient(server)
+        self.addCleanup(many.c.close)
+        many.add_consumers("S", {name: {} for name in names})
+        (stream,) = server.json("/jsz?consumers=true")["account_details"][0]["stream_detail"]
+        self.assertEqual([one["name"] for one in stream["consumer_detail"]], names)
 
     def test_jsz_varz_and_accountz(self) -> None:
         server = self.filled()

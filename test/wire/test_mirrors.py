@@ -110,6 +110,15 @@ class Sources(CopyCase):
         self.a.api("STREAM.DELETE.ALL")
         wait_until(lambda: self.state()["consumer_count"] == 0, "the end of the source's consumer")
 
+    def test_a_confirmed_new_source_copies_all_after_a_kill(self) -> None:
+        self.stream("abc")
+        for name in (f"T{n}" for n in range(8)):
+            config = self.a.create(name, first_seq=10, subjects=[name])["config"]
+            self.a.publish(name, "x")
+            self.assertNotIn("error", self.a.api(f"STREAM.UPDATE.{name}", {**config, "sources": [{"name": "S"}]}))
+            self.restart(kill=True)
+            self.await_messages(4, name)
+
 
 class OtherAccount(CopyCase):
     login = {"user": "a", "pass": "secret-of-a"}

@@ -109,7 +109,6 @@ result<void> stream_supervisor::spawn(opening& what) const {
   p.config = config;
   p.limits = limits_of(*what.of);
   p.usage = std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage);
-  p.server_usage = catalog_.usage;
   p.facts = parts_.facts;
   p.facts.created = api_time::at(meta.created);
   auto spawned = spawn_stream(link->gate().home(), std::move(p));

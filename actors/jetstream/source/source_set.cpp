@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t scanned_at_once = 4096;
 constexpr std::chrono::milliseconds checkpoint_delay{100};
 /// Lines of a checkpoint that are no positions.
-constexpr char start_time_mark = '@', identity_mark = '=';
+constexpr char start_time_mark = '@', identity_mark = '=', search_mark = '*';
 
 } // namespace
 
@@ -36,6 +36,7 @@ void source_set::configure() {
     std::erase(unsaved_, &it->second);
     unplaced_.erase(it->first);
     unknown_.erase(it->first);
+    checkpointed_.erase(it->first);
     it = sources_.erase(it);
   }
   for (const auto& [key, one] : wanted) {
@@ -65,12 +66,17 @@ void source_set::load(const storage::stored_consumer& checkpoint) {
     return;
   }
   scan_from_ = written_at + 1;
+  loaded_until_ = written_at;
   while (std::getline(lines, line))
     load_line(line);
 }
 
 void source_set::load_line(std::string_view line) {
-  if (line.find(' ') != std::string_view::npos) return note_position(line);
+  if (line.starts_with(search_mark)) {
+    if (unknown_.erase(std::string(line.substr(1))) > 0) scan_from_ = {};
+    return;
+  }
+  if (line.find(' ') != std::string_view::npos) return note_position(line, origin::checkpoint);
   if (line.starts_with(start_time_mark))
     start_time_ = static_cast<std::int64_t>(parse_sequence_text(line.substr(1)));
   if (const auto mirror = sources_.find("");
@@ -104,19 +110,23 @@ std::string source_set::checkpoint_text() const {
   if (sources_.contains("")) return std::string("0\n") + identity_mark + saved_identity_;
   std::vector<source_position> known;
   for (const auto& [key, source] : sources_)
-    if (source.start_time() == 0 || source.position().sequence > 0)
+    if (!unplaced_.contains(key) && (source.start_time() == 0 || source.position().sequence > 0))
       known.push_back(source.position());
   std::string text = storage::write_source_checkpoint(saved_until_, known);
-  if (known.size() < sources_.size())
+  for (const std::string& key : unplaced_)
+    text += std::string("\n") + search_mark + key;
+  if (known.size() + unplaced_.size() < sources_.size())
     text += std::string("\n") + start_time_mark + std::to_string(start_time_);
   return text;
 }
 
-void source_set::note_position(std::string_view header) {
+void source_set::note_position(std::string_view header, origin from) {
   const std::optional<source_position> at = read_source_header(header);
   if (!at) return;
   for (auto key = unplaced_.lower_bound(at->key);
        key != unplaced_.end() && (*key == at->key || key->starts_with(at->key + " ")); ++key) {
+    if (from == origin::older_message && checkpointed_.contains(*key)) continue;
+    if (from == origin::checkpoint) checkpointed_.insert(*key);
     sources_.at(*key).resume_at(*at);
     unknown_.erase(*key);
   }
@@ -132,6 +142,7 @@ void source_set::finish_scan() {
                       + to_text(api_time::at(start_time_)));
   }
   unplaced_.clear();
+  checkpointed_.clear();
   is_recovering_ = false;
   deadline_ = checkpoint_at_ = 0;
 }
@@ -147,7 +158,9 @@ request_step source_set::scan() {
     const auto message = store.read(next.sequence);
     if (!message && message.error().code != errc::malformed)
       return {request_step::outcome::needs_read, next.sequence};
-    if (message) note_position(find_header(message->headers, stream_source_header).value_or(""));
+    if (message)
+      note_position(find_header(message->headers, stream_source_header).value_or(""),
+                    next.sequence > loaded_until_ ? origin::newer_message : origin::older_message);
     scan_from_ = next.sequence + 1;
   }
   return {request_step::outcome::again};

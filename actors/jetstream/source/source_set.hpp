@@ -58,9 +58,12 @@ public:
   void describe(stream_info& info, std::int64_t wall) const;
 
 private:
+  /// Of a position; messages are older or newer than the checkpoint that was loaded.
+  enum class origin : std::uint8_t { checkpoint, older_message, newer_message };
+
   request_step scan();
   void finish_scan();
-  void note_position(std::string_view header);
+  void note_position(std::string_view header, origin from);
   void load_line(std::string_view line);
   std::string checkpoint_text() const;
 
@@ -68,12 +71,13 @@ private:
   storage::consumer_log* log_;
   std::map<std::string, source_core> sources_; // by source_key(); the mirror has the empty key
   std::map<std::string, source_core*, std::less<>> by_inbox_;
-  std::set<std::string> unplaced_; // their positions are being searched
-  std::set<std::string> unknown_;  // of those, the ones that the stream had when it was opened
-  std::int64_t start_time_ = 0;    // for those that stay unknown
+  std::set<std::string> unplaced_;     // their positions are being searched
+  std::set<std::string> unknown_;      // of those, the ones that the stream had when it was opened
+  std::set<std::string> checkpointed_; // of those, the ones that the checkpoint has placed
+  std::int64_t start_time_ = 0;        // for those that stay unknown
   std::vector<const source_core*> unsaved_; // they have stored copies since the checkpoint
   std::string saved_identity_;              // of the mirror's origin
-  stream_seq scan_from_{}, scan_end_{}, saved_until_{};
+  stream_seq scan_from_{}, scan_end_{}, loaded_until_{}, saved_until_{};
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
   bool changed_ = false, is_open_ = false;

@@ -114,7 +114,7 @@ void stream_actor::start_parts() {
   commits_.emplace(core_->store(), log_.get(),
                    commit_core::policy{is_in_memory() ? nanos{} : setup_.tools->sync_interval,
                                        config.persist == persist_mode::async});
-  upkeep_.emplace(core_->store(), setup_.store.kind, setup_.server_usage->of(config.storage),
+  upkeep_.emplace(core_->store(), setup_.store.kind, core_->usage().server(),
                   is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
                   steady_now());
   consumers_.emplace(*core_, log_.get(), supervisor_.settings(), bus_, supervisor_);
@@ -133,6 +133,7 @@ void stream_actor::start_parts() {
   if (is_whole && !consumers_->all().empty()) consumers_->sweep();
   setup_.manager->set_consumers(consumers_->public_count());
   announced_ = commits_->committed();
+  checkpoint_unit_ = 0;
   lane_ = std::make_shared<write_lane>();
   lane_->on_unit_done = [this, back = turns_.courier(),
                          of = ++generation_](commit_unit unit, const result<void>& how) {
@@ -203,6 +204,8 @@ void stream_actor::on_exit() {
   const caf::error gone = caf::make_error(caf::sec::request_receiver_down);
   for (auto& promise : std::exchange(awaiting_info_, {}))
     promise.deliver(gone);
+  for (auto& [report, promise] : std::exchange(reports_, {}))
+    promise.deliver(gone);
   if (finishing_) std::exchange(finishing_, std::nullopt)->deliver(gone);
 }
 
@@ -213,20 +216,35 @@ stream_info stream_actor::describe() {
 
 caf::typed_response_promise<stream_info_ptr> stream_actor::describe_once_known() {
   turns_.once_published([this] {
-    for (auto& promise : std::exchange(awaiting_info_, {}))
-      promise.deliver(std::make_shared<const stream_info>(describe()));
+    info_after_ = checkpoint_unit_;
+    deliver_infos();
   });
   return awaiting_info_.emplace_back(make_response_promise<stream_info_ptr>());
 }
 
-stream_snapshot_ptr stream_actor::report(bool with_consumers) {
-  auto out = std::make_shared<observe::stream_snapshot>();
-  out->info = describe();
-  if (!with_consumers || !consumers_) return out;
-  for (const auto& [name, one] : consumers_->all())
-    if (!one.config().direct)
-      out->consumers.push_back(consumers_->find(name)->info(out->info.ts.unix_ns()));
-  return out;
+void stream_actor::deliver_infos() {
+  if (!info_after_ || (life_.is_sound() && commits_->finished() < *info_after_)) return;
+  info_after_.reset();
+  for (auto& promise : std::exchange(awaiting_info_, {}))
+    promise.deliver(std::make_shared<const stream_info>(describe()));
+}
+
+caf::result<stream_snapshot_ptr> stream_actor::report(bool with_consumers) {
+  stream_report next(describe());
+  if (!with_consumers || !consumers_ || next.add_some(*consumers_)) return next.take();
+  turns_.next_turn();
+  return reports_.emplace_back(std::move(next), make_response_promise<stream_snapshot_ptr>())
+      .second;
+}
+
+void stream_actor::advance_reports() {
+  if (reports_.empty()) return;
+  turns_.next_turn();
+  if (std::exchange(report_turn_, turns_.number()) == turns_.number()) return;
+  auto& [report, promise] = reports_.front();
+  if (!report.add_some(*consumers_)) return;
+  promise.deliver(report.take());
+  reports_.erase(reports_.begin());
 }
 
 // Messages.
@@ -287,6 +305,7 @@ void stream_actor::work() {
     if (thrown_) std::rethrow_exception(thrown_);
     if (life_.is_sound()) work_sound();
     else work_broken();
+    advance_reports();
     bus_.flush_notices();
   } catch (const std::exception&) {
     stop_serving();
@@ -304,11 +323,13 @@ void stream_actor::work_sound() {
   advance_sources(now);
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
-  if (sources_->checkpoint(now)) commits_->tie_log();
+  const bool has_checkpoint = sources_->checkpoint(now);
+  if (has_checkpoint) commits_->tie_log();
   for (const std::string& text : core_->take_warnings(now))
     log::warn("{} {}", label_of(setup_), text);
   upkeep_->advance(*commits_, !is_in_memory() && setup_.tools->reserve->is_full(), home().now());
   write();
+  if (has_checkpoint) checkpoint_unit_ = commits_->taken();
   if (!life_.is_sound()) return;
   compact();
   alarm_.not_after(std::min({commits_->next_due(), upkeep_->next_due(), life_.next_due()}));
@@ -377,6 +398,7 @@ void stream_actor::after_commit() {
   if (!held_.empty() && life_.releases_publishers(backlog()) && !upkeep_->holds_publishers())
     release_publishers();
   send_answers(commits_->take_ready());
+  deliver_infos();
   supervisor_.on_answered(commits_->taken(), commits_->finished());
   if (std::exchange(announced_, committed) == committed) return;
   consumers_->set_committed(committed);
@@ -453,6 +475,7 @@ void stream_actor::on_failure(const error& why) {
   supervisor_.stop_all();
   release_publishers();
   send_answers(commits_->give_up());
+  deliver_infos();
   turns_.soon();
   if (life_.phase() == stream_phase::stopped)
     log::error("{} is stopped: the system's memory may differ from the disk. Restart the server "

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/jetstream/commit/commit_core.hpp"
@@ -25,6 +26,7 @@
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
+#include "actors/jetstream/stream/stream_report.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 
 namespace troupe::jetstream {
@@ -52,8 +54,11 @@ private:
   void release_files();
   void change(const stream_config& config);
   stream_info describe();
-  stream_snapshot_ptr report(bool with_consumers);
+  caf::result<stream_snapshot_ptr> report(bool with_consumers);
+  void advance_reports();
   caf::typed_response_promise<stream_info_ptr> describe_once_known();
+  /// An update that adds a source is confirmed once the checkpoint names that source.
+  void deliver_infos();
 
   /// For calls in the middle of a match, where the stream cannot end.
   void take(void (stream_actor::*how)(const routing::message&), const routing::message& m);
@@ -117,6 +122,10 @@ private:
   } blocked_;                 // by work on another thread
   std::exception_ptr thrown_; // in take()
   std::vector<caf::typed_response_promise<stream_info_ptr>> awaiting_info_;
+  std::uint64_t checkpoint_unit_ = 0;       // the last unit with a checkpoint of the sources
+  std::optional<std::uint64_t> info_after_; // the unit that the infos wait for
+  std::vector<std::pair<stream_report, caf::typed_response_promise<stream_snapshot_ptr>>> reports_;
+  std::uint64_t report_turn_ = 0; // the last that has advanced one
   std::optional<caf::typed_response_promise<caf::unit_t>> finishing_;
 };
 

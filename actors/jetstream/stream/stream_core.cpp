@@ -338,7 +338,10 @@ void stream_core::remove_expired(const storage::message_view& m, std::int64_t no
   };
   const bool needs_room = leaves_marker && !store_marker();
   remove_acked(m.sequence, subject);
-  if (needs_room) store_marker();
+  const bool is_dropped = needs_room && !store_marker();
+  if (is_dropped && !drops_markers_)
+    warn("has no room for delete markers: watchers do not learn of the keys that expire");
+  if (leaves_marker) drops_markers_ = is_dropped;
 }
 
 } // namespace troupe::jetstream

@@ -36,6 +36,7 @@ public:
   stream_core(stream_config config, opened_store store, std::unique_ptr<stream_usage> usage);
 
   const stream_config& config() const { return config_; }
+  const stream_usage& usage() const { return *usage_; }
   /// The new one was checked against the old one. Large removals are finished by advance().
   void change(stream_config config, std::int64_t now);
 
@@ -136,7 +137,7 @@ private:
   stream_clock clock_;
   dedupe_table ids_;
   std::string last_id_; // of the newest message, empty: it had none
-  bool disk_is_full_ = false;
+  bool disk_is_full_ = false, drops_markers_ = false;
   bool server_refused_ = false, account_refused_ = false;
   std::vector<std::string> warnings_;
   std::uint64_t generation_ = 0;

@@ -54,7 +54,6 @@ struct stream_setup {
   stream_facts facts;
   consumer_limits limits;
   std::unique_ptr<stream_usage> usage;
-  std::shared_ptr<usage_meter> server_usage;
 };
 
 struct spawned_stream {

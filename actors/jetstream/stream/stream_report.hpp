@@ -1,0 +1,41 @@
+// A stream and its consumers for monitoring, gathered in slices so that no turn visits them all.
+//
+// Pure. Consumers may come and go between slices.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/consumer/consumer_set.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
+
+namespace troupe::jetstream {
+
+class stream_report {
+public:
+  static constexpr std::size_t consumers_at_once = 256;
+
+  explicit stream_report(stream_info info) { out_->info = std::move(info); }
+
+  /// True once it has all consumers.
+  bool add_some(consumer_set& consumers) {
+    const auto& all = consumers.all();
+    out_->consumers.reserve(all.size());
+    auto at = all.lower_bound(next_);
+    for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n)
+      if (!at->second.config().direct)
+        out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
+    if (at == all.end()) return true;
+    next_ = at->first;
+    return false;
+  }
+  std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }
+
+private:
+  std::shared_ptr<observe::stream_snapshot> out_ = std::make_shared<observe::stream_snapshot>();
+  std::string next_;
+};
+
+} // namespace troupe::jetstream
