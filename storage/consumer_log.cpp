@@ -43,7 +43,8 @@ result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
   std::unique_ptr<consumer_log> log{new consumer_log};
   log->file_ = std::move(opened->file);
   log->consumers_ = std::move(opened->consumers);
-  log->may_shrink_ = opened->may_shrink;
+  log->may_shrink_ = opened->may_shrink || !opened->is_vouched;
+  log->unsynced_ = !opened->is_vouched;
   log->notes_ = std::move(opened->notes);
   for (const stored_consumer& consumer : log->consumers_) {
     log->changes_.know(consumer.number, consumer.state.delivered);
@@ -93,7 +94,7 @@ std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability wh
   if (record.empty() && !(sync && unsynced_) && !tidies) return nullptr;
   auto job = std::make_shared<consumer_job>();
   job->has_changes_ = !record.empty();
-  job->vouches_ = tidies;
+  job->vouches_ = tidies || (sync && record.empty());
   job->shrinks_ = std::exchange(shrinks_, consumer_file::shrinking::none);
   may_shrink_ = may_shrink_ || job->has_changes_;
   job->file_ = file_;

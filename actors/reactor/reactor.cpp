@@ -272,6 +272,7 @@ void reactor::finish_turn(nanos began, bool worked) {
     publish_now();
     run_early_flushes();
   } while (run_hooks(flush_, spare_flush_) || !publish_.empty());
+  return_credits(); // a connection may have read meanwhile, after its login or handshake
   retire();
   if (!trim_timer_.armed() && holds_spare_memory()) timers_.arm(trim_timer_, now_ + trim_every);
   if (!worked) return;

@@ -119,6 +119,7 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
 
   now_->end = replay.end();
   now_->durable = replay.durable();
+  into.is_vouched = now_->is_vouched = now_->durable + format::log_record_bytes >= now_->end;
   now_->allocated = replay.is_torn() ? now_->end : log->size();
   now_->limit = limit_after(header.snapshot_bytes);
   now_->snapshot_bytes = header.snapshot_bytes;

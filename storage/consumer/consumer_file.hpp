@@ -34,6 +34,7 @@ public:
     std::vector<stored_consumer> consumers;
     std::vector<std::string> notes;
     bool may_shrink = false;
+    bool is_vouched = true; // otherwise a job has to sync the file and vouch for it
   };
   /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
   static result<opened> open(file_system& files, const std::string& directory, stream_seq last,

@@ -220,7 +220,7 @@ TEST_CASE("source: without a position it starts at the stream's last time", "[je
 TEST_CASE("source: one that an update adds starts at the beginning, also after an early restart",
           "[jetstream]") {
   copy_bench b(false);
-  b.next_request();
+  if (GENERATE(false, true)) b.next_request(); // otherwise the first search is still under way
   b.f.publish("a");
   b.f.core->remove_acked(stream_seq{1});
   stream_config config = b.f.core->config();

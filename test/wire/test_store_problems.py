@@ -114,6 +114,8 @@ class Consumers(StoreCase):
         folder = self.store_orders()
         server = self.boot()
         self.add_consumer(server)
+        server.kill()  # leaves its last record without one that vouches for it
+        server = self.boot()
         server.stop()
         log = folder / "consumers.log"
         log.write_bytes(log.read_bytes().replace(b"billing", b"b?lling", 1))

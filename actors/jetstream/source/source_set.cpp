@@ -42,6 +42,7 @@ void source_set::configure() {
   for (const auto& [key, one] : wanted) {
     if (!sources_.try_emplace(key, host_, *one, key.empty()).second || key.empty()) continue;
     unplaced_.insert(key);
+    if (is_recovering_) added_lines_ += std::string("\n") + search_mark + key;
     scan_from_ = {};
     scan_end_ = host_.stream.store().totals().last + 1;
   }
@@ -57,6 +58,7 @@ void source_set::configure() {
 
 void source_set::load(const storage::stored_consumer& checkpoint) {
   checkpoint_number_ = checkpoint.number;
+  loaded_text_ = checkpoint.config;
   std::istringstream lines(checkpoint.config);
   std::string line;
   std::getline(lines, line);
@@ -95,14 +97,18 @@ bool source_set::checkpoint(std::int64_t wall) {
   checkpoint_at_ = never;
   unsaved_.clear();
   saved_until_ = store.totals().last;
-  if (log_ == nullptr || (is_recovering_ && !unplaced_.empty())) return false;
+  // Positions are not known yet: only the lines of added sources can join the old checkpoint.
+  const bool is_partial = is_recovering_ && !unplaced_.empty();
+  if (log_ == nullptr || (is_partial && added_lines_.empty())) return false;
   if (const auto mirror = sources_.find(""); mirror != sources_.end()) {
     const std::string& identity = mirror->second.position().identity;
     if (std::exchange(saved_identity_, identity) == identity) return false;
   }
+  if (is_partial) loaded_text_ += std::exchange(added_lines_, {});
+  const std::string text = is_partial ? loaded_text_ : checkpoint_text();
   if (checkpoint_number_ == storage::consumer_number{})
-    checkpoint_number_ = log_->create(checkpoint_name, checkpoint_text(), 0);
-  else log_->update(checkpoint_number_, checkpoint_text());
+    checkpoint_number_ = log_->create(checkpoint_name, text, 0);
+  else log_->update(checkpoint_number_, text);
   return true;
 }
 

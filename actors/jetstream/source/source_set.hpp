@@ -75,8 +75,9 @@ private:
   std::set<std::string> unknown_;      // of those, the ones that the stream had when it was opened
   std::set<std::string> checkpointed_; // of those, the ones that the checkpoint has placed
   std::int64_t start_time_ = 0;        // for those that stay unknown
-  std::vector<const source_core*> unsaved_; // they have stored copies since the checkpoint
-  std::string saved_identity_;              // of the mirror's origin
+  std::vector<const source_core*> unsaved_;     // they have stored copies since the checkpoint
+  std::string saved_identity_;                  // of the mirror's origin
+  std::string loaded_text_ = "0", added_lines_; // of the checkpoint, while recovering
   stream_seq scan_from_{}, scan_end_{}, loaded_until_{}, saved_until_{};
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
