@@ -7,8 +7,10 @@
 # fuzzers too, the thread sanitizer's only what runs threads.
 
 # What the sanitizers are told, in the tests and in the nodes they start.
+# The leak check guesses the size of a loaded library's thread-local block from its address, and
+# crashes where it guesses wrong; without intercept_tls_get_addr it does not guess.
 set(TROUPE_TEST_ENVIRONMENT
-    "ASAN_OPTIONS=detect_stack_use_after_return=1:check_initialization_order=1:strict_string_checks=1"
+    "ASAN_OPTIONS=detect_stack_use_after_return=1:check_initialization_order=1:strict_string_checks=1:intercept_tls_get_addr=0"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp:halt_on_error=1:second_deadlock_stack=1")
 if(TROUPE_SANITIZE)

@@ -1,7 +1,9 @@
 """Messages that the server cannot read: clients get an error or get them later, and no backup or restore hides a gap."""
 
+import os
 import pathlib
 import resource
+import time
 import unittest
 from typing import Any
 
@@ -58,21 +60,21 @@ class Unreadable(ConsumerCase):
 
     def test_a_schedule_waits_for_its_file(self) -> None:
         self.stream(allow_msg_schedules=True)
-        self.a.publish("s.plan", "tick", header(Nats_Schedule="@every 2s", Nats_Schedule_Target="s.ticks"))
-        self.restart()
+        for delay in 3, 10, 30:  # the file has to go before the occurrence, which would write to it
+            due = int(time.time()) + delay
+            at = time.strftime("@at %Y-%m-%dT%H:%M:%SZ", time.gmtime(due))
+            planned = self.a.publish("s.plan", "tick", header(Nats_Schedule=at, Nats_Schedule_Target="s.ticks"))["seq"]
+            segment = self.rest()
+            if time.time() < due - 0.5:
+                break
+        away = segment.rename(segment.with_name("away"))
+        while time.time() < due + 0.2:  # a search by time gives up after 2 s
+            self.assertEqual(self.error("STREAM.MSG.GET.S", {"start_time": "2001-01-01T00:00:00Z"})[0], GENERAL_ERROR)
+        self.assertEqual(self.state()["last_seq"], planned)
+        away.rename(segment)
+        wait_until(lambda: self.state()["last_seq"] > planned, "the occurrence")
 
-        def outage() -> bool:
-            """A search by time gives up after 2 s. False if an occurrence has opened the file just before it was moved."""
-            segment = self.closed_segment()
-            away = segment.rename(segment.with_name("away"))
-            answer = self.a.api("STREAM.MSG.GET.S", {"start_time": "2001-01-01T00:00:00Z"})
-            away.rename(segment)
-            return bool(answer.get("error", {}).get("err_code") == GENERAL_ERROR)
-
-        self.assertTrue(outage() or outage())
-        before = self.state()["last_seq"]
-        wait_until(lambda: self.state()["last_seq"] > before, "the next occurrence")
-
+    @unittest.skipIf(os.environ.get("WIRE_SANITIZED"), "the sanitizer needs descriptors of its own for its checks")
     def test_without_descriptors_a_backup_fails(self) -> None:
         self.stream("abc")
         self.rest()

@@ -49,10 +49,10 @@ storage::space_rule upkeep_core::rule_for(const storage::store_space& own,
       std::max(may.least_slack,
                static_cast<std::uint64_t>(shared / std::max<std::int64_t>(node.writers, 1)));
   if (node.spare_given_up > 0) return {rule.slack, eager_parts, node.spare_given_up, true};
+  const bool is_wasteful =
+      is_quiet_ && own.taken > own.live + own.live / 2 + 2 * least_waste_at_rest;
   if (node.room < -may.reserve) rule.parts = utmost_parts;
-  else if (node.room < -may.reserve / 2) rule.parts = eager_parts;
-  else if (is_quiet_ && own.taken > own.live + own.live / 2 + 2 * least_waste_at_rest)
-    rule.parts = eager_parts;
+  else if (node.room < -may.reserve / 2 || is_wasteful) rule.parts = eager_parts;
   return rule;
 }
 
