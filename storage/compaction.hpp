@@ -12,6 +12,7 @@
 #include "protocol/result.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/segment/segment_file.hpp"
+#include "storage/segment/segment_summary.hpp"
 #include "storage/segment/stream_writer.hpp"
 
 namespace troupe::storage {
@@ -26,14 +27,9 @@ public:
   virtual void install(message_index& index, stream_writer& writer) const = 0;
 };
 
-/// Of a segment's file.
-struct damaged_bytes {
-  uint64_t begin = 0, end = 0;
-};
-
-/// For install(): reports the live messages that begin in `damage`, which is in order, as lost.
+/// For install(): reports each live message inside `damage` as lost. `damage` is sorted by offset.
 void report_damaged_messages(const stream_files& files, const message_index& index,
-                             const segment& in, std::span<const damaged_bytes> damage);
+                             const segment& in, std::span<const segment_damage> damage);
 
 struct copy_options {
   uint64_t stream_id = 0;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/group_commit.hpp"
 #include "storage/journal.hpp"
 
 namespace troupe::storage {
@@ -28,9 +29,10 @@ result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
 result<void> consumer_job::finish() { return file_->finish(written_, vouches_); }
 
 result<void> consumer_job::run() {
-  if (auto done = write(); !done) return done;
-  if (auto done = sync(); !done) return done;
-  return finish();
+  commit_lane lane;
+  commit_entry alone{.lane = &lane, .consumers = this};
+  commit_group({&alone, 1});
+  return alone.how;
 }
 
 // The log.

@@ -1,7 +1,7 @@
 // The bytes of batches that one reactor may have under way to another before its producers pause.
 //
-// A reactor takes all that waits for it in one turn, and a stored message costs a hundred times as
-// much as a forwarded one. So the limit follows the receiver's pace: it is what the receiver works
+// A reactor takes all that waits for it in one turn, and a stored message costs far more
+// than a forwarded one. So the limit follows the receiver's pace: it is what the receiver works
 // off in `target_time`. After a pause it starts low again, since the next burst may cost more.
 //
 // Pure: times are arguments. One thread sends and one receives.
@@ -26,7 +26,7 @@ public:
     sent_at_ = now;
     return in_flight_.fetch_add(bytes) + bytes > limit();
   }
-  /// The sender, for a paused producer. True: it may go on at once, and nobody else will say so.
+  /// The sender, after it has paused a producer. True: resume it now; the receiver may not call.
   bool await_room() {
     is_awaited_.store(true);
     return has_room(in_flight_.load());

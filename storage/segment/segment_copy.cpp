@@ -118,7 +118,7 @@ private:
     size_t erasures = 0;
     std::vector<item> live;
     bool is_damaged = false;
-    std::vector<damaged_bytes> damage{};
+    std::vector<segment_damage> damage{};
   };
 
   std::string new_path() const { return files_.segment_path(header_.number) + ".tmp"; }
@@ -142,7 +142,8 @@ private:
     auto next = from.live.begin();
     for (segment_walk walk{*bytes, file->header}; walk.next();) {
       if (walk.what == segment_walk::item::frame_end) continue;
-      if (walk.what == segment_walk::item::damage) from.damage.push_back({walk.offset, walk.end()});
+      if (walk.what == segment_walk::item::damage)
+        from.damage.push_back({walk.offset, walk.end() - walk.offset, {}, {}});
       if (!from.damage.empty()) continue;
       if (next == from.live.end() || next->offset != walk.offset) add_other(walk);
       else if (format::open_message(walk.record, &(*bytes)[walk.offset], key))
@@ -151,7 +152,7 @@ private:
     }
     if (!from.damage.empty())
       return error{errc::malformed,
-                   file->path + ": damaged at " + std::to_string(from.damage.front().begin)};
+                   file->path + ": damaged at " + std::to_string(from.damage.front().offset)};
     if (next == from.live.end()) return {};
     return error{errc::malformed, file->path + ": messages are missing"};
   }

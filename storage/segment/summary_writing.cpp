@@ -16,7 +16,7 @@ public:
     uint64_t number = 0;
     size_t erasures = 0;
     result<void> how = error{errc::unavailable, "not written"};
-    std::vector<damaged_bytes> damage{};
+    std::vector<segment_damage> damage{};
   };
   static constexpr size_t max_sources = 8;
 
@@ -45,15 +45,13 @@ public:
 
 private:
   /// Without a sync: a torn summary is not used.
-  result<void> write(uint64_t number, std::vector<damaged_bytes>& damage) const {
+  result<void> write(uint64_t number, std::vector<segment_damage>& damage) const {
     const auto file = find_segment(files_, number);
     if (!file) return file.error();
     auto bytes = load_segment(files_, *file);
     if (!bytes) return bytes.error();
     const auto summary = scan_segment(*bytes, *file, files_.key.get());
-    if (summary)
-      for (const segment_damage& one : summary->damage)
-        damage.push_back({one.offset, one.offset + one.size});
+    if (summary) damage = summary->damage;
     if (!summary || !file->has_header || !summary->damage.empty())
       return error{errc::malformed, file->path + " is damaged"};
     const auto created = files_.system->create(files_.summary_path(number) + ".tmp");

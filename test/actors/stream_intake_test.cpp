@@ -78,6 +78,21 @@ TEST_CASE("stream intake: a marker takes the room of its message in a full strea
   CHECK(has(f.last("a"), "MaxAge"));
 }
 
+TEST_CASE("stream intake: markers that a full disk refuses give one warning", "[jetstream]") {
+  stream_fixture f([](stream_config& c) {
+    with_ttl(c);
+    c.subject_delete_marker_ttl = 1s;
+  });
+  f.publish("a", "Nats-TTL: 1");
+  f.publish("b", "Nats-TTL: 1");
+  f.core->set_disk_full(true);
+  f.pass(1s);
+  CHECK(f.messages() == 0);
+  const auto warnings = f.core->take_warnings(f.now);
+  REQUIRE(warnings.size() == 1);
+  CHECK(has(warnings.front(), "no room for delete markers"));
+}
+
 TEST_CASE("stream intake: a delayed message comes once, and waits for room", "[jetstream]") {
   stream_fixture f(with_schedules);
   f.publish("s", schedule("@at 2026-03-01T00:00:00Z") + "\r\nOwn: 1\r\nNats-Msg-Id: 1", "body");
