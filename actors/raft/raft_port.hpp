@@ -1,0 +1,78 @@
+// The messages of one reactor's groups to and from other nodes, and which of those are up.
+//
+// A message may be lost or repeated. Large ones travel in pieces and arrive whole.
+//
+// Thread: its reactor.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <initializer_list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/reactor/reactor.hpp"
+#include "protocol/raft/ids.hpp"
+
+namespace troupe::raft {
+
+/// What a node says of itself in its beats.
+struct node_facts {
+  std::string name, cluster;
+  std::vector<std::string> tags;
+  domain_id domain{};
+  bool has_streams = false;                    // its domain has some, or without a domain its store
+  std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
+  bool operator==(const node_facts&) const = default;
+};
+
+struct peer_state {
+  node_id id{};
+  node_facts facts;
+  incarnation start{}; // of its process
+  bool is_up = false;  // it is heard, hears this node, and is fit
+  nanos last_heard{};  // on the reactors' clock, exact to a beat
+};
+
+class port_receiver {
+public:
+  /// From a node of this domain. Outside of matches; `body` lives during the call. False: it is
+  /// malformed, which the port counts and logs.
+  virtual bool on_message(node_id from, std::string_view body) = 0;
+  /// A peer has gone up or down, or has another incarnation or other facts.
+  virtual void on_peers() = 0;
+
+protected:
+  ~port_receiver() = default;
+};
+
+class raft_port {
+public:
+  virtual node_id self() const = 0;
+  virtual reactor& home() const = 0;
+  /// On the reactor of the group's lane. Both may be called from a receiver.
+  virtual void attach(group_id group, port_receiver& receiver) = 0;
+  virtual void detach(group_id group) = 0;
+  /// Outside of matches. The body is the concatenation of the parts, up to 512 MiB. False: it was
+  /// dropped, since there is no route to the node, or too much is under way to it.
+  virtual bool send(node_id to, lane_number lane, group_id group,
+                    std::span<const std::string_view> parts) = 0;
+  /// All other nodes that were heard since the start, of any domain, sorted by id.
+  virtual std::span<const peer_state> peers() const = 0;
+  /// nullptr unless it was heard and is of this domain.
+  virtual const peer_state* peer(node_id node) const = 0;
+  /// Whether this node's reactors turn and its log commits.
+  virtual bool is_fit() const = 0;
+
+  bool is_up(node_id node) const {
+    const peer_state* state = peer(node);
+    return node == self() || (state != nullptr && state->is_up);
+  }
+
+protected:
+  ~raft_port() = default;
+};
+
+} // namespace troupe::raft
