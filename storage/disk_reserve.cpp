@@ -9,13 +9,13 @@
 namespace troupe::storage {
 namespace {
 
-constexpr uint64_t spare_step_bytes = 1 << 20, most_spare_steps = 33;
-constexpr uint64_t large_message_bytes = 2 * spare_step_bytes;
+constexpr uint64_t most_spare_steps = 33;
+constexpr uint64_t large_message_bytes = 2 << 20;
 
 /// A file system that compresses cannot make it smaller.
-std::string spare_noise(uint64_t seed) {
+std::string spare_noise(uint64_t seed, uint64_t size) {
   std::mt19937_64 random{seed};
-  std::string bytes(spare_step_bytes, '\0');
+  std::string bytes(size, '\0');
   for (size_t at = 0; at < bytes.size(); at += sizeof(uint64_t))
     format::put(&bytes[at], uint64_t{random()});
   return bytes;
@@ -23,13 +23,13 @@ std::string spare_noise(uint64_t seed) {
 
 } // namespace
 
-disk_reserve::disk_reserve(file_system& files, std::string root)
-    : files_(files), root_(std::move(root)), path_(root_ + "/spare") {
+disk_reserve::disk_reserve(file_system& files, std::string root, uint64_t step_bytes)
+    : files_(files), root_(std::move(root)), path_(root_ + "/spare"), step_bytes_(step_bytes) {
   (void)remove_file(files_, path_); // if it stays, extend() replaces it
 }
 
-uint64_t disk_reserve::size_for(uint64_t stream_bytes) {
-  return std::min(1 + stream_bytes / 2 / spare_step_bytes, most_spare_steps) * spare_step_bytes;
+uint64_t disk_reserve::size_for(uint64_t stream_bytes, uint64_t step_bytes) {
+  return std::min(1 + stream_bytes / 2 / step_bytes, most_spare_steps) * step_bytes;
 }
 
 result<void> disk_reserve::extend(uint64_t size, uint64_t given_back) {
@@ -39,8 +39,8 @@ result<void> disk_reserve::extend(uint64_t size, uint64_t given_back) {
     return opened.error();
   }
   if (auto done = (*opened)->allocate(size_, size - size_); !done) return done;
-  for (uint64_t at = size_; at < size; at += spare_step_bytes)
-    if (auto done = write_part(**opened, at, spare_noise(at)); !done) return done;
+  for (uint64_t at = size_; at < size; at += step_bytes_)
+    if (auto done = write_part(**opened, at, spare_noise(at, step_bytes_)); !done) return done;
   size_ = size - given_back;
   return given_back > 0 ? (*opened)->truncate(size_) : result<void>{};
 }
@@ -60,7 +60,7 @@ void disk_reserve::on_no_space() {
 
 void disk_reserve::recover(uint64_t stream_bytes) {
   const std::lock_guard lock(mutex_);
-  const uint64_t needed = size_for(stream_bytes) + large_message_bytes;
+  const uint64_t needed = size_for(stream_bytes, step_bytes_) + large_message_bytes;
   if (!is_full_ || files_.free_bytes(root_) < needed) return;
   if (extend(needed, large_message_bytes)) {
     granted_ = 0;
@@ -71,16 +71,16 @@ void disk_reserve::recover(uint64_t stream_bytes) {
 }
 
 void disk_reserve::grow(uint64_t stream_bytes) {
-  if (is_full_ || size_ >= size_for(stream_bytes)) return;
+  if (is_full_ || size_ >= size_for(stream_bytes, step_bytes_)) return;
   const std::lock_guard lock(mutex_);
-  if (is_full_ || size_ >= size_for(stream_bytes)) return;
-  if (is_no_space(extend(size_for(stream_bytes), 0))) give_up();
+  if (is_full_ || size_ >= size_for(stream_bytes, step_bytes_)) return;
+  if (is_no_space(extend(size_for(stream_bytes, step_bytes_), 0))) give_up();
 }
 
 void disk_reserve::shrink(uint64_t stream_bytes) {
   const std::lock_guard lock(mutex_);
   if (!is_too_large(stream_bytes)) return;
-  size_ = size_for(stream_bytes);
+  size_ = size_for(stream_bytes, step_bytes_);
   if (const auto opened = files_.open(path_)) (void)(*opened)->truncate(size_);
 }
 

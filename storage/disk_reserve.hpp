@@ -20,9 +20,11 @@ namespace troupe::storage {
 
 class disk_reserve {
 public:
+  static constexpr uint64_t usual_step_bytes = 1 << 20;
+
   /// Removes the file of an earlier run, which gives a start on a full disk some room. Call
-  /// grow() before the first message.
-  disk_reserve(file_system& files, std::string root);
+  /// grow() before the first message. The file grows by `step_bytes`, a multiple of 8.
+  disk_reserve(file_system& files, std::string root, uint64_t step_bytes = usual_step_bytes);
 
   /// The file is given up: refuse messages until recover() succeeds.
   bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
@@ -37,9 +39,11 @@ public:
   /// The disk counts as full if the file cannot get its size.
   void grow(uint64_t stream_bytes);
   void shrink(uint64_t stream_bytes);
-  bool is_too_large(uint64_t stream_bytes) const { return size_ > size_for(stream_bytes); }
+  bool is_too_large(uint64_t stream_bytes) const {
+    return size_ > size_for(stream_bytes, step_bytes_);
+  }
 
-  static uint64_t size_for(uint64_t stream_bytes);
+  static uint64_t size_for(uint64_t stream_bytes, uint64_t step_bytes = usual_step_bytes);
 
 private:
   static constexpr uint64_t most_granted_bytes = 256 * 1024;
@@ -50,6 +54,7 @@ private:
 
   file_system& files_;
   std::string root_, path_;
+  uint64_t step_bytes_;
   std::mutex mutex_; // of changes to what follows
   std::atomic<uint64_t> size_{0}, granted_{0};
   std::atomic<bool> is_full_{false};

@@ -33,8 +33,10 @@ result<size_t> replay_journal(file_system& files, const std::string& root,
 
 class journal {
 public:
+  static constexpr uint64_t usual_file_bytes = 32 << 20;
+
   /// For the files under `root`, after replay_journal().
-  journal(file_system& files, std::string root, uint64_t file_bytes = 32 << 20)
+  journal(file_system& files, std::string root, uint64_t file_bytes = usual_file_bytes)
       : files_(files), root_(std::move(root)), file_bytes_(file_bytes) {}
 
   /// Between write() and sync() of a group commit: a file that is about to be synced.

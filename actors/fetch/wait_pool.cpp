@@ -1,5 +1,6 @@
 #include "actors/fetch/wait_pool.hpp"
 
+#include <algorithm>
 #include <system_error>
 #include <utility>
 
@@ -9,6 +10,11 @@ bool wait_pool::run(std::function<void()> job) {
   std::lock_guard lock(mutex_);
   if (stopping_ || waiting_.size() >= most_waiting_) return false;
   waiting_.push_back(std::move(job));
+  if (machine_port::current != nullptr) {
+    if (!on_machine_) on_machine_ = machine_port::current->make_thread([this] { return step(); });
+    on_machine_->wake();
+    return true;
+  }
   if (idle_ < waiting_.size() && threads_.size() < most_threads_) {
     try {
       threads_.emplace_back([this] { work(); });
@@ -32,9 +38,21 @@ void wait_pool::stop() {
     stopping_ = true;
     threads.swap(threads_);
     dropped.swap(waiting_);
+    on_machine_.reset();
   }
   work_there_.notify_all();
   for (std::thread& t : threads) t.join();
+}
+
+/// Any of the jobs that would have a thread ends first.
+std::chrono::nanoseconds wait_pool::step() {
+  const size_t under_way = std::min(most_threads_, waiting_.size());
+  const auto next = waiting_.begin() + static_cast<std::ptrdiff_t>(random_seed() % under_way);
+  const std::function<void()> job = std::move(*next);
+  waiting_.erase(next);
+  job();
+  if (!waiting_.empty()) on_machine_->wake();
+  return machine_thread::idle;
 }
 
 void wait_pool::work() {

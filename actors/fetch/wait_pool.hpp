@@ -2,7 +2,7 @@
 // waits holds up nobody while there are fewer than `most_threads` of his kind.
 //
 // Thread: any. What waits for a thread is bounded. Jobs must not throw; they look at `stopping` to end
-// soon.
+// soon. On a `machine_port` each job is a step, and a pool of one thread keeps their order.
 #pragma once
 
 #include <atomic>
@@ -10,9 +10,12 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
+
+#include "actors/reactor/machine_port.hpp"
 
 namespace troupe {
 
@@ -32,12 +35,14 @@ public:
 
 private:
   void work();
+  std::chrono::nanoseconds step();
 
   const size_t most_threads_, most_waiting_;
   std::mutex mutex_;  // of what follows
   std::condition_variable work_there_;
   std::deque<std::function<void()>> waiting_;
   std::vector<std::thread> threads_;
+  std::unique_ptr<machine_thread> on_machine_;  // in place of threads_
   size_t idle_ = 0;
   std::atomic<bool> stopping_{false};
 };

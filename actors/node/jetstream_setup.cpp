@@ -14,6 +14,7 @@
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
+#include "actors/reactor/own_thread.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
@@ -144,7 +145,9 @@ template <class Order>
 void order_manager(caf::actor_system& system, const jetstream::manager_handle& manager, Order order,
                    caf::duration patience) {
   caf::scoped_actor self{system};
-  self->request(manager, patience, std::move(order)).receive([] {}, [](const caf::error&) {});
+  auto answer = self->request(manager, patience, std::move(order));
+  yield_until_answered(self, 1);
+  answer.receive([] {}, [](const caf::error&) {});
 }
 
 result<void> check_system_account(const config::server_options& options) {
@@ -171,9 +174,14 @@ std::shared_ptr<jetstream_service::engine> jetstream_service::running() const {
 }
 
 result<void> jetstream_service::open(const config::server_options& options) {
+  return open(options, {});
+}
+
+result<void> jetstream_service::open(const config::server_options& options,
+                                     const jetstream::storage_setup& setup) {
   if (auto ok = check_system_account(options); !ok) return ok;
   if (!options.jetstream || running()) return {};
-  auto storage = node_storage::open(options);
+  auto storage = node_storage::open(options, setup);
   if (!storage) return storage.error();
   opened_ = std::move(*storage);
   return {};
@@ -186,7 +194,8 @@ void jetstream_service::start(environment env) {
 
 void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_phase phase) {
   log::info("Starting JetStream");
-  warn_of_unimported_streams(*storage, *env_.context->policy()->options);
+  const bool is_real_disk = !storage->setup.disk;
+  if (is_real_disk) warn_of_unimported_streams(*storage, *env_.context->policy()->options);
   const auto operators = env_.operators.lock();
   std::set<std::string> owners;
   if (operators)
@@ -201,7 +210,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
   made->parts.storage->commits->on_streams_opened();
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
-  log_store(made->parts);
+  if (is_real_disk) log_store(made->parts);
   {
     const std::lock_guard lock(mutex_);
     engine_ = std::move(made);

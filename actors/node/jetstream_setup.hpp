@@ -23,6 +23,7 @@ namespace troupe {
 class operator_accounts;
 namespace jetstream {
 struct node_storage;
+struct storage_setup;
 enum class node_phase : std::uint8_t;
 } // namespace jetstream
 
@@ -38,6 +39,7 @@ public:
 
   /// Opens the directory if the options have JetStream. Its errors keep the node from starting.
   result<void> open(const config::server_options& options);
+  result<void> open(const config::server_options& options, const jetstream::storage_setup& setup);
   /// Before reactors run: opens the stored streams, so that the first message finds them.
   void start(environment env);
   /// Opens what a reload needs. The function puts the published policy in force and waits for that.

@@ -2,6 +2,7 @@
 
 #include "actors/observe/log_fields.hpp"
 #include "actors/observe/log_queue.hpp"
+#include "actors/observe/process_port.hpp"
 #include "config/options.hpp"
 
 #include <fmt/format.h>
@@ -281,7 +282,8 @@ void write(level l, subsystem from, fmt::string_view format, fmt::format_args ar
     text = fmt::format("{} (could not be formatted: {})",
                        std::string_view(format.data(), format.size()), e.what());
   }
-  the_writer().log(l, from, std::move(text));
+  if (observe::process_port::current != nullptr) observe::process_port::current->log(l, text);
+  else the_writer().log(l, from, std::move(text));
 }
 
 } // namespace detail

@@ -6,6 +6,7 @@
 
 #include "actors/observe/link_traffic.hpp"
 #include "actors/observe/counters.hpp"
+#include "actors/observe/process_port.hpp"
 #include "config/options.hpp"
 
 #include <chrono>
@@ -22,6 +23,8 @@ using std::chrono::nanoseconds;
 using wall_time = std::chrono::sys_time<nanoseconds>;
 
 inline wall_time wall_now() {
+  if (process_port::current != nullptr) [[unlikely]]
+    return wall_time{process_port::current->wall_clock()};
   return std::chrono::time_point_cast<nanoseconds>(std::chrono::system_clock::now());
 }
 

@@ -49,7 +49,7 @@ shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_i
       outgoing_(home().pool().size()),
       contributors_(home().pool().size()),
       queue_targets_(home().pool().size()),
-      random_((uint64_t{std::random_device{}()} << 32) | std::random_device{}()),
+      random_(random_seed()),
       interest_budget_(interest_repeats, std::chrono::minutes(1)) {}
 
 std::string shard_actor::label() const {

@@ -88,6 +88,8 @@ private:
   uint64_t seed() override { return below(UINT64_MAX); }
   void control(const socket_set& set, int op, int fd, const epoll_event* event) override;
   int ready(const socket_set& set, epoll_event* events, int room) override;
+  std::unique_ptr<machine_thread> make_thread(machine_thread::step) override { return nullptr; }
+  void wait_until(const std::function<bool()>&) override {}
 
   io_result read(simulated_end& end, const iovec* pieces, int count);
   io_result write(simulated_end& end, const iovec* pieces, int count);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "protocol/jetstream/advisory.hpp"
 
 namespace troupe::jetstream {
@@ -34,7 +35,8 @@ void api_front::at_all_gates(node_phase phase, const std::function<void(api_gate
       here.hold_until_turn_end(std::move(token));
       task(here);
     });
-  token.reset();
+  const std::weak_ptr<void> held = std::exchange(token, nullptr);
+  yield_until([&held] { return held.expired(); });
   constexpr std::chrono::seconds patience{30};
   if (released.wait_for(patience) != std::future_status::ready)
     log::error("JetStream: a reactor has not answered for {} s", patience.count());

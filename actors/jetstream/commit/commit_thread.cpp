@@ -2,7 +2,23 @@
 
 #include <utility>
 
+#include "actors/reactor/reactor.hpp"
+
 namespace troupe::jetstream {
+
+commit_thread::commit_thread(storage::journal& journal, storage::disk_reserve& reserve,
+                             const space_meter& space, std::size_t most_lanes)
+    : journal_(journal), reserve_(reserve), space_(space), chores_(journal, reserve, space),
+      most_lanes_(most_lanes) {
+  if (machine_port::current == nullptr) thread_ = std::thread([this] { work(); });
+  else on_machine_ = machine_port::current->make_thread([this] { return step(); });
+}
+
+void commit_thread::wake() {
+  if (on_machine_) [[unlikely]]
+    on_machine_->wake();
+  else there_is_work_.notify_one();
+}
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::unique_lock lock(mutex_);
@@ -10,10 +26,11 @@ void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   waiting_.push_back({std::move(lane), std::move(unit)});
   if (waiting_.size() > 1) return;
   lock.unlock(); // or the thread wakes only to wait for it
-  there_is_work_.notify_one();
+  wake();
 }
 
 void commit_thread::drain() {
+  if (on_machine_) yield_until([this, wanted = submitted_] { return done_ >= wanted; });
   std::unique_lock lock(mutex_);
   work_is_done_.wait(lock, [this, wanted = submitted_] { return done_ >= wanted; });
 }
@@ -23,21 +40,25 @@ void commit_thread::stop() {
     std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  there_is_work_.notify_one();
+  wake();
   if (thread_.joinable()) thread_.join();
+  if (!std::exchange(on_machine_, nullptr)) return;
+  step();
+  chores_.finish();
+  done_ = UINT64_MAX;
 }
 
 void commit_thread::on_no_space() {
   reserve_.on_no_space();
   const std::lock_guard lock(mutex_);
-  there_is_work_.notify_one();
+  wake();
 }
 
 void commit_thread::on_streams_opened() {
   if (space_.taken_bytes() == 0) return;
   reserve_.grow(space_.taken_bytes());
   const std::lock_guard lock(mutex_);
-  there_is_work_.notify_one();
+  wake();
 }
 
 bool commit_thread::await(std::vector<entry>& jobs) {
@@ -58,17 +79,27 @@ bool commit_thread::await(std::vector<entry>& jobs) {
 }
 
 void commit_thread::work() {
-  for (std::vector<entry> jobs; await(jobs); jobs.clear()) {
-    for (std::span<entry> rest = jobs; !rest.empty();) {
-      const std::size_t size = group_size(rest);
-      commit(rest.first(size));
-      rest = rest.subspan(size);
-    }
-    const auto now = std::chrono::steady_clock::now();
-    if (!jobs.empty()) chores_.after_commit(now);
-    chores_.advance(now);
-  }
+  for (std::vector<entry> jobs; await(jobs); jobs.clear())
+    commit_all(jobs);
   chores_.finish();
+}
+
+std::chrono::nanoseconds commit_thread::step() {
+  std::vector<entry> jobs = std::exchange(waiting_, {});
+  commit_all(jobs);
+  done_ += jobs.size();
+  return chores_.next_due().time_since_epoch();
+}
+
+void commit_thread::commit_all(std::span<entry> jobs) {
+  for (std::span<entry> rest = jobs; !rest.empty();) {
+    const std::size_t size = group_size(rest);
+    commit(rest.first(size));
+    rest = rest.subspan(size);
+  }
+  const disk_chores::time_point now{steady_now()};
+  if (!jobs.empty()) chores_.after_commit(now);
+  chores_.advance(now);
 }
 
 std::size_t commit_thread::group_size(std::span<entry> jobs) const {

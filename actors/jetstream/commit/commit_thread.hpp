@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "actors/jetstream/commit/disk_chores.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "protocol/result.hpp"
 #include "storage/group_commit.hpp"
 
@@ -43,9 +44,7 @@ class commit_thread {
 public:
   /// A group has the files of `most_lanes` streams open. The others must outlive the thread.
   commit_thread(storage::journal& journal, storage::disk_reserve& reserve, const space_meter& space,
-                std::size_t most_lanes)
-      : journal_(journal), reserve_(reserve), space_(space), chores_(journal, reserve, space),
-        most_lanes_(most_lanes), thread_([this] { work(); }) {}
+                std::size_t most_lanes);
   ~commit_thread() { stop(); }
   commit_thread(const commit_thread&) = delete;
   commit_thread& operator=(const commit_thread&) = delete;
@@ -67,7 +66,11 @@ private:
     commit_unit unit;
   };
 
+  void wake();
   void work();
+  /// One round of `work` on a machine.
+  std::chrono::nanoseconds step();
+  void commit_all(std::span<entry> jobs);
   /// Returns without jobs if a chore may be due. False: the thread ends.
   bool await(std::vector<entry>& jobs);
   std::size_t group_size(std::span<entry> jobs) const;
@@ -86,6 +89,7 @@ private:
   std::uint64_t submitted_ = 0, done_ = 0;
   bool stopping_ = false;
   std::thread thread_;
+  std::unique_ptr<machine_thread> on_machine_; // in place of thread_
 };
 
 } // namespace troupe::jetstream

@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/reactor/own_thread.hpp"
 
 namespace troupe::jetstream {
 
@@ -31,6 +32,7 @@ bool ask_streams(caf::actor_system& system, std::span<const stream_handle> strea
   for (std::size_t done = 0; done < streams.size() && in_time; ++done) {
     while (pending.size() < window && done + pending.size() < streams.size())
       pending.push_back(self->request(streams[done + pending.size()], patience, question));
+    yield_until_answered(self, pending.size());
     pending.front().receive([&](const Answer& answer) { on_answer(done, answer); },
                             [&](const caf::error& e) { in_time = e != caf::sec::request_timeout; });
     pending.pop_front();

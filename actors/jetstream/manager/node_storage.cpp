@@ -25,6 +25,14 @@ std::string store_path_of(const config::server_options& o) {
       .string();
 }
 
+result<void> check_directories(const std::string& store_dir) {
+  std::error_code ignored;
+  for (const std::string& path : {store_dir, store_dir + "/troupe"})
+    if (const auto is = std::filesystem::status(path, ignored); exists(is) && !is_directory(is))
+      return error{errc::io_failed, "JetStream: storage directory is not a directory: " + path};
+  return {};
+}
+
 } // namespace
 
 storage::store_keys store_keys_of(const config::jetstream_options& options) {
@@ -33,26 +41,31 @@ storage::store_keys store_keys_of(const config::jetstream_options& options) {
           is_aes ? storage::cipher_kind::aes : storage::cipher_kind::chacha};
 }
 
-result<std::shared_ptr<node_storage>> node_storage::open(const config::server_options& options) {
+result<std::shared_ptr<node_storage>> node_storage::open(const config::server_options& options,
+                                                         const storage_setup& setup) {
   auto out = std::make_shared<node_storage>();
   out->path = store_path_of(options);
-  std::error_code ignored;
-  for (const std::string& path : {out->path, out->path + "/troupe"})
-    if (const auto is = std::filesystem::status(path, ignored); exists(is) && !is_directory(is))
-      return error{errc::io_failed, "JetStream: storage directory is not a directory: " + path};
-  const auto disk = std::make_shared<storage::posix_file_system>();
-  const std::size_t descriptors = out->descriptors.emplace(storage::ample_descriptors).size();
-  disk->set_descriptors(descriptors);
-  out->disk = disk;
+  out->setup = setup;
+  out->disk = setup.disk;
+  std::size_t descriptors = storage::ample_descriptors;
+  std::shared_ptr<storage::posix_file_system> posix;
+  if (!setup.disk) {
+    if (auto ok = check_directories(out->path); !ok) return ok.error();
+    out->disk = posix = std::make_shared<storage::posix_file_system>();
+    descriptors = out->descriptors.emplace(descriptors).size();
+    posix->set_descriptors(descriptors);
+  }
   auto directory = storage::store_directory::open(*out->disk, out->path, store_keys_of(options.js));
   if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
-  out->journal = std::make_unique<storage::journal>(*disk, out->directory->path());
-  out->reserve = std::make_unique<storage::disk_reserve>(*disk, out->directory->path());
-  if (disk->sync_directory(out->directory->path()) && !disk->syncs_directories())
+  out->journal =
+      std::make_unique<storage::journal>(*out->disk, out->directory->path(), setup.journal_bytes);
+  out->reserve = std::make_unique<storage::disk_reserve>(*out->disk, out->directory->path(),
+                                                         setup.spare_step_bytes);
+  if (out->disk->sync_directory(out->directory->path()) && posix && !posix->syncs_directories())
     log::warn("JetStream: the file system of \"{}\" cannot sync folders, so a power cut may take "
               "new files with it",
               out->path);

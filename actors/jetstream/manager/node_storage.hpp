@@ -7,6 +7,7 @@
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit/commit_thread.hpp"
+#include "actors/jetstream/manager/storage_setup.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -20,10 +21,12 @@ class store_watch;
 
 struct node_storage {
   /// Its errors keep the node from starting, or refuse a reload.
-  static result<std::shared_ptr<node_storage>> open(const config::server_options& options);
+  static result<std::shared_ptr<node_storage>> open(const config::server_options& options,
+                                                    const storage_setup& setup);
   /// After the last stream has ended: stops the threads and unlocks the directory.
   void close();
 
+  storage_setup setup;
   std::string path; // store_dir
   std::optional<descriptor_reserve> descriptors;
   space_meter disk_space, memory_space;

@@ -85,8 +85,11 @@ std::shared_ptr<const observe::store_snapshot> store_watch::latest() const {
 std::shared_ptr<const observe::store_snapshot> store_watch::refreshed() {
   std::unique_lock lock(mutex_);
   if (!is_sound_) schedule_refresh();
-  refresh_done_.wait_for(lock, refresh_patience,
-                         [this, wanted = scheduled_] { return done_ >= wanted; });
+  const auto is_done = [this, wanted = scheduled_] { return done_ >= wanted; };
+  lock.unlock();
+  yield_until(is_done);
+  lock.lock();
+  refresh_done_.wait_for(lock, refresh_patience, is_done);
   return latest_;
 }
 

@@ -80,6 +80,8 @@ stream_supervisor::place_of(const storage::stream_meta& meta, const stream_confi
   stream_place out{parts_.storage->disk, {}};
   out.store.stream_id = meta.id;
   out.store.key = meta.key;
+  out.store.segment_bytes = parts_.storage->setup.segment_bytes;
+  out.store.recent_bytes = parts_.storage->setup.recent_bytes;
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
     out.store.directory = parts_.storage->directory->directory_of(meta.id);
@@ -296,7 +298,7 @@ void stream_supervisor::restart(const stream_failed& failure) {
   std::unique_lock lock(catalog_.mutex);
   stream_handle failed = std::exchange(stream->actor, nullptr);
   stream->last_error = failure.reason;
-  const bool allowed = stream->restarts.spend(std::chrono::steady_clock::now().time_since_epoch());
+  const bool allowed = stream->restarts.spend(steady_now());
   lock.unlock();
   parts_.storage->commits->drain();
   failed = nullptr;
