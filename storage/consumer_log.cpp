@@ -10,6 +10,16 @@
 #include "storage/journal.hpp"
 
 namespace troupe::storage {
+namespace {
+
+/// Half of what a record can hold.
+constexpr size_t most_entered_bytes = 128 << 20;
+
+error too_many_changes() {
+  return {errc::malformed, "the changes of the consumers exceed 128 MiB"};
+}
+
+} // namespace
 
 // Jobs.
 
@@ -40,6 +50,18 @@ result<void> consumer_job::run() {
 result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
                                                          const std::string& directory,
                                                          stream_seq last, data_key_ptr key) {
+  return load(files, directory, last, std::move(key));
+}
+
+result<std::unique_ptr<consumer_log>>
+consumer_log::open_replicated(file_system& files, const std::string& directory, data_key_ptr key) {
+  return load(files, directory, std::nullopt, std::move(key));
+}
+
+result<std::unique_ptr<consumer_log>> consumer_log::load(file_system& files,
+                                                         const std::string& directory,
+                                                         std::optional<stream_seq> last,
+                                                         data_key_ptr key) {
   auto opened = consumer_file::open(files, directory, last, std::move(key));
   if (!opened) return opened.error();
   std::unique_ptr<consumer_log> log{new consumer_log};
@@ -48,16 +70,26 @@ result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
   log->may_shrink_ = opened->may_shrink || !opened->is_vouched;
   log->unsynced_ = !opened->is_vouched;
   log->notes_ = std::move(opened->notes);
-  for (const stored_consumer& consumer : log->consumers_) {
-    log->changes_.know(consumer.number, consumer.state.delivered);
-    log->last_ = std::max(log->last_, consumer.number);
+  log->mark_ = opened->mark;
+  if (!last) {
+    log->replayed_ = std::make_unique<consumer_replay>();
+    log->replayed_->adopt(std::exchange(log->consumers_, {}));
   }
+  for (const stored_consumer& consumer : log->consumers_)
+    log->know(consumer);
   return log;
+}
+
+void consumer_log::know(const stored_consumer& consumer) {
+  changes_.know(consumer.number, consumer.state.delivered);
+  last_ = std::max(last_, consumer.number);
 }
 
 consumer_number consumer_log::create(std::string_view name, std::string_view config,
                                      int64_t created) {
-  last_ = consumer_number{static_cast<uint32_t>(last_) + 1};
+  do
+    last_ = consumer_number{static_cast<uint32_t>(last_) + 1};
+  while (last_ == consumer_number{} || changes_.knows(last_)); // the numbers have wrapped
   changes_.create(last_, name, config, created);
   return last_;
 }
@@ -90,7 +122,7 @@ void consumer_log::reset(consumer_number number, const consumer_state& state) {
 
 std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability when) {
   const bool sync = when == stream_store::durability::now;
-  std::string record = changes_.take(std::move(spare_));
+  std::string record = replayed_ ? std::exchange(entered_, {}) : changes_.take(std::move(spare_));
   const bool is_last = std::exchange(vouches_, false) && (jobs_ > 0 || !record.empty());
   const bool tidies = is_last || shrinks_ != consumer_file::shrinking::none;
   if (record.empty() && !(sync && unsynced_) && !tidies) return nullptr;
@@ -115,7 +147,45 @@ void consumer_log::shrink(bool is_stream_empty) {
 
 void consumer_log::committed(consumer_job& job) {
   if (job.disk_is_full()) unsynced_ = true;
-  spare_ = std::move(job.record_);
+  if (!replayed_) spare_ = std::move(job.record_);
+}
+
+// Replication.
+
+/// A number of a removed consumer may be given again: all replicas apply the removal first.
+void consumer_log::lead() {
+  changes_ = {};
+  replayed_->visit([&](const stored_consumer& consumer) { know(consumer); });
+}
+
+std::string consumer_log::take_staged_changes() {
+  std::string record = changes_.take();
+  record.erase(0, format::log_record_bytes);
+  return record;
+}
+
+void consumer_log::add_entered(raft::log_position at, std::string_view changes) {
+  if (entered_.empty()) entered_.assign(format::log_record_bytes, '\0');
+  append_mark(entered_.append(changes), at);
+  mark_ = at;
+}
+
+result<void> consumer_log::enter(raft::log_position at, std::string_view changes) {
+  if (entered_.size() + changes.size() > most_entered_bytes) return too_many_changes();
+  if (auto done = replayed_->apply_entry(changes); !done) return done;
+  add_entered(at, changes);
+  return {};
+}
+
+/// One record has it all, so it survives a crash as a whole or not at all.
+result<void> consumer_log::install(raft::log_position at, std::string_view changes) {
+  if (changes.size() > most_entered_bytes) return too_many_changes();
+  consumer_replay fresh;
+  if (auto done = fresh.apply_entry(changes); !done) return done;
+  *replayed_ = std::move(fresh);
+  entered_.assign(format::log_record_bytes, '\0') += static_cast<char>(format::change::clear);
+  add_entered(at, changes);
+  return {};
 }
 
 } // namespace troupe::storage

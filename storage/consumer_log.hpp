@@ -6,11 +6,13 @@
 //
 // The log keeps no states: their owner does. It appends changes of 1 to 10 bytes, and a job writes
 // the file anew from its own content when it has grown to four times the size of the last snapshot.
+// Only the log of a replicated stream keeps the states too, since a follower has no consumers.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,6 +22,7 @@
 #include "protocol/result.hpp"
 #include "storage/consumer/consumer_changes.hpp"
 #include "storage/consumer/consumer_file.hpp"
+#include "storage/consumer/consumer_replay.hpp"
 #include "storage/consumer_state.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/stream_store.hpp"
@@ -68,12 +71,19 @@ public:
   ///
   /// Damage is no error but a note; consumers that it hit start again behind their ack floor.
   /// `unavailable`: a newer release wrote the file; the text names file and format. `key` is
-  /// stream_meta::key.
+  /// stream_meta::key. A file with marks is rewritten without them.
   static result<std::unique_ptr<consumer_log>>
   open(file_system& files, const std::string& directory, stream_seq last, data_key_ptr key = {});
+  /// The same for a replicated stream. It forgets no delivery, and a damaged file loses its mark.
+  /// Jobs have only what went through enter() or install().
+  static result<std::unique_ptr<consumer_log>>
+  open_replicated(file_system& files, const std::string& directory, data_key_ptr key = {});
 
   /// What open() found, in the order of the numbers. Gives it away: the log does not keep it.
-  std::vector<stored_consumer> take_consumers() { return std::move(consumers_); }
+  /// A replicated log gives a copy of its current state.
+  std::vector<stored_consumer> take_consumers() {
+    return replayed_ ? replayed_->copy() : std::move(consumers_);
+  }
   /// For the server's log: each damage with its file and offset, and each consumer that it hit.
   const std::vector<std::string>& notes() const { return notes_; }
 
@@ -112,14 +122,39 @@ public:
   /// The next job is the last: it marks all changes as durable, so that no damage goes unnoticed.
   void vouch() { vouches_ = true; }
 
+  // Replication: for replica/replica_files.hpp, after open_replicated().
+
+  /// The last entry that has changed the log, and the consumers as of that.
+  raft::log_position mark() const { return mark_; }
+  const consumer_replay& replayed() const { return *replayed_; }
+  /// Drops what is staged. Changes of the present consumers are staged from now on.
+  void lead();
+  bool has_staged_changes() const { return !changes_.empty(); }
+  std::string take_staged_changes();
+  /// The changes of an entry, own or foreign, for the state and the next job. Errors as
+  /// consumer_replay::apply_entry(), after which no job may be taken.
+  result<void> enter(raft::log_position at, std::string_view changes);
+  /// Replaces all consumers by those of encode_consumers(). An error changes nothing.
+  result<void> install(raft::log_position at, std::string_view changes);
+
 private:
   consumer_log() = default;
+
+  static result<std::unique_ptr<consumer_log>> load(file_system& files,
+                                                    const std::string& directory,
+                                                    std::optional<stream_seq> last,
+                                                    data_key_ptr key);
+  void know(const stored_consumer& consumer);
+  void add_entered(raft::log_position at, std::string_view changes);
 
   std::shared_ptr<consumer_file> file_;
   std::vector<stored_consumer> consumers_;
   std::vector<std::string> notes_;
   consumer_changes changes_;
-  std::string spare_; // the memory of a finished job
+  std::string spare_;                         // the memory of a finished job
+  std::unique_ptr<consumer_replay> replayed_; // null unless it is replicated
+  std::string entered_;                       // the record of the next job then
+  raft::log_position mark_;
   consumer_number last_{};
   uint64_t jobs_ = 0;
   bool unsynced_ = false; // an earlier job left something to do

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
@@ -49,5 +50,8 @@ struct stored_consumer {
   consumer_state state;
   bool operator==(const stored_consumer&) const = default;
 };
+
+/// An entry of the log with such a name is no consumer, but other state of the stream.
+constexpr bool is_pseudo_consumer(std::string_view name) { return name.starts_with('>'); }
 
 } // namespace troupe::storage

@@ -7,9 +7,11 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/result.hpp"
 #include "storage/data_key.hpp"
+#include "storage/sealed_file.hpp"
 
 namespace troupe::storage {
 
@@ -19,7 +21,22 @@ struct stream_meta {
   std::string name;
   std::string config; // JSON
   int64_t created = 0;
-  data_key_ptr key{}; // of its segments and its consumers' log
+  data_key_ptr key{};            // of its segments and its consumers' log
+  uint64_t domain = 0;           // whose catalog has the stream
+  uint64_t group = 0;            // of a replicated stream; the file then needs a reader of format 2
+  std::vector<uint64_t> peers{}; // the voters of that group
+  uint64_t version = 0;          // of `config` in the catalog
+};
+
+/// The node's place in a JetStream cluster; 0 is none.
+struct store_identity {
+  uint64_t node = 0, domain = 0;
+  bool operator==(const store_identity&) const = default;
+};
+
+struct store_meta {
+  uint64_t id = 0; // random
+  store_identity identity;
 };
 
 /// A stream with a key of its own is encrypted with `keys.key`.
@@ -28,8 +45,8 @@ std::string encode_stream_meta(const stream_meta& meta, const store_keys& keys);
 /// neither key fits.
 result<stream_meta> decode_stream_meta(std::string_view bytes, const store_keys& keys);
 
-std::string encode_store_meta(uint64_t id);
-/// The store's id; errors as above.
-result<uint64_t> decode_store_meta(std::string_view bytes);
+std::string encode_store_meta(const store_meta& meta);
+/// Errors as above.
+result<store_meta> decode_store_meta(std::string_view bytes);
 
 } // namespace troupe::storage

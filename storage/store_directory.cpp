@@ -91,15 +91,25 @@ result<void> store_directory::check_store_meta() {
   const std::string path = path_ + "/store.meta";
   const auto bytes = read_file(files_, path);
   if (bytes) {
-    const auto id = decode_store_meta(*bytes);
-    if (id) return {};
-    if (id.error().code == errc::unavailable)
-      return error{errc::unavailable, path + ": " + id.error().context};
-    if (auto done = put_away(path, id.error().context); !done) return done;
+    const auto meta = decode_store_meta(*bytes);
+    if (meta) {
+      meta_ = *meta;
+      return {};
+    }
+    if (meta.error().code == errc::unavailable)
+      return error{errc::unavailable, path + ": " + meta.error().context};
+    if (auto done = put_away(path, meta.error().context); !done) return done;
   } else if (bytes.error().code != errc::not_found) {
     return bytes.error();
   }
-  return replace_file(files_, path, encode_store_meta(random_id()));
+  meta_.id = random_id();
+  return set_identity({});
+}
+
+result<void> store_directory::set_identity(store_identity identity) {
+  auto done = replace_file(files_, path_ + "/store.meta", encode_store_meta({meta_.id, identity}));
+  if (done) meta_.identity = identity;
+  return done;
 }
 
 /// Refuses a wrong key or a newer format before anything is changed.
@@ -188,14 +198,21 @@ result<void> store_directory::put_away(const std::string& path, std::string_view
 
 result<stream_meta> store_directory::create(std::string account, std::string name,
                                             std::string config, int64_t created) {
-  stream_meta meta{random_id(), std::move(account), std::move(name), std::move(config),
-                   created,     new_key()};
-  if (auto done = files_.make_directory(directory_of(meta.id)); !done) return done.error();
-  if (auto done = update(meta); !done) {
-    (void)remove_tree(files_, directory_of(meta.id));
+  return create({random_id(), std::move(account), std::move(name), std::move(config), created});
+}
+
+result<stream_meta> store_directory::create(stream_meta wanted) {
+  const std::string path = directory_of(wanted.id);
+  const auto inside = files_.list(path);
+  if (inside) return error{errc::unavailable, path + " exists already"};
+  if (inside.error().code != errc::not_found) return inside.error();
+  wanted.key = new_key();
+  if (auto done = files_.make_directory(path); !done) return done.error();
+  if (auto done = update(wanted); !done) {
+    (void)remove_tree(files_, path);
     return done.error();
   }
-  return meta;
+  return wanted;
 }
 
 result<void> store_directory::update(const stream_meta& meta) {

@@ -5,6 +5,7 @@
 //   streams/<id>/meta      account, name, configuration and creation time of a stream
 //   streams/<id>/          its segments
 //   journal/               small writes that their files may not have yet
+//   log/, catalog          of a node in a JetStream cluster; not touched here
 //   quarantine/            what is damaged or unknown, moved here and never deleted
 //
 // Waits for the disk; not for reactors. One thread at a time.
@@ -36,9 +37,16 @@ public:
   /// What open() moved to the quarantine, and why: for the log.
   const std::vector<std::string>& notes() const { return notes_; }
 
+  /// None in a new store, and after damage to store.meta.
+  store_identity identity() const { return meta_.identity; }
+  /// Durable when it returns.
+  result<void> set_identity(store_identity identity);
+
   /// Chooses the id. Durable when it returns. Names are not compared.
   result<stream_meta> create(std::string account, std::string name, std::string config,
                              int64_t created);
+  /// The same with the given id, and a new key. `unavailable` if its folder exists.
+  result<stream_meta> create(stream_meta wanted);
   /// Replaces the stored one with that id.
   result<void> update(const stream_meta& meta);
   /// After a crash the stream is there with all its files, or not at all.
@@ -66,6 +74,7 @@ private:
   file_system& files_;
   std::string path_;
   store_keys keys_;
+  store_meta meta_;
   std::shared_ptr<void> lock_;
   std::vector<stream_meta> streams_;
   std::vector<std::string> notes_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "protocol/subject/subject.hpp"
+#include "storage/replica/entry_recorder.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -62,6 +63,7 @@ result<void> stream_store::recover(const message_visitor& known) {
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
                                  options_.random, options_.kind},
                   index_);
+  writer_->set_mark(recovery_.mark, recovery_.is_mark_in_last_segment);
   if (recovery_.needs_new_segment) writer_->begin_segment();
   if (!recovery_.is_vouched) writer_->vouch();
   reader_.emplace(*files_, index_, *writer_);
@@ -84,6 +86,7 @@ stream_seq stream_store::append(std::string_view subject, std::string_view heade
   const message_view message{index_.marks.next, time, subject, headers, body};
   const uint64_t offset = writer_->append(format::record_kind::message, message);
   index_.add(message, offset, format::record_size(message, options_.key.get()));
+  if (recorder_) recorder_->on_append(message);
   if (observer_) observer_->on_append(message.sequence, subject);
   return message.sequence;
 }
@@ -92,6 +95,7 @@ void stream_store::skip(uint64_t count, int64_t time) {
   if (count == 0) return;
   stream_marks& marks = index_.marks;
   writer_->append(format::record_kind::skip, {marks.next + (count - 1), time, {}, {}, {}});
+  if (recorder_) recorder_->on_skip({marks.next, count}, time);
   marks.next = marks.next + count;
   marks.last_time = time;
   if (index_.messages() == 0) marks.live = marks.next;
@@ -104,6 +108,11 @@ uint64_t stream_store::size_of(size_t subject, size_t headers, size_t body) cons
 // Removing.
 
 removed stream_store::remove_known(stream_seq sequence, std::string_view subject, bool erase) {
+  if (recorder_) recorder_->on_remove(sequence, subject, erase);
+  return remove_unrecorded(sequence, subject, erase);
+}
+
+removed stream_store::remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase) {
   if (erase) {
     const auto at = index_.find(sequence);
     writer_->erase(*at.in, at.slot);
@@ -130,6 +139,7 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
 removed stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
+  if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);
   if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
   const stream_seq end = std::clamp(sequence, marks.live, marks.next);
   const bool is_small =
@@ -138,7 +148,7 @@ removed stream_store::remove_before(stream_seq sequence) {
          && total.bytes < most_bytes_read) {
     const auto message = reader_->read(marks.live);
     if (!message) break;
-    const removed one = remove_known(marks.live, message->subject, false);
+    const removed one = remove_unrecorded(marks.live, message->subject, false);
     total.messages += one.messages;
     total.bytes += one.bytes;
   }

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
+#include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
 #include "storage/compaction.hpp"
 #include "storage/files/file_system.hpp"
@@ -37,6 +38,8 @@
 #include "storage/write_job.hpp"
 
 namespace troupe::storage {
+
+class entry_recorder;
 
 struct store_options {
   std::string directory;         // the stream's own; exists
@@ -223,6 +226,20 @@ public:
   /// that the last one is durable, so that damage to it is told from a torn write.
   void rest();
 
+  // Replication: for replica/replica_files.hpp.
+
+  /// Tells it of each change. One at a time; null ends it.
+  void record(entry_recorder* recorder) { recorder_ = recorder; }
+  /// The last entry that has changed the store.
+  raft::log_position mark() const { return writer_->mark(); }
+  /// The next job stores the mark together with the changes.
+  void set_mark(raft::log_position at) { writer_->set_mark(at); }
+  /// The same with another `last_time`: a transfer does not know the times of removed messages.
+  void set_mark(raft::log_position at, int64_t last_time) {
+    index_.marks.last_time = last_time;
+    set_mark(at);
+  }
+
   // Freeing space. The next job and the compactions after it carry these calls out.
 
   /// O(1), but O(segments) after one has come or gone.
@@ -250,6 +267,7 @@ private:
 
   result<void> recover(const message_visitor& known);
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
+  removed remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase);
   int64_t first_time() const;
   std::optional<stream_seq> last_among_newest(std::string_view filter) const;
   search_result first_in(const segment& in, int64_t time) const;
@@ -263,6 +281,7 @@ private:
   mutable std::optional<stream_reader> reader_;
   recovery_report recovery_;
   store_observer* observer_ = nullptr;
+  entry_recorder* recorder_ = nullptr;
   std::string removed_subject_; // a copy for the observer, whose reads reuse the reader's buffers
   mutable stream_seq timed_{};  // the message that first_time_ is of
   mutable int64_t first_time_ = 0;

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/segment/segment_format.hpp"
+
 namespace troupe::storage {
 namespace {
 
@@ -14,6 +16,11 @@ void raise(consumer_position& position, consumer_seq consumer, stream_seq stream
 }
 
 } // namespace
+
+void append_mark(std::string& changes, raft::log_position at) {
+  changes += static_cast<char>(format::change::mark);
+  changes += format::encode_mark(at);
+}
 
 void consumer_changes::know(consumer_number number, const consumer_position& delivered) {
   cursors_[number].delivered = delivered;

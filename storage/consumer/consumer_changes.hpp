@@ -14,10 +14,15 @@
 #include <unordered_map>
 #include <vector>
 
+#include "protocol/raft/ids.hpp"
 #include "storage/consumer/consumer_format.hpp"
 #include "storage/consumer_state.hpp"
 
 namespace troupe::storage {
+
+/// Appends a mark to changes. Those behind it begin from what they say themselves, as a record
+/// does.
+void append_mark(std::string& changes, raft::log_position at);
 
 class consumer_changes {
 public:
@@ -25,6 +30,7 @@ public:
 
   /// A consumer that the log has already.
   void know(consumer_number number, const consumer_position& delivered);
+  bool knows(consumer_number number) const { return cursors_.contains(number); }
 
   void create(consumer_number number, std::string_view name, std::string_view config,
               int64_t created);
@@ -38,6 +44,7 @@ public:
   /// Moves on what was delivered, without a message that waits.
   void advance(consumer_number number, const consumer_position& delivered);
 
+  bool empty() const { return record_.size() == format::log_record_bytes && holding_.empty(); }
   size_t bytes() const { return record_.size(); }
   /// The changes since the last call, behind room for the head of a record; empty if there are
   /// none. `spare` gives its memory to the next record.

@@ -39,29 +39,48 @@ bool forget_after(consumer_state& state, stream_seq last) {
   return true;
 }
 
-} // namespace
-
-std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
-                            const data_key* key) {
-  std::string log(format::log_header_bytes, '\0');
-  consumer_changes changes;
-  std::string record;
-  const auto end_record = [&] {
-    record = changes.take(std::move(record));
-    if (record.empty()) return;
-    format::seal_log_record(record, salt, 0, key);
-    log += record;
-  };
+/// Calls `may_end_record` after each consumer, with true, and after each pending message.
+template <class F>
+void create_all(consumer_changes& changes, std::span<const stored_consumer> consumers,
+                F&& may_end_record) {
   for (const stored_consumer& consumer : consumers) {
     const consumer_state& state = consumer.state;
     changes.create(consumer.number, consumer.name, consumer.config, consumer.created);
     changes.restart(consumer.number, state.ack_floor);
     for (const pending_message& message : state.pending) {
       changes.delivered(consumer.number, message);
-      if (changes.bytes() >= snapshot_record_bytes) end_record();
+      may_end_record(false);
     }
     changes.advance(consumer.number, state.delivered);
-    end_record();
+    may_end_record(true);
+  }
+}
+
+} // namespace
+
+std::string encode_consumers(std::span<const stored_consumer> consumers) {
+  consumer_changes changes;
+  create_all(changes, consumers, [](bool) {});
+  return changes.take().erase(0, format::log_record_bytes);
+}
+
+std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
+                            const data_key* key, raft::log_position mark) {
+  std::string log(format::log_header_bytes, '\0');
+  consumer_changes changes;
+  std::string record;
+  const auto add_record = [&] {
+    format::seal_log_record(record, salt, 0, key);
+    log += record;
+  };
+  create_all(changes, consumers, [&](bool ends_consumer) {
+    if (!ends_consumer && changes.bytes() < snapshot_record_bytes) return;
+    record = changes.take(std::move(record));
+    if (!record.empty()) add_record();
+  });
+  if (mark != raft::log_position{}) {
+    append_mark(record.assign(format::log_record_bytes, '\0'), mark);
+    add_record();
   }
   format::log_header header;
   header.salt = salt;
@@ -84,7 +103,8 @@ std::shared_ptr<consumer_file::life> consumer_file::new_life() const {
 // Opening.
 
 result<consumer_file::opened> consumer_file::open(file_system& files, const std::string& directory,
-                                                  stream_seq last, data_key_ptr key) {
+                                                  std::optional<stream_seq> last,
+                                                  data_key_ptr key) {
   opened into;
   into.file.reset(new consumer_file{files, directory});
   into.file->key_ = std::move(key);
@@ -92,7 +112,7 @@ result<consumer_file::opened> consumer_file::open(file_system& files, const std:
   return into;
 }
 
-result<void> consumer_file::recover(opened& into, stream_seq last) {
+result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last) {
   now_ = new_life();
   const auto log = read_file(files_, path_);
   if (!log) {
@@ -112,10 +132,13 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
   bool is_changed = replay.is_damaged();
   if (is_changed)
     if (auto done = replace_file(files_, path_ + ".damaged", *log); !done) return done;
+  // A damaged file lacks changes of entries before its mark, so it loses the mark.
+  if (!last && !is_changed) into.mark = replay.mark();
+  is_changed |= into.mark != replay.mark();
   for (stored_consumer& consumer : into.consumers)
-    is_changed |= forget_after(consumer.state, last);
+    is_changed |= last && forget_after(consumer.state, *last);
   const format::log_header& header = replay.header();
-  if (is_changed || (key_ && header.cipher == 0)) return replace(into.consumers);
+  if (is_changed || (key_ && header.cipher == 0)) return replace(into);
 
   now_->end = replay.end();
   now_->durable = replay.durable();
@@ -137,8 +160,9 @@ result<void> consumer_file::recover(opened& into, stream_seq last) {
   return (*handle)->sync_data();
 }
 
-result<void> consumer_file::replace(std::span<const stored_consumer> consumers) {
-  const std::string snapshot = encode_snapshot(consumers, now_->salt, key_.get());
+result<void> consumer_file::replace(const opened& content) {
+  const std::string snapshot =
+      encode_snapshot(content.consumers, now_->salt, key_.get(), content.mark);
   if (auto done = replace_file(files_, path_, snapshot); !done) return done;
   now_->end = now_->durable = now_->allocated = now_->snapshot_bytes = snapshot.size();
   now_->limit = limit_after(snapshot.size());
@@ -177,7 +201,7 @@ result<consumer_file::written> consumer_file::write(std::string& record, shrinki
   return written{now_, false, shrinks != shrinking::none};
 }
 
-result<std::vector<stored_consumer>> consumer_file::read_again() {
+result<std::string> consumer_file::snapshot_of_content(uint32_t salt) {
   std::string log(now_->end, '\0');
   const auto got = now_->handle->read_at(log.data(), log.size(), 0, wait_mode::may_wait);
   if (!got) return got.error();
@@ -185,18 +209,18 @@ result<std::vector<stored_consumer>> consumer_file::read_again() {
   log += waiting_;
   consumer_replay replay;
   if (auto done = replay.run(log, key_.get()); !done) return done.error();
-  std::vector<stored_consumer> consumers = replay.take();
+  const std::vector<stored_consumer> consumers = replay.take();
   // The owner's states are right, but the next start would not find them.
   if (replay.is_damaged() || replay.end() != log.size())
     return error{errc::malformed, path_ + " was damaged while it was in use"};
-  return consumers;
+  return encode_snapshot(consumers, salt, key_.get(), replay.mark());
 }
 
 result<void> consumer_file::write_snapshot() {
-  const auto consumers = read_again();
-  if (!consumers) return consumers.error();
   auto next = new_life();
-  const std::string snapshot = encode_snapshot(*consumers, next->salt, key_.get());
+  const auto content = snapshot_of_content(next->salt);
+  if (!content) return content.error();
+  const std::string& snapshot = *content;
   next->end = next->allocated = next->snapshot_bytes = snapshot.size();
   next->limit = limit_after(snapshot.size());
   auto created = files_.create(path_ + ".new");

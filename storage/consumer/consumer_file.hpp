@@ -10,11 +10,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
+#include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
 #include "storage/consumer_state.hpp"
 #include "storage/data_key.hpp"
@@ -25,7 +27,9 @@ namespace troupe::storage {
 
 /// The content of a log that has these consumers and nothing else.
 std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t salt,
-                            const data_key* key = nullptr);
+                            const data_key* key = nullptr, raft::log_position mark = {});
+/// The changes that create these consumers.
+std::string encode_consumers(std::span<const stored_consumer> consumers);
 
 class consumer_file {
 public:
@@ -33,12 +37,14 @@ public:
     std::shared_ptr<consumer_file> file;
     std::vector<stored_consumer> consumers;
     std::vector<std::string> notes;
+    raft::log_position mark;
     bool may_shrink = false;
     bool is_vouched = true; // otherwise a job has to sync the file and vouch for it
   };
   /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
-  static result<opened> open(file_system& files, const std::string& directory, stream_seq last,
-                             data_key_ptr key);
+  /// A replicated stream has no `last`.
+  static result<opened> open(file_system& files, const std::string& directory,
+                             std::optional<stream_seq> last, data_key_ptr key);
 
   /// One life of the file, from a snapshot to the next.
   struct life : shared_file {
@@ -70,9 +76,9 @@ private:
   consumer_file(file_system& files, const std::string& directory);
 
   std::shared_ptr<life> new_life() const;
-  result<void> recover(opened& into, stream_seq last);
-  result<void> replace(std::span<const stored_consumer> consumers);
-  result<std::vector<stored_consumer>> read_again();
+  result<void> recover(opened& into, std::optional<stream_seq> last);
+  result<void> replace(const opened& content);
+  result<std::string> snapshot_of_content(uint32_t salt);
   bool wants_snapshot(shrinking shrinks) const;
   result<void> write_snapshot();
   result<void> append();

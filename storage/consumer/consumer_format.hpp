@@ -74,6 +74,8 @@ enum class change : uint8_t {
   floor = 6,     // everything up to here is acknowledged
   restart = 7,   // the same, and nothing was delivered since
   advance = 8,   // so much was delivered
+  mark = 9,      // ends the changes of an entry of a replicated stream, and names the entry
+  clear = 10,    // removes all consumers
 };
 
 namespace flag {

@@ -1,10 +1,13 @@
 #include "storage/consumer/consumer_replay.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "storage/segment/segment_format.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -116,6 +119,14 @@ std::vector<pending_message> pending_list::take() {
   return std::exchange(entries_, {});
 }
 
+std::vector<pending_message> pending_list::copy() const {
+  std::vector<pending_message> alive;
+  alive.reserve(alive_);
+  std::ranges::copy_if(entries_, std::back_inserter(alive),
+                       [](const pending_message& entry) { return entry.deliveries != removed; });
+  return alive;
+}
+
 // Records.
 
 void consumer_replay::note(size_t from, std::string_view what) {
@@ -187,10 +198,14 @@ result<void> consumer_replay::run(std::string_view log, const data_key* key) {
 
 // Changes.
 
-consumer_replay::outcome consumer_replay::apply(std::string_view changes) {
+void consumer_replay::begin_record() {
   ++record_;
   time_ = 0;
   selected_ = nullptr;
+}
+
+consumer_replay::outcome consumer_replay::apply(std::string_view changes) {
+  begin_record();
   while (!changes.empty()) {
     const auto first = static_cast<uint8_t>(changes[0]);
     changes.remove_prefix(1);
@@ -202,7 +217,8 @@ consumer_replay::outcome consumer_replay::apply(std::string_view changes) {
 consumer_replay::outcome consumer_replay::apply(uint8_t first, std::string_view& rest) {
   const auto what = static_cast<change>(first & 0x0f);
   const auto flags = static_cast<uint8_t>(first & 0xf0);
-  if (what > change::advance) return outcome::unknown;
+  if (what > change::clear) return outcome::unknown;
+  if (what >= change::mark) return apply_to_all(what, rest);
   if (what == change::select) return select(flags, rest);
   if (what == change::create) return create(rest);
   if (!selected_) return outcome::malformed;
@@ -221,12 +237,25 @@ consumer_replay::outcome consumer_replay::apply(uint8_t first, std::string_view&
   }
 }
 
+consumer_replay::outcome consumer_replay::apply_to_all(change what, std::string_view& rest) {
+  if (is_entry_) return outcome::malformed;
+  begin_record();
+  if (what == change::clear) {
+    consumers_.clear();
+    return outcome::done;
+  }
+  const auto mark = format::take_mark(rest);
+  mark_ = mark.value_or(mark_);
+  return mark ? outcome::done : outcome::malformed;
+}
+
 consumer_replay::outcome consumer_replay::select(uint8_t flags, std::string_view& rest) {
   const auto number = format::take_number(rest);
   if (!number || *number > ~uint32_t{0}) return outcome::malformed;
   loaded& of = consumers_[consumer_number{static_cast<uint32_t>(*number)}];
   of.stored.number = consumer_number{static_cast<uint32_t>(*number)};
   selected_ = &of;
+  if (is_entry_ && !of.created) return outcome::diverged;
   if ((flags & format::flag::position) == 0)
     return of.record == record_ ? outcome::done : outcome::malformed;
   of.record = record_;
@@ -234,6 +263,7 @@ consumer_replay::outcome consumer_replay::select(uint8_t flags, std::string_view
   if (!take_position(rest, before)) return outcome::malformed;
   consumer_state& state = of.stored.state;
   if (before == state.delivered) return outcome::done;
+  if (is_entry_) return outcome::diverged;
   if (!of.restart) of.restart = state.ack_floor.stream;
   state.delivered = before;
   return outcome::done;
@@ -338,6 +368,41 @@ std::vector<stored_consumer> consumer_replay::take() {
     all.push_back(std::move(of.stored));
   }
   consumers_.clear();
+  return all;
+}
+
+// Entries.
+
+void consumer_replay::adopt(std::vector<stored_consumer> consumers) {
+  for (stored_consumer& one : consumers) {
+    loaded& of = consumers_[one.number];
+    for (const pending_message& message : std::exchange(one.state.pending, {}))
+      of.pending.put(message);
+    of.stored = std::move(one);
+    of.created = true;
+  }
+}
+
+result<void> consumer_replay::apply_entry(std::string_view changes) {
+  is_entry_ = true;
+  switch (apply(changes)) {
+  case outcome::done:
+    return {};
+  case outcome::unknown:
+    return error{errc::unavailable, "a newer release has changed the consumers; upgrade this node"};
+  case outcome::diverged:
+    return error{errc::io_failed, "consumer " + std::to_string(value(selected_->stored.number))
+                                      + " differs from the leader's"};
+  default:
+    return error{errc::malformed, "a change of the consumers makes no sense"};
+  }
+}
+
+std::vector<stored_consumer> consumer_replay::copy() const {
+  std::vector<stored_consumer> all;
+  all.reserve(consumers_.size());
+  for (const auto& [number, of] : consumers_)
+    all.emplace_back(of.stored).state.pending = of.pending.copy();
   return all;
 }
 

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
 #include "storage/consumer/consumer_format.hpp"
 #include "storage/consumer_state.hpp"
@@ -33,6 +34,7 @@ public:
   /// Null if nothing waits.
   const pending_message* first();
   std::vector<pending_message> take();
+  std::vector<pending_message> copy() const;
 
 private:
   static constexpr uint32_t removed = ~uint32_t{0}; // as number of deliveries
@@ -66,6 +68,23 @@ public:
 
   /// In the order of the numbers. Once.
   std::vector<stored_consumer> take();
+  /// The last one in the log.
+  raft::log_position mark() const { return mark_; }
+
+  // In place of run(): the current state of a replicated stream's consumers.
+
+  void adopt(std::vector<stored_consumer> consumers);
+  /// The changes of one entry. Errors, which leave a part applied: `malformed`; `unavailable` if a
+  /// newer release wrote them; `io_failed` if they begin from another state.
+  result<void> apply_entry(std::string_view changes);
+  /// In the order of the numbers. O(pending messages).
+  std::vector<stored_consumer> copy() const;
+  /// visit(const stored_consumer&) for each, without its pending messages.
+  template <class F>
+  void visit(F&& visit) const {
+    for (const auto& [number, of] : consumers_)
+      visit(of.stored);
+  }
 
 private:
   struct loaded {
@@ -81,9 +100,11 @@ private:
   size_t vouched(std::string_view log, size_t at) const;
   void note(size_t from, std::string_view what);
 
-  enum class outcome : uint8_t { done, malformed, unknown };
+  enum class outcome : uint8_t { done, malformed, unknown, diverged };
+  void begin_record();
   outcome apply(std::string_view changes);
   outcome apply(uint8_t first, std::string_view& rest);
+  outcome apply_to_all(format::change what, std::string_view& rest);
   outcome select(uint8_t flags, std::string_view& rest);
   outcome create(std::string_view& rest);
   outcome deliver(uint8_t flags, std::string_view& rest);
@@ -95,9 +116,11 @@ private:
   format::log_header header_;
   size_t end_ = 0;
   size_t durable_ = 0;
+  raft::log_position mark_;
   bool torn_ = false;
-  uint64_t record_ = 0; // number of the record that is read
-  int64_t time_ = 0;    // of the last delivery in it
+  bool is_entry_ = false; // the changes come from a leader, not from the file
+  uint64_t record_ = 0;   // number of the record that is read
+  int64_t time_ = 0;      // of the last delivery in it
   loaded* selected_ = nullptr;
 };
 

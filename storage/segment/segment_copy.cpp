@@ -168,11 +168,12 @@ private:
     ++frame_.records;
   }
 
-  /// Skips are dropped: frames say where the stream goes on.
+  /// Skips are dropped: frames say where the stream goes on. So are marks: the job that puts the
+  /// copy in place first syncs the last segment, which has the latest.
   void add_other(const segment_walk& walk) {
     using format::record_kind;
     const record_kind kind = walk.record.kind;
-    if (kind >= record_kind::optional) {
+    if (kind >= record_kind::optional && kind != record_kind::mark) {
       body_.append(walk.bytes);
       ++frame_.records;
     }

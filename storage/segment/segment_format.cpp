@@ -195,6 +195,20 @@ std::optional<record> decode_record(std::string_view bytes) {
   return found;
 }
 
+std::string encode_mark(raft::log_position at) {
+  std::string text;
+  put_number(text, value(at.index));
+  put_number(text, value(at.term));
+  return text;
+}
+
+std::optional<raft::log_position> take_mark(std::string_view& text) {
+  const auto index = take_number(text);
+  const auto term = index ? take_number(text) : std::nullopt;
+  if (!index || !term) return std::nullopt;
+  return raft::log_position{raft::log_index{*index}, raft::term_number{*term}};
+}
+
 std::string encode_ranges(std::span<const sequence_range> ranges) {
   std::string text;
   uint64_t end = 0;

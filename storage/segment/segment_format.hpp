@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
+#include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
 #include "storage/message.hpp"
 #include "storage/sequence_range.hpp"
@@ -79,6 +80,7 @@ enum class record_kind : uint8_t {
   encrypted = 4, // a message whose texts are encrypted and followed by a seal
   // A reader passes over kinds from 8 on that it does not know, and refuses the others.
   optional = 8,
+  mark = 8, // the body names the last entry of a replicated stream that has changed it
 };
 
 struct record {
@@ -110,6 +112,11 @@ struct record_claim {
   stream_seq sequence{};
 };
 std::optional<record_claim> claim_of(std::string_view bytes);
+
+/// A mark's body.
+std::string encode_mark(raft::log_position at);
+/// Takes it from the front. Nothing if the text is malformed.
+std::optional<raft::log_position> take_mark(std::string_view& text);
 
 /// A removal's body. Ranges are sorted and do not touch.
 std::string encode_ranges(std::span<const sequence_range> ranges);

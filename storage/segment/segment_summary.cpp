@@ -75,6 +75,7 @@ private:
     using format::record_kind;
     format::record& record = walk_.record;
     const message_view& message = record.message;
+    if (record.kind == record_kind::mark) return add_mark(message);
     if (record.kind >= record_kind::optional) return true;
     if (record.kind == record_kind::removal || record.kind == record_kind::erasure)
       return add_removal(record);
@@ -83,6 +84,15 @@ private:
     advance(message.sequence);
     out_.marks.next = message.sequence + 1;
     out_.marks.last_time = message.time;
+    return true;
+  }
+
+  bool add_mark(const message_view& record) {
+    std::string_view body = record.body;
+    const auto mark = format::take_mark(body);
+    if (!mark) return false;
+    out_.mark = mark;
+    out_.marks.last_time = record.time;
     return true;
   }
 
@@ -199,6 +209,7 @@ std::string encode_summary(const segment_summary& summary, const segment_file& s
   format::put_sized(out, format::encode_ranges(summary.erased));
   format::put_sized(out, summary.messages);
   format::put_sized(out, summary.subjects);
+  if (summary.mark) out += format::encode_mark(*summary.mark);
   if (key != nullptr) key->encrypt_from(out, head.size(), head);
   format::put_fixed(out, crc32c(out));
   return out;
@@ -227,6 +238,8 @@ std::optional<segment_summary> decode_summary(std::string bytes, const segment_f
   }
   summary.messages = in.sized();
   summary.subjects = in.sized();
+  if (std::string_view rest = in.rest(); rest.size() > (key != nullptr ? seal_bytes : 0))
+    summary.mark = format::take_mark(rest);
   if (!in.ok() || summary.end > segment.size || summary.marks.next < segment.header.first
       || summary.marks.next > format::max_sequence)
     return std::nullopt;

@@ -35,10 +35,11 @@ struct segment_summary {
   uint64_t end = 0; // of the last frame
   bool is_closed = false;
   stream_marks marks;
-  int64_t newest = 0;                  // the highest time of a message
-  int64_t newest_with_headers = never; // ... of one with headers
-  std::vector<sequence_range> removed; // joined; here or in earlier segments
-  std::vector<sequence_range> erased;  // those of them whose bytes are overwritten
+  std::optional<raft::log_position> mark; // the last one
+  int64_t newest = 0;                     // the highest time of a message
+  int64_t newest_with_headers = never;    // ... of one with headers
+  std::vector<sequence_range> removed;    // joined; here or in earlier segments
+  std::vector<sequence_range> erased;     // those of them whose bytes are overwritten
   /// Numbers for each message: sequences and bytes since the one before, twice its size and 1 for
   /// headers, distance to the next one of its subject.
   std::string messages;

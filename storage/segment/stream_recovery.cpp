@@ -58,6 +58,8 @@ private:
     in->set_stored(file.is_compressed() ? file.size : summary->end);
     builder_.add(in, *summary);
     live_ = std::max(live_, summary->marks.live);
+    report_.mark = summary->mark.value_or(report_.mark);
+    report_.is_mark_in_last_segment = summary->mark.has_value();
     for (const segment_damage& damage : summary->damage)
       damage_.emplace_back(in.get(), damage);
     const bool has_losses = !damage_.empty() || !report_.lost.empty();

@@ -24,6 +24,8 @@ struct recovery_report {
   std::vector<std::string> notes;   // for the log: each damage with its file and offset
   bool needs_new_segment = false;   // the last one is damaged or full
   bool is_vouched = true;           // a frame says that the last job is durable
+  raft::log_position mark;          // the last one in the files
+  bool is_mark_in_last_segment = false;
 };
 
 /// Told of each message with headers that is not older than `since`, in their order, also of those

@@ -55,6 +55,7 @@ void stream_writer::begin_segment() {
   header.salt = options_.random();
   header.cipher = files_->key ? 1 : 0;
   cover_ = !index_.segments.empty();
+  has_mark_ = false;
   closed_bytes_.reset();
   const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
   index_.segments.push_back(fresh);
@@ -177,6 +178,13 @@ void stream_writer::put_removals() {
   put_removals(format::record_kind::erasure, erased_);
 }
 
+void stream_writer::put_mark() {
+  if (has_mark_ || mark_ == raft::log_position{}) return;
+  const std::string body = format::encode_mark(mark_);
+  append(format::record_kind::mark, {index_.marks.next - 1, index_.marks.last_time, {}, {}, body});
+  has_mark_ = true;
+}
+
 bool stream_writer::marks_changed() const {
   return told_.next != index_.marks.next || told_.live != index_.marks.live;
 }
@@ -251,9 +259,11 @@ void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in
 std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   put_removals();
   rotate_for_space();
+  put_mark();
   if (!frame_open_ && (marks_changed() || cover_)) {
     reserve(0, index_.marks.next);
     frame_records_ = 0;
+    put_mark(); // that may have begun a segment
   }
   close_frame(frame_end::job);
   if (changes_files()) rename_job_ = jobs_ + 1;

@@ -63,6 +63,14 @@ public:
   /// The next job notes how far the stream is durable.
   void vouch() { cover_ = true; }
 
+  /// The next job ends with the mark and the stream's last time, unless the last segment has them
+  /// already. So does each job that begins a segment: older segments may go.
+  void set_mark(raft::log_position at, bool is_in_last_segment = false) {
+    mark_ = at;
+    has_mark_ = is_in_last_segment;
+  }
+  raft::log_position mark() const { return mark_; }
+
   store_space space() const;
   void set_rule(const space_rule& rule) {
     slack_ = rule.slack;
@@ -116,6 +124,7 @@ private:
   uint64_t durable_offset() const;
   void put_removals();
   void put_removals(format::record_kind kind, std::vector<stream_seq>& sequences);
+  void put_mark();
   bool marks_changed() const;
 
   void add_writes(write_job& job, open_job& ends);
@@ -148,6 +157,9 @@ private:
   unsigned small_syncs_ = 0; // jobs in a row
   uint64_t slack_ = UINT64_MAX;
   mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last
+
+  raft::log_position mark_; // none in a stream that was never replicated
+  bool has_mark_ = false;   // the last segment
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;

@@ -78,7 +78,8 @@ void print_totals(const tool_context& tool, const inspected_stream& stream) {
   tool.print(stream.label() + std::to_string(state.messages) + " messages, "
              + std::to_string(state.bytes) + " bytes, last sequence "
              + std::to_string(value(state.last)) + ", " + std::to_string(stream.consumers.size())
-             + " consumers" + (stream.meta.key ? ", encrypted" : ""));
+             + " consumers" + (stream.meta.key ? ", encrypted" : "")
+             + (stream.meta.group != 0 ? ", replicated" : ""));
   if (const uint64_t cut = stream.store->recovery().cut_bytes; cut > 0)
     tool.print(stream.label() + "the next start cuts off " + std::to_string(cut)
                + " bytes of an interrupted write");
@@ -167,14 +168,17 @@ result<void> open_inspected(dry_run_file_system& files, inspected_stream& stream
 }
 
 result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stream& stream) {
-  auto log =
-      consumer_log::open(files, stream.directory, stream.store->totals().last, stream.meta.key);
+  auto log = stream.meta.group != 0
+                 ? consumer_log::open_replicated(files, stream.directory, stream.meta.key)
+                 : consumer_log::open(files, stream.directory, stream.store->totals().last,
+                                      stream.meta.key);
   if (!log) return log.error();
   stream.damage.insert(stream.damage.end(), (*log)->notes().begin(), (*log)->notes().end());
   stream.consumers = (*log)->take_consumers();
   stream.has_source_checkpoint = std::ranges::any_of(
       stream.consumers, [](const stored_consumer& c) { return c.name == source_checkpoint_name; });
-  std::erase_if(stream.consumers, [](const stored_consumer& c) { return c.name.starts_with('>'); });
+  std::erase_if(stream.consumers,
+                [](const stored_consumer& c) { return is_pseudo_consumer(c.name); });
   return {};
 }
 

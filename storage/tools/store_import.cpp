@@ -212,6 +212,9 @@ private:
   /// Then reads all consumers of `ours` from the file again.
   result<void> add_consumers(inspected_stream& ours,
                              const std::vector<stored_consumer>& consumers) {
+    if (ours.meta.group != 0)
+      return error{errc::unavailable,
+                   "it lacks consumers, and is replicated by now: create them through the API"};
     const auto log =
         consumer_log::open(*tool_.files, ours.directory, ours.store->totals().last, ours.meta.key);
     if (!log) return log.error();

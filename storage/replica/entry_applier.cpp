@@ -1,0 +1,78 @@
+#include "storage/replica/entry_applier.hpp"
+
+#include <string>
+
+namespace troupe::storage {
+namespace {
+
+std::string digest_text(const format::store_digest& digest) {
+  return std::to_string(digest.messages) + " messages of " + std::to_string(digest.bytes)
+         + " bytes in the sequences " + std::to_string(value(digest.first)) + " to "
+         + std::to_string(value(digest.last));
+}
+
+error lacks_sequences(stream_seq next, stream_seq wanted) {
+  return {errc::io_failed, "this replica lacks the sequences " + std::to_string(value(next))
+                               + " to " + std::to_string(value(wanted) - 1)};
+}
+
+result<void> apply_removal(stream_store& store, const message_view& message, bool erase) {
+  if (!store.contains(message.sequence)) return {};
+  const auto known = store.index().subjects().find(message.subject);
+  if (!known || message.sequence < known->first || message.sequence > known->last)
+    return error{errc::io_failed, "message " + std::to_string(value(message.sequence))
+                                      + " has another subject than on the leader"};
+  const auto gone = store.remove(message.sequence, message.subject, erase);
+  return gone ? result<void>{} : gone.error();
+}
+
+} // namespace
+
+format::store_digest digest_of(const stream_store& store) {
+  const store_state now = store.totals();
+  return {now.first, now.last, now.messages, now.bytes, now.last_time};
+}
+
+result<void> compare_digest(const stream_store& store, const format::store_digest& leader) {
+  format::store_digest own = digest_of(store);
+  own.last_time = leader.last_time; // which shows no loss
+  if (own == leader) return {};
+  return error{errc::io_failed,
+               "this replica has " + digest_text(own) + ", the leader " + digest_text(leader)};
+}
+
+void set_store_mark(stream_store& store, raft::log_position at,
+                    const format::store_digest& leader) {
+  if (store.totals().last == leader.last) store.set_mark(at, leader.last_time);
+  else store.set_mark(at);
+}
+
+result<void> apply_effect(stream_store& store, const format::effect& effect,
+                          const apply_listener& listener) {
+  using format::effect_kind;
+  const message_view& message = effect.message;
+  const stream_seq next = store.index().marks.next;
+  switch (effect.kind) {
+  case effect_kind::message:
+    if (message.sequence > next) return lacks_sequences(next, message.sequence);
+    if (message.sequence < next) return {};
+    store.append(message.subject, message.headers, message.body, message.time);
+    if (listener.on_message) listener.on_message(message);
+    return {};
+  case effect_kind::skip:
+    if (message.sequence > next) return lacks_sequences(next, message.sequence);
+    if (const stream_seq end = end_of(effect.range()); end > next)
+      store.skip(end - next, message.time);
+    return {};
+  case effect_kind::remove:
+  case effect_kind::erase:
+    return apply_removal(store, message, effect.kind == effect_kind::erase);
+  case effect_kind::first:
+    store.remove_before(message.sequence);
+    return {};
+  default:
+    return error{errc::malformed, "the leader has sent an effect in the wrong place"};
+  }
+}
+
+} // namespace troupe::storage

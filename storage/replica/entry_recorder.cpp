@@ -1,0 +1,49 @@
+#include "storage/replica/entry_recorder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/replica/entry_format.hpp"
+
+namespace troupe::storage {
+namespace {
+
+/// For the digest and a few changes of consumers.
+constexpr size_t entry_end_bytes = 64;
+constexpr size_t most_expected_bytes = 1 << 20;
+
+} // namespace
+
+void entry_recorder::on_append(const message_view& message) {
+  if (effects_.empty()) effects_.reserve(expected_bytes_);
+  format::put_message(effects_, message);
+}
+
+void entry_recorder::on_skip(sequence_range skipped, int64_t time) {
+  format::put_skip(effects_, skipped, time);
+}
+
+void entry_recorder::on_remove(stream_seq sequence, std::string_view subject, bool erase) {
+  format::put_removal(effects_, sequence, subject, erase);
+  has_erasure_ = has_erasure_ || erase;
+}
+
+void entry_recorder::on_remove_before(stream_seq sequence, stream_seq next) {
+  // Behind the end it uses up sequences, which cannot wait.
+  if (sequence > next) format::put_first(effects_, sequence);
+  else first_ = sequence;
+}
+
+void entry_recorder::on_id(std::string_view id, stream_seq sequence, int64_t time) {
+  format::put_id(effects_, id, sequence, time);
+}
+
+std::string entry_recorder::take() {
+  if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
+  if (const size_t size = effects_.size(); size > 0)
+    expected_bytes_ = std::min(size + size / 8 + entry_end_bytes, most_expected_bytes);
+  has_erasure_ = false;
+  return std::exchange(effects_, {});
+}
+
+} // namespace troupe::storage

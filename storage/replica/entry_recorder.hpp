@@ -1,0 +1,40 @@
+// Collects the changes of a leader's store as the effects of its next entry.
+//
+// One allocation for an entry that is not much larger than the one before. Owned by the stream's
+// reactor. No I/O.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/message.hpp"
+#include "storage/sequence_range.hpp"
+
+namespace troupe::storage {
+
+class entry_recorder {
+public:
+  void on_append(const message_view& message);
+  void on_skip(sequence_range skipped, int64_t time);
+  void on_remove(stream_seq sequence, std::string_view subject, bool erase);
+  /// `next`: what the next message would have got before this call.
+  void on_remove_before(stream_seq sequence, stream_seq next);
+  void on_id(std::string_view id, stream_seq sequence, int64_t time);
+
+  bool empty() const { return effects_.empty() && first_ == stream_seq{}; }
+  bool has_erasure() const { return has_erasure_; }
+  /// The effects since the last call.
+  std::string take();
+
+private:
+  std::string effects_;
+  /// A stream at its limit removes from the front after each message. One effect at the end of the
+  /// entry has the same result.
+  stream_seq first_{};
+  size_t expected_bytes_ = 0;
+  bool has_erasure_ = false;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,104 @@
+// Entries: taken by a leader, applied by a follower.
+#include "storage/replica/replica_files.hpp"
+
+#include <utility>
+
+#include "protocol/invariant.hpp"
+#include "storage/replica/entry_applier.hpp"
+#include "storage/replica/entry_format.hpp"
+
+namespace troupe::storage {
+
+replica_files::replica_files(stream_store& store, consumer_log& log) : store_(store), log_(log) {}
+
+replica_files::~replica_files() { store_.record(nullptr); }
+
+file_marks replica_files::marks() const { return {store_.mark(), log_.mark()}; }
+
+std::vector<stored_consumer> replica_files::consumers() const { return log_.replayed().copy(); }
+
+std::size_t replica_files::consumer_count() const {
+  std::size_t count = 0;
+  log_.replayed().visit(
+      [&](const stored_consumer& one) { count += is_pseudo_consumer(one.name) ? 0 : 1; });
+  return count;
+}
+
+bool replica_files::take_erasure() { return std::exchange(has_erasure_, false); }
+
+// Leading.
+
+void replica_files::lead() {
+  if (std::exchange(is_leading_, true)) return;
+  store_.record(&recorder_);
+  log_.lead();
+  // A new stream may begin at any sequence, and a follower need not know which.
+  const store_state now = store_.totals();
+  if (store_.mark() == raft::log_position{} && now.messages == 0 && now.last != stream_seq{})
+    recorder_.on_remove_before(now.first, stream_seq{1});
+}
+
+void replica_files::follow() {
+  invariant(recorder_.empty());
+  store_.record(nullptr);
+  is_leading_ = false;
+}
+
+void replica_files::note_id(std::string_view id, stream_seq sequence, std::int64_t time) {
+  if (is_leading_) recorder_.on_id(id, sequence, time);
+}
+
+bool replica_files::has_message_changes() const { return !recorder_.empty(); }
+
+bool replica_files::has_consumer_changes() const {
+  return is_leading_ && log_.has_staged_changes();
+}
+
+std::string replica_files::take_entry(raft::log_position at) {
+  invariant(is_leading_);
+  has_erasure_ = has_erasure_ || recorder_.has_erasure();
+  std::string entry = recorder_.take();
+  if (!entry.empty()) store_.set_mark(at);
+  if (const std::string changes = log_.take_staged_changes(); !changes.empty()) {
+    invariant(static_cast<bool>(log_.enter(at, changes)));
+    format::put_consumers(entry, changes);
+  }
+  format::put_digest(entry, digest_of(store_));
+  return entry;
+}
+
+// Following.
+
+result<void> replica_files::apply(raft::log_position at, std::string_view entry, bool compares,
+                                  const apply_listener& listener) {
+  using format::effect_kind;
+  invariant(!is_leading_);
+  const bool store_lacks_it = store_.mark().index < at.index;
+  bool changes_store = false;
+  std::string_view changes;
+  format::effect effect;
+  const message_view& fields = effect.message;
+  for (;;) {
+    if (auto done = format::take_effect(entry, effect); !done) return done;
+    if (effect.kind == effect_kind::digest) break;
+    if (effect.kind == effect_kind::consumers && changes.empty()) {
+      changes = fields.body;
+      continue;
+    }
+    changes_store = store_lacks_it;
+    has_erasure_ = has_erasure_ || effect.kind == effect_kind::erase;
+    if (effect.kind == effect_kind::id) {
+      if (listener.on_id) listener.on_id(fields.body, fields.sequence, fields.time);
+    } else if (store_lacks_it) {
+      if (auto done = apply_effect(store_, effect, listener); !done) return done;
+    }
+  }
+  if (!entry.empty()) return error{errc::malformed, "an entry goes on behind its digest"};
+  if (!changes.empty() && log_.mark().index < at.index)
+    if (auto done = log_.enter(at, changes); !done) return done;
+  if (changes_store) set_store_mark(store_, at, effect.digest);
+  if (!compares || store_.mark().index > at.index) return {};
+  return compare_digest(store_, effect.digest);
+}
+
+} // namespace troupe::storage

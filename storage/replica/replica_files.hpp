@@ -1,0 +1,115 @@
+// The store and the consumer log of a replicated stream, as the state machine of its group.
+//
+// A leader changes both as any stream does, and takes the effects of a turn as one entry. A
+// follower applies entries. Each file notes the last entry that has changed it as its mark, so
+// after a crash each gets exactly the entries that it lacks.
+//
+// The owner takes and runs the jobs of store and log; the jobs of the log have only changes that
+// were taken as entries or applied. No I/O that waits. Owned by the stream's reactor.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/raft/ids.hpp"
+#include "storage/consumer_log.hpp"
+#include "storage/replica/entry_recorder.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::storage {
+
+struct file_marks {
+  raft::log_position messages, consumers;
+  bool operator==(const file_marks&) const = default;
+};
+
+/// Hears what a follower stores, for its deduplication.
+struct apply_listener {
+  /// Each appended message. The views live during the call.
+  std::function<void(const message_view&)> on_message;
+  /// Each `note_id` of the leader, also in entries that the store has already.
+  std::function<void(std::string_view id, stream_seq sequence, std::int64_t time)> on_id;
+};
+
+/// A part of a transfer: all that the leader has of the sequences from `from` to before `next`.
+struct transfer_slice {
+  std::string bytes;
+  stream_seq next{};
+  /// Nothing more could be added without this message, which is not in memory. `bytes` may be
+  /// empty.
+  std::optional<stream_seq> needs_read;
+};
+
+class replica_files {
+public:
+  /// The log was opened by `consumer_log::open_replicated`. Both outlive this object. It follows.
+  replica_files(stream_store& store, consumer_log& log);
+  ~replica_files();
+  replica_files(const replica_files&) = delete;
+  replica_files& operator=(const replica_files&) = delete;
+
+  /// As staged.
+  file_marks marks() const;
+  /// As of the last entry that was taken or applied, in the order of their numbers.
+  std::vector<stored_consumer> consumers() const;
+  /// Without pseudo-consumers. O(consumers).
+  std::size_t consumer_count() const;
+  /// True once after an entry with an erasure was taken or applied.
+  bool take_erasure();
+
+  // Leading.
+
+  /// Records all changes from now on, and lets the log stage changes of the present consumers.
+  void lead();
+  /// Only when nothing waits for `take_entry`.
+  void follow();
+  /// The id of a message that was skipped.
+  void note_id(std::string_view id, stream_seq sequence, std::int64_t time);
+  bool has_message_changes() const;
+  bool has_consumer_changes() const;
+  /// All changes since the last call, and a digest of the store. `at`: the entry's position, which
+  /// becomes the mark of each file that it changes.
+  std::string take_entry(raft::log_position at);
+
+  // Following.
+
+  /// Stages the entry's effects in each file whose mark is before `at`. Never needs a read. Effects
+  /// that a transfer has anticipated change nothing. The digest is compared if `compares`, unless
+  /// the store's mark is beyond `at`. Errors, after which the files must not be written any more:
+  /// `malformed`; `unavailable` for an effect of a later release; `io_failed` if the digest
+  /// differs, or an effect does not fit what the files have.
+  result<void> apply(raft::log_position at, std::string_view entry, bool compares,
+                     const apply_listener& listener);
+
+  // Transfers. The leader may change between two slices.
+
+  /// For a follower that has sequences up to `theirs`: of those which are still there, and behind
+  /// them the records, up to `last`. Ends at about `most_bytes`, or after a bounded number of
+  /// steps. Errors: a message is damaged or its file cannot be read.
+  result<transfer_slice> read_slice(stream_seq from, stream_seq theirs, stream_seq last,
+                                    std::size_t most_bytes) const;
+  /// A bounded step; repeat it with the same slice and `progress`, which begins as 0. The value is
+  /// `more`, `needs_read` of its sequence, or `none` when the slice is done. Errors: `malformed`,
+  /// also if the store lacks what the slice takes for granted; a file cannot be read.
+  result<search_result> apply_slice(std::string_view slice, std::uint64_t& progress,
+                                    const apply_listener& listener);
+  /// All consumers as of the last entry, and the store's first and last sequence and last time.
+  std::string snapshot() const;
+  /// After the last slice: replaces the consumers, and gives both files the mark `at`. With the
+  /// jobs that follow, a crash leaves the old consumers with their mark or the new ones with `at`.
+  /// Errors as for apply(), but they change nothing.
+  result<void> install(raft::log_position at, std::string_view snapshot);
+
+private:
+  stream_store& store_;
+  consumer_log& log_;
+  entry_recorder recorder_;
+  bool is_leading_ = false, has_erasure_ = false;
+};
+
+} // namespace troupe::storage

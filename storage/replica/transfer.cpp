@@ -1,0 +1,151 @@
+// Transfers: slices of the messages, then a snapshot of the consumers.
+//
+// A slice never moves the follower beyond the snapshot's last sequence, so the entries behind the
+// snapshot bring all later messages. It may have removals of those entries already.
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "protocol/invariant.hpp"
+#include "storage/replica/entry_applier.hpp"
+#include "storage/replica/entry_format.hpp"
+#include "storage/replica/replica_files.hpp"
+
+namespace troupe::storage {
+namespace {
+
+/// Messages that a slice passes on the leader, and effects or removals in one step of a follower.
+constexpr size_t most_slice_steps = 32 * 1024, most_applied_steps = 2048;
+
+/// `progress`: where the next effect begins, and how many sequences of it are done at least.
+struct slice_progress {
+  uint32_t offset = 0, done = 0;
+
+  static slice_progress of(uint64_t packed) {
+    return {static_cast<uint32_t>(packed), static_cast<uint32_t>(packed >> 32)};
+  }
+  uint64_t packed() const { return uint64_t{done} << 32 | offset; }
+};
+
+error lacks_earlier_slice(stream_seq next) {
+  return {errc::malformed,
+          "a part of the transfer is missing, from sequence " + std::to_string(value(next))};
+}
+
+/// Removes the store's messages in the range and uses up the rest. `none` when that is done.
+result<search_result> apply_gone(stream_store& store, sequence_range gone, uint32_t& done,
+                                 size_t& steps) {
+  using outcome = search_result::outcome;
+  const message_index& index = store.index();
+  const stream_seq end = end_of(gone);
+  if (gone.first > index.marks.next) return lacks_earlier_slice(index.marks.next);
+  if (gone.first <= index.marks.live) store.remove_before(end);
+  for (stream_seq at = index.next_live(gone.first + std::min<uint64_t>(done, gone.count));
+       at < std::min(end, index.marks.next); at = index.next_live(at)) {
+    done = static_cast<uint32_t>(std::min<uint64_t>(at - gone.first, UINT32_MAX));
+    if (++steps > most_applied_steps) return search_result{outcome::more, at};
+    const auto removal = store.remove(at);
+    if (removal) continue;
+    if (removal.error().code != errc::unavailable) return removal.error();
+    return search_result{outcome::needs_read, at};
+  }
+  if (end > index.marks.next) store.skip(end - index.marks.next, index.marks.last_time);
+  return search_result{};
+}
+
+result<void> apply_slice_effect(stream_store& store, const format::effect& effect,
+                                const apply_listener& listener) {
+  using format::effect_kind;
+  if (effect.kind == effect_kind::first) return apply_effect(store, effect, listener);
+  if (effect.kind != effect_kind::message && effect.kind != effect_kind::needs)
+    return error{errc::malformed, "a slice has an effect of an entry"};
+  const stream_seq next = store.index().marks.next;
+  if (effect.message.sequence > next) return lacks_earlier_slice(next);
+  return effect.kind == effect_kind::needs ? result<void>{} : apply_effect(store, effect, listener);
+}
+
+} // namespace
+
+result<transfer_slice> replica_files::read_slice(stream_seq from, stream_seq theirs,
+                                                 stream_seq last, std::size_t most_bytes) const {
+  const message_index& index = store_.index();
+  invariant(last < index.marks.next);
+  const stream_seq end = last + 1, first = std::min(index.marks.live, end);
+  transfer_slice slice;
+  stream_seq& at = slice.next = std::max(from, first);
+  format::put_first(slice.bytes, first);
+  if (at < end) format::put_needs(slice.bytes, std::max(at, std::min(theirs, last) + 1));
+  for (size_t steps = 0; at < end && steps < most_slice_steps; ++steps) {
+    if (steps > 0 && slice.bytes.size() >= most_bytes) break;
+    if (const stream_seq live = std::min(index.next_live(at), end); live > at) {
+      format::put_gone(slice.bytes, {at, live - at});
+      at = live;
+      continue;
+    }
+    if (at > theirs) {
+      const auto message = store_.read(at);
+      if (!message && message.error().code != errc::unavailable) return message.error();
+      if (!message) {
+        slice.needs_read = at;
+        break;
+      }
+      format::put_message(slice.bytes, *message);
+    }
+    ++at;
+  }
+  if (slice.needs_read == from) slice.bytes.clear();
+  return slice;
+}
+
+result<search_result> replica_files::apply_slice(std::string_view slice, std::uint64_t& progress,
+                                                 const apply_listener& listener) {
+  invariant(!is_leading_);
+  if (slice.size() > UINT32_MAX) return error{errc::malformed, "a slice exceeds 4 GiB"};
+  slice_progress at = slice_progress::of(progress);
+  invariant(at.offset <= slice.size());
+  search_result step;
+  format::effect effect;
+  for (size_t steps = 0; at.offset < slice.size(); ++steps) {
+    if (steps >= most_applied_steps) {
+      step.what = search_result::outcome::more;
+      break;
+    }
+    std::string_view rest = slice.substr(at.offset);
+    if (auto done = format::take_effect(rest, effect); !done) return done.error();
+    if (effect.kind == format::effect_kind::gone) {
+      const auto removal = apply_gone(store_, effect.range(), at.done, steps);
+      if (!removal) return removal.error();
+      step = *removal;
+      if (step.what != search_result::outcome::none) break;
+    } else if (auto done = apply_slice_effect(store_, effect, listener); !done) {
+      return done.error();
+    }
+    at = {static_cast<uint32_t>(slice.size() - rest.size()), 0};
+  }
+  progress = at.packed();
+  return step;
+}
+
+std::string replica_files::snapshot() const {
+  std::string bytes;
+  format::put_consumers(bytes, encode_consumers(consumers()));
+  format::put_digest(bytes, digest_of(store_));
+  return bytes;
+}
+
+result<void> replica_files::install(raft::log_position at, std::string_view snapshot) {
+  format::effect consumers, end;
+  for (format::effect* effect : {&consumers, &end})
+    if (auto done = format::take_effect(snapshot, *effect); !done) return done;
+  if (consumers.kind != format::effect_kind::consumers || end.kind != format::effect_kind::digest
+      || !snapshot.empty())
+    return error{errc::malformed, "the leader has sent a malformed snapshot"};
+  const stream_seq next = std::max(store_.index().marks.next, end.digest.first);
+  if (next <= end.digest.last) return lacks_earlier_slice(next);
+  if (auto done = log_.install(at, consumers.message.body); !done) return done;
+  store_.remove_before(end.digest.first);
+  set_store_mark(store_, at, end.digest);
+  return {};
+}
+
+} // namespace troupe::storage
