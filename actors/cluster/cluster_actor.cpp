@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/cluster/route_role.hpp"
+#include "actors/cluster/route_tally.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -42,6 +43,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
       [this](const links::dialed_route_ptr& route) { on_dialed(*route); },
       [this](const cluster_rules_ptr& rules) { apply(rules); },
       [this](const links::lame_duck_begins&) { topology_.leave(); },
+      [this](const links::borders_changed&) { send_borders(); },
       [this](const connected_gateways& now) { topology_.set_gateways(now.clusters); },
       [this](const links::stop_links&) { stop(); },
       [this](const cluster_query&) { return report(); },
@@ -54,6 +56,7 @@ void cluster_actor::on_exit() {
   listener_.close();
   links_.abandon();
   parts_.links = nullptr;
+  parts_.roster = nullptr;
 }
 
 /// The routes first: a peer answers the INFO about new permissions with more interest.
@@ -63,6 +66,13 @@ void cluster_actor::apply(const cluster_rules_ptr& rules) {
     links_.tell(link, rules);
   topology_.configure(rules->topology, home().now());
   arm();
+}
+
+void cluster_actor::send_borders() {
+  const link_census_ptr census = parts_.roster->census();
+  for (const auto& [id, link] : links_.all())
+    if (!link.server_id.empty())
+      links_.tell(id, links::set_border{census->border_to(link.server_id)});
 }
 
 // -- connections ----------------------------------------------------------------------------------
@@ -118,8 +128,13 @@ void cluster_actor::on_dialed(links::dialed_route& route) {
 // -- what the topology wants ----------------------------------------------------------------------
 
 void cluster_actor::admit(link_id id, const route_slot& slot) {
-  if (links_.find(id) == nullptr) return;
+  route_entry* const link = links_.find(id);
+  if (link == nullptr) return;
   history_.admitted(id, topology_.name_of(id));
+  // The border stands before the first line of interest passes.
+  link->server_id = topology_.server_at(id);
+  parts_.roster->set_routes(tally_routes(topology_));
+  links_.tell(id, links::set_border{parts_.roster->census()->border_to(link->server_id)});
   links_.tell(id, std::make_shared<const route_admission>(route_admission{
                       slot, topology_.introduction(id, slot),
                       role_of(id, slot, topology_, parts_.rules->topology.accounts)}));
@@ -250,6 +265,7 @@ void cluster_actor::arm() {
     if (links_.is_idle()) end_with(caf::exit_reason::user_shutdown);
     return timer_.cancel();
   }
+  parts_.roster->set_routes(tally_routes(topology_));
   if (changed_) tell_change();
   home().timers().arm(timer_,
                       std::max(std::min(topology_.deadline(), retry_listener_at_), home().now()));

@@ -22,6 +22,7 @@
 #include "actors/links/link_set.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/cluster_view.hpp"
+#include "actors/session/link_roster.hpp"
 
 namespace troupe::cluster {
 
@@ -35,6 +36,7 @@ struct cluster_parts {
   cluster_rules_ptr rules;
   int listener = -1; // a listening socket, taken over
   links::link_environment_ptr links;
+  std::shared_ptr<link_roster> roster;
   cluster_listeners listeners;
   /// Hears what clients are to be told whenever servers come or go.
   std::function<void(const cluster_view_ptr&)> on_change;
@@ -49,7 +51,8 @@ using cluster_handle =
     route_events::extend<caf::reacts_to<links::open_socket_ptr>,
                          caf::reacts_to<links::dialed_route_ptr>, caf::reacts_to<cluster_rules_ptr>,
                          caf::reacts_to<links::lame_duck_begins>,
-                         caf::reacts_to<connected_gateways>, caf::reacts_to<links::stop_links>,
+                         caf::reacts_to<links::borders_changed>, caf::reacts_to<connected_gateways>,
+                         caf::reacts_to<links::stop_links>,
                          // For the monitoring pages.
                          caf::replies_to<cluster_query>::with<cluster_report_ptr>,
                          caf::replies_to<describe_query>::with<actor_report_ptr>>;
@@ -81,6 +84,7 @@ protected:
 private:
   struct route_entry : links::supervised_link {
     std::string host;
+    std::string server_id; // from its admission on
   };
 
   void on_accepted(links::open_socket socket);
@@ -92,6 +96,7 @@ private:
   void on_info(const route_info& route);
   void on_down(const caf::down_msg& down);
   void apply(const cluster_rules_ptr& rules);
+  void send_borders();
   void stop();
   caf::result<cluster_report_ptr> report();
   caf::result<actor_report_ptr> describe();

@@ -14,25 +14,33 @@ namespace {
 
 class route_filter final : public links::link_filter {
 public:
-  explicit route_filter(route_permissions_ptr rules) : rules_(std::move(rules)) {}
+  route_filter(route_permissions_ptr rules, api_border border)
+      : rules_(std::move(rules)), border_(border) {}
 
-  bool is_restricted() const override { return rules_ != nullptr; }
-  bool may_announce(std::string_view filter) const override { return rules_->imports(filter); }
-  bool may_send(std::string_view, std::string_view subject, std::string_view) const override {
-    return rules_->exports_message(subject);
+  bool is_restricted() const override { return rules_ || border_ != api_border::open; }
+  bool may_announce(std::string_view filter) const override {
+    return links::may_cross_inward(border_, filter) && (!rules_ || rules_->imports(filter));
   }
-  bool may_trace_to(std::string_view subject) const override { return rules_->imports(subject); }
-  bool keeps_interest(std::string_view filter) const override {
-    return !rules_ || rules_->exports(filter);
+  bool may_send(std::string_view, std::string_view subject, std::string_view) const override {
+    return links::may_cross_outward(border_, subject, {})
+           && (!rules_ || rules_->exports_message(subject));
+  }
+  bool may_trace_to(std::string_view subject) const override {
+    return !rules_ || rules_->imports(subject);
+  }
+  bool keeps_interest(std::string_view filter, std::string_view) const override {
+    return links::may_cross_outward(border_, filter, {}) && (!rules_ || rules_->exports(filter));
   }
   bool takes_interest(peer_op& change) override {
-    if (change.kind != peer_op_kind::subscribe || keeps_interest(change.subject)) return true;
+    if (change.kind != peer_op_kind::subscribe || keeps_interest(change.subject, change.queue))
+      return true;
     log::debug("Can not export {}, ignoring remote subscription request", go_quote(change.subject));
     return false;
   }
 
 private:
   route_permissions_ptr rules_;
+  api_border border_;
 };
 
 /// Nobody signs it, but nats-server sends one.
@@ -112,7 +120,7 @@ void route_protocol::answered() {
 }
 
 links::filter_maker route_protocol::filter() const {
-  return [this] { return std::make_unique<route_filter>(parts_.rules->permissions); };
+  return [this] { return std::make_unique<route_filter>(parts_.rules->permissions, border_); };
 }
 
 void route_protocol::on(const route_admission_ptr& admission) {
@@ -126,6 +134,13 @@ void route_protocol::on(const route_admission_ptr& admission) {
   role.is_troupe = core_.is_troupe();
   role.traces = core_.traces();
   connection().attach(role, filter());
+}
+
+void route_protocol::on(const links::set_border& order) {
+  const api_border before = std::exchange(border_, order.border);
+  if (before == border_) return;
+  if (before == api_border::closed) core_.end(closed_reason::route_removed, {});
+  else connection().restrict(filter());
 }
 
 /// Routes keep the certificates that they began with, unless those are no longer welcome.

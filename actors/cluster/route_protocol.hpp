@@ -9,6 +9,7 @@
 #include "actors/cluster/cluster_rules.hpp"
 #include "actors/cluster/route_core.hpp"
 #include "actors/links/core_protocol.hpp"
+#include "actors/links/jetstream_border.hpp"
 #include "actors/links/link_actor.hpp"
 
 namespace troupe::cluster {
@@ -67,6 +68,7 @@ public:
   void on(const links::login_checked& verdict) { core_.authorized(verdict.accepted); }
   void on(const route_admission_ptr& admission);
   void on(const cluster_rules_ptr& rules);
+  void on(const links::set_border& order);
   void on(const send_route_info& order) { core_.tell(*order.info); }
   void on(const probe_route&) { core_.probe(now()); }
   void on(const repeat_interest&) { connection().feed().repeat_interest(); }
@@ -97,7 +99,9 @@ private:
   void news(const peer_info& info) override;
   void answered() override;
   void change_interest(const peer_op& change) override { connection().take_interest(change); }
-  void deliver(const peer_op& message) override { connection().take_message(message); }
+  void deliver(const peer_op& message) override {
+    if (links::may_cross_inward(border_, message.subject)) connection().take_message(message);
+  }
   uint64_t random(uint64_t bound) override { return connection().random_below(bound); }
 
   std::string label() const override { return connection().label("rid"); }
@@ -106,12 +110,13 @@ private:
   parts parts_;
   route_settings settings_; // of the rules in force; the core refers to them
   route_core core_;
+  api_border border_ = api_border::open;
   std::string last_error_;
 };
 
 using route_actor =
     links::link_actor<route_protocol, links::login_checked, route_admission_ptr, cluster_rules_ptr,
-                      send_route_info, probe_route, repeat_interest>;
+                      send_route_info, probe_route, repeat_interest, links::set_border>;
 
 } // namespace troupe::cluster
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/links/jetstream_border.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/peer/parser.hpp"
@@ -36,10 +37,14 @@ void topology_core::configure(topology_settings next, nanos now) {
   const bool other_login = next.user != settings_.user || next.pass != settings_.pass;
   const bool other_subjects = next.self.import_subjects != settings_.self.import_subjects
                               || next.self.export_subjects != settings_.self.export_subjects;
+  const bool other_jetstream = !links::has_same_jetstream(next.self, settings_.self);
   settings_ = std::move(next);
   // Each route answers for the accounts on it.
-  for (const auto& [id, link] : links_)
-    if (other_subjects && link.routed) port_.tell(id, settings_.self);
+  for (auto& [id, link] : links_) {
+    if (!link.routed) link.is_outdated = link.is_outdated || other_jetstream;
+    else if (other_subjects || (other_jetstream && !link.info.troupe_jetstream.empty()))
+      port_.tell(id, settings_.self);
+  }
   std::vector<link_id> ending;
   const auto end_later = [&](link_id id) {
     if (std::ranges::find(ending, id) == ending.end()) ending.push_back(id);
@@ -200,6 +205,7 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
   remote.slots[link.slot] = {id, confirmed, std::nullopt};
   link.routed = true;
   port_.admit(id, link.slot);
+  if (link.is_outdated && !link.info.troupe_jetstream.empty()) port_.tell(id, settings_.self);
   if (!confirmed) {
     link.answer_due = now + confirmed_within;
     port_.probe(id);
@@ -294,6 +300,7 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
     dials_.drop_learned(info.server_id);
     port_.peers_changed();
   }
+  links::update_jetstream(remote->info, info);
   remote->info.import_subjects = info.import_subjects;
   return std::exchange(remote->info.export_subjects, info.export_subjects) != info.export_subjects;
 }

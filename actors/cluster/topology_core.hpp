@@ -68,6 +68,7 @@ public:
     return has_pool(link) ? settings_.self.route_pool_size : 1;
   }
   const peer_table& peers() const { return peers_; }
+  size_t configured_routes() const { return settings_.routes.size(); }
   const dial_plan& dials() const { return dials_; }
   /// Whether the connection was opened from here.
   bool has_dialed(link_id link) const;
@@ -79,6 +80,7 @@ public:
 private:
   struct link_state {
     bool dialed = false;
+    bool is_outdated = false; // its greeting preceded a reload that changed JetStream
     uint8_t gossip = gossip_usual;
     peer_info info; // with an id: it has introduced itself
     route_slot slot;

@@ -32,12 +32,10 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
       [this](const links::link_ended& ended) { links_.on_ended(ended); },
       [this](const links::link_waits& who) { links_.on_waits(who); },
       [this](const gateway_introduced& link) { on_introduced(link); },
-      [this](const gateway_info& link) {
-        if (links_.find(link.link) != nullptr) mesh_.on_news(link.link, *link.info, home().now());
-        arm();
-      },
+      [this](const gateway_info& link) { on_info(link); },
       [this](const gateway_pong& link) {
         if (links_.find(link.link) != nullptr) mesh_.on_pong(link.link);
+        arm();
       },
       [this](const links::open_socket_ptr& socket) { on_accepted(std::move(*socket)); },
       [this](const links::dialed_route_ptr& outcome) { on_dialed(*outcome); },
@@ -48,6 +46,7 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
       },
       [this](const gateway_rules_ptr& rules) { apply(rules); },
       [this](const links::lame_duck_begins&) { mesh_.leave(); },
+      [this](const links::borders_changed&) { send_borders(); },
       [this](const links::stop_links&) { stop(); },
       [this](const gateway_query&) { return report(); },
       [this](const describe_query&) { return describe(); },
@@ -62,10 +61,16 @@ void gateway_actor::on_exit() {
 }
 
 void gateway_actor::apply(gateway_rules_ptr rules) {
+  const bool other_jetstream =
+      !links::has_same_jetstream(parts_.rules->mesh.self, rules->mesh.self);
   parts_.rules = std::move(rules);
   for (const auto& [id, link] : links_.all())
     links_.tell(link, parts_.rules);
   mesh_.configure(parts_.rules->mesh, home().now());
+  for (const auto& [id, link] : links_.all())
+    if (other_jetstream && link.is_admitted && !link.remote->troupe_jetstream.empty())
+      send_info(id, mesh_.self());
+  send_borders();
   arm();
 }
 
@@ -132,7 +137,41 @@ void gateway_actor::on_introduced(const gateway_introduced& link) {
   arm();
 }
 
+void gateway_actor::on_info(const gateway_info& link) {
+  gateway_entry* const entry = links_.find(link.link);
+  if (entry == nullptr) return;
+  if (entry->remote && link.info->gateway_command == 0) {
+    const auto known = std::make_shared<peer_info>(*entry->remote);
+    links::update_jetstream(*known, *link.info);
+    entry->remote = known;
+  }
+  mesh_.on_news(link.link, *link.info, home().now());
+  arm();
+}
+
+/// An outbound connection brings the interest of its whole cluster. It has to reconnect to open its
+/// border, so that stays closed as long as this server has JetStream.
+void gateway_actor::send_borders() {
+  const link_census_ptr census = parts_.roster->census();
+  for (auto& [id, link] : links_.all()) {
+    if (!link.is_admitted) continue;
+    api_border border = census->border_to(link.remote->server_id);
+    if (link.is_outbound) {
+      const bool stays = link.border == api_border::closed && mesh_.self().troupe_jetstream == "on";
+      border = stays || census->foreign_clusters.contains(link.remote->gateway) ? api_border::closed
+                                                                                : api_border::open;
+    }
+    if (std::exchange(link.border, border) != border) links_.tell(id, links::set_border{border});
+  }
+}
+
 void gateway_actor::admit(link_id id) {
+  gateway_entry* const link = links_.find(id);
+  if (link == nullptr) return;
+  // The border stands before the first line of interest passes.
+  link->is_admitted = true;
+  parts_.roster->set_gateways(tally_gateways(mesh_, links_.all()));
+  send_borders();
   links_.tell(id, gateway_admission{std::make_shared<const peer_info>(mesh_.self())});
 }
 
@@ -197,6 +236,7 @@ void gateway_actor::arm() {
     if (links_.is_idle()) end_with(caf::exit_reason::user_shutdown);
     return timer_.cancel();
   }
+  parts_.roster->set_gateways(tally_gateways(mesh_, links_.all()));
   home().timers().arm(timer_,
                       std::max(std::min(mesh_.deadline(), retry_listener_at_), home().now()));
 }

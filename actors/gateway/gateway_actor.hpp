@@ -17,6 +17,7 @@
 #include "actors/gateway/gateway_report.hpp"
 #include "actors/links/link_listener.hpp"
 #include "actors/reactor/pinned_actor.hpp"
+#include "actors/session/link_roster.hpp"
 
 namespace troupe::gateway {
 
@@ -24,6 +25,7 @@ struct gateway_parts {
   gateway_rules_ptr rules;
   int listener = -1; // taken over
   links::link_environment_ptr links;
+  std::shared_ptr<link_roster> roster;
   std::function<link_id()> next_id;
   std::function<void(std::vector<peer_info>)> gossip_to_routes;
 };
@@ -43,7 +45,7 @@ using gateway_handle = gateway_events::extend<
     caf::reacts_to<cluster_peers>, caf::reacts_to<route_gossip>,
     // From the node.
     caf::reacts_to<gateway_rules_ptr>, caf::reacts_to<links::lame_duck_begins>,
-    caf::reacts_to<links::stop_links>,
+    caf::reacts_to<links::borders_changed>, caf::reacts_to<links::stop_links>,
     // For the monitoring pages.
     caf::replies_to<gateway_query>::with<gateway_report_ptr>,
     caf::replies_to<describe_query>::with<actor_report_ptr>>;
@@ -72,6 +74,8 @@ private:
   void log_failure(const remote_cluster& remote, const links::dialed_route& outcome) const;
   void add_link(link_id id, links::open_socket socket, std::optional<dial_target> target);
   void on_introduced(const gateway_introduced& link);
+  void on_info(const gateway_info& link);
+  void send_borders();
   void on_down(const caf::down_msg& down);
   caf::result<gateway_report_ptr> report();
   caf::result<actor_report_ptr> describe();

@@ -31,7 +31,7 @@ gateway_core::gateway_core(gateway_port& port, const links::link_settings& setti
 void gateway_core::start(const peer_info& self, nanos now) {
   if (state_ == state::closed) return;
   own_cluster_ = self.gateway;
-  greeted_urls_ = self.gateway_urls;
+  greeting_ = self;
   handshake_ends_ = now + settings_.handshake_timeout;
   if (!target_) send_info(self);
 }
@@ -41,7 +41,7 @@ void gateway_core::admit(const peer_info& self) {
   state_ = state::open;
   limits_.max_payload = settings_.max_payload;
   if (!target_) {
-    if (self.gateway_urls != greeted_urls_) send_info(self);
+    if (self != greeting_) send_info(self);
     return;
   }
   peer_connect login;
@@ -159,7 +159,10 @@ bool gateway_core::names_expected_cluster(const peer_info& info) {
 void gateway_core::on_info(std::string_view json, nanos now) {
   const result<peer_info> info = parse_peer_info(json);
   if (!info) return refuse(closed_reason::protocol_violation, "Malformed INFO from gateway");
-  if (is_open() && !target_) return;
+  if (is_open() && !target_) {
+    if (!info->troupe_jetstream.empty()) port_.on_news(*info);
+    return;
+  }
   if (is_open() && info->gateway_command == gateway_gossip) return port_.on_news(*info);
   if (!names_expected_cluster(*info)) return;
   if (is_open()) return info->gateway_command == 0 ? port_.on_news(*info) : on_mode_switch(*info);

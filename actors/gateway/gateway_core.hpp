@@ -45,7 +45,7 @@ public:
   virtual bool accepts_cluster(const std::string& name) = 0;
   /// The first INFO. `admit` or `end` has to follow; nothing is read until then.
   virtual void on_introduction(const peer_info& who) = 0;
-  /// Addresses and gossip; only on an outbound connection.
+  /// Addresses and gossip on an outbound connection; on an inbound one only a Troupe's JetStream.
   virtual void on_news(const peer_info& info) = 0;
   virtual void on_pong() = 0;
   /// RS+, RS-, A+ or A-, for an `outbound_filter`. A step of the switch to interest-only mode has
@@ -116,8 +116,7 @@ private:
   links::heartbeat_core heartbeat_;
   peer_parser_limits limits_;
   std::string own_cluster_, claimed_cluster_;
-  std::vector<std::string> greeted_urls_;
-  peer_info remote_;
+  peer_info greeting_, remote_;
   size_t needed_ = 0;
   nanos handshake_ends_ = nanos::max();
 };

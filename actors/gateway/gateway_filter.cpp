@@ -6,6 +6,8 @@
 namespace troupe::gateway {
 
 bool outbound_filter::takes_interest(peer_op& change) {
+  if (change.kind == peer_op_kind::subscribe && !keeps_interest(change.subject, change.queue))
+    return false;
   if (!optimistic_)
     return change.kind == peer_op_kind::subscribe || change.kind == peer_op_kind::unsubscribe;
   if (change.kind != peer_op_kind::info) return optimistic_->apply(change);

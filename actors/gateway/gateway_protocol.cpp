@@ -56,6 +56,24 @@ void gateway_protocol::on_pong() {
   connection().report(parts_.supervisor, gateway_pong{connection().id()});
 }
 
+links::filter_maker gateway_protocol::filter() const {
+  return [this]() -> std::unique_ptr<links::link_filter> {
+    if (!core_.is_outbound())
+      return std::make_unique<inbound_filter>(parts_.self->gateway, border_);
+    return std::make_unique<outbound_filter>(!core_.remote().gateway_interest_only, border_);
+  };
+}
+
+void gateway_protocol::on(const links::set_border& order) {
+  const api_border before = std::exchange(border_, order.border);
+  if (before == border_ || !core_.is_open()) return;
+  // A new filter would not know the subjects that an optimistic gateway has refused.
+  if (core_.is_outbound()
+      && (before == api_border::closed || !core_.remote().gateway_interest_only))
+    core_.end(closed_reason::client_closed, {});
+  else connection().restrict(filter());
+}
+
 void gateway_protocol::on(const gateway_admission& admission) {
   core_.admit(*admission.self);
   if (!core_.is_open()) return;
@@ -70,10 +88,7 @@ void gateway_protocol::on(const gateway_admission& admission) {
   role.traces = remote.proto >= trace_protocol;
   role.headers = remote.headers;
   role.is_optimistic = outbound && !remote.gateway_interest_only;
-  connection().attach(role, [&]() -> std::unique_ptr<links::link_filter> {
-    if (outbound) return std::make_unique<outbound_filter>(role.is_optimistic);
-    return std::make_unique<inbound_filter>(admission.self->gateway);
-  });
+  connection().attach(role, filter());
   log::info("{} - {} {} ({}) registered", label(),
             outbound ? "Outbound gateway connection to" : "Inbound gateway connection from",
             go_quote(remote.gateway), links::logged_name(remote.server_id));

@@ -10,6 +10,7 @@
 #include "actors/gateway/gateway_core.hpp"
 #include "actors/gateway/mesh_core.hpp"
 #include "actors/links/core_protocol.hpp"
+#include "actors/links/jetstream_border.hpp"
 #include "actors/links/link_actor.hpp"
 
 namespace troupe::gateway {
@@ -72,6 +73,7 @@ public:
   void on(const links::login_checked& verdict) { core_.authorized(verdict.accepted); }
   void on(const gateway_admission& admission);
   void on(const gateway_rules_ptr& rules);
+  void on(const links::set_border& order);
   void on(const send_gateway_info& order) { core_.send_info(*order.info); }
 
 private:
@@ -102,20 +104,24 @@ private:
   void on_interest(const peer_op& change) override {
     connection().take_interest(change, change.kind != peer_op_kind::info);
   }
-  void on_message(const peer_op& message) override { connection().take_message(message); }
+  void on_message(const peer_op& message) override {
+    if (links::may_cross_inward(border_, message.subject)) connection().take_message(message);
+  }
 
+  links::filter_maker filter() const;
   const tls_context_ptr& own_tls() const;
   std::string label() const override { return connection().label("gid"); }
 
   parts parts_;
   links::link_settings settings_; // of its start, but for `holds_nobody`; the core refers to them
   gateway_core core_;
+  api_border border_ = api_border::open;
   std::string last_error_;
 };
 
 using gateway_link_actor =
     links::link_actor<gateway_protocol, links::login_checked, gateway_admission, gateway_rules_ptr,
-                      send_gateway_info>;
+                      send_gateway_info, links::set_border>;
 
 } // namespace troupe::gateway
 

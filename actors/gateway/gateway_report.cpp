@@ -87,6 +87,23 @@ gateway_report report_gateways(const mesh_core& mesh,
   return report;
 }
 
+link_tally tally_gateways(const mesh_core& mesh, const std::map<link_id, gateway_entry>& entries) {
+  link_tally out;
+  for (const auto& [name, remote] : mesh.remotes()) {
+    out.has_addresses = out.has_addresses || !remote.listed.empty();
+    if (remote.state == remote_cluster::phase::confirmed) continue;
+    for (const route_address& to : remote.listed)
+      out.awaited.push_back("nats://" + to.address);
+  }
+  for (const auto& [id, link] : entries) {
+    if (!link.is_admitted || link.is_closing) continue;
+    linked_server& server = out.servers[link.remote->server_id];
+    server = links::linked_server_of(*link.remote);
+    server.gateway = link.remote->gateway;
+  }
+  return out;
+}
+
 void add_interest(observe::gateway_snapshot& to, std::vector<links::interest_row> rows,
                   const std::vector<std::string>& accounts) {
   std::vector<observe::gateway_link_snapshot*> outbound;

@@ -18,6 +18,8 @@ namespace troupe::gateway {
 struct gateway_entry : links::supervised_link {
   bool is_outbound = false;
   peer_info_ptr remote; // from its introduction on
+  bool is_admitted = false;
+  api_border border = api_border::open;
 };
 
 struct gateway_query {};
@@ -32,6 +34,8 @@ using gateway_report_ptr = std::shared_ptr<gateway_report>;
 gateway_report report_gateways(const mesh_core& mesh,
                                const std::map<link_id, gateway_entry>& entries,
                                const links::open_links& open);
+/// The gateways' part of the census.
+link_tally tally_gateways(const mesh_core& mesh, const std::map<link_id, gateway_entry>& entries);
 /// `rows` are those of `gateway_report::numbers`. `accounts`: the names of all, in their order.
 void add_interest(observe::gateway_snapshot& to, std::vector<links::interest_row> rows,
                   const std::vector<std::string>& accounts);

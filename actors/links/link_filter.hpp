@@ -38,7 +38,9 @@ public:
   /// Whether routing applies this operation of the other server. It may be rewritten.
   virtual bool takes_interest(peer_op& /*change*/) { return true; }
   /// Whether interest that came under an earlier filter stays.
-  virtual bool keeps_interest(std::string_view /*filter*/) const { return true; }
+  virtual bool keeps_interest(std::string_view /*filter*/, std::string_view /*queue*/) const {
+    return true;
+  }
   /// Lines that have to leave before this one.
   virtual std::string lines_before(const peer_interest& /*interest*/) { return {}; }
   /// The header block as the other server is to get it; nothing: as it is.

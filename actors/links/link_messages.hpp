@@ -14,6 +14,7 @@
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "actors/reactor/transport.hpp"
+#include "actors/session/link_census.hpp"
 #include "protocol/client/error_text.hpp"
 
 namespace troupe::links {
@@ -84,8 +85,17 @@ struct lame_duck_begins {};
 /// The supervisor closes its links, and exits after the last one.
 struct stop_links {};
 
+/// To a supervisor: the borders in the census have changed.
+struct borders_changed {};
+/// To a link. It closes when a closed border opens, so that the other server repeats its interest.
+struct set_border {
+  api_border border = api_border::open;
+};
+
 } // namespace troupe::links
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::borders_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::set_border)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::open_socket_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::close_link)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::links::link_complaint)

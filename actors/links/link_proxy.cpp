@@ -60,7 +60,9 @@ void link_proxy::use(std::unique_ptr<link_filter> filter) {
 void link_proxy::restrict(std::unique_ptr<link_filter> filter) {
   directory_.restrict(
       *this, [&] { use(std::move(filter)); },
-      [&](std::string_view subject, std::string_view) { return filter_->keeps_interest(subject); });
+      [&](std::string_view subject, std::string_view queue) {
+        return filter_->keeps_interest(subject, queue);
+      });
   if (is_leaf_connection(role().kind))
     gauges_->subscriptions = directory_.count_interest(*this, role().account);
 }

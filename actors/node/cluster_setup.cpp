@@ -21,9 +21,9 @@
 namespace troupe {
 namespace {
 
-peer_info introduction_of(const config::server_options& o, const server_info& client) {
-  peer_info self = peer_info_of(client);
-  self.cluster = o.cluster.name;
+peer_info introduction_of(const node_policy& policy) {
+  peer_info self = peer_info_of(policy);
+  self.cluster = policy.options->cluster.name;
   if (self.cluster.empty()) {
     self.cluster = nuid().next();
     self.cluster_dynamic = true;
@@ -83,7 +83,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   const config::cluster_options own = config::cluster_with_defaults(o);
   cluster::cluster_rules rules;
   peer_info& self = rules.topology.self;
-  self = introduction_of(o, policy.info);
+  self = introduction_of(policy);
   if (!own.no_advertise) add_connect_urls(self, policy);
   if (auto good = set_address(self, own, port); !good) return good.error();
   self.lnoc = self.lnocu = self.ln = true;
@@ -130,8 +130,10 @@ void warn_of_insecure_tls(const config::cluster_options& options) {
 
 } // namespace
 
-peer_info peer_info_of(const server_info& client) {
+peer_info peer_info_of(const node_policy& policy) {
+  const server_info& client = policy.info;
   peer_info self;
+  links::announce_jetstream(self, *policy.options);
   self.server_id = client.server_id;
   self.server_name = client.server_name;
   self.version = client.version;
@@ -184,6 +186,7 @@ void cluster_service::open(reactor& home, const std::shared_ptr<node_context>& n
   parts.rules = std::make_shared<const cluster::cluster_rules>(std::move(rules_));
   parts.listener = std::exchange(listener_, -1);
   parts.links = std::move(links);
+  parts.roster = std::shared_ptr<link_roster>(node, &node->roster);
   parts.listeners = std::move(listeners);
   parts.on_change = [node, hubs = std::move(hubs)](const cluster_view_ptr& view) {
     node->publish(view);

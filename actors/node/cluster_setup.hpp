@@ -17,8 +17,8 @@ namespace troupe {
 /// Whether the node is to be reached by other servers, or is to dial some.
 bool has_routes(const config::server_options& options);
 
-/// The part of this server's INFO that routes and gateways have in common with clients.
-peer_info peer_info_of(const server_info& client);
+/// The part of this server's INFO that routes and gateways have in common.
+peer_info peer_info_of(const node_policy& policy);
 
 /// Logs and skips URLs without a port. `whom` is for that line: "route".
 std::vector<links::route_address> addresses_of(const std::vector<std::string>& urls,

@@ -21,7 +21,7 @@ namespace {
 
 result<peer_info> gateway_info(const node_policy& policy, const config::gateway_options& own,
                                uint16_t port) {
-  peer_info self = peer_info_of(policy.info);
+  peer_info self = peer_info_of(policy);
   self.gateway = own.name;
   self.gateway_reply_prefix = self.gateway_interest_only = true;
   self.auth_required = !own.user.empty();
@@ -101,6 +101,7 @@ void gateway_service::open(reactor& home, const std::shared_ptr<node_context>& n
   parts.rules = first_rules_;
   parts.listener = std::exchange(listener_, -1);
   parts.links = std::move(links);
+  parts.roster = std::shared_ptr<link_roster>(node, &node->roster);
   parts.next_id = [node] { return gateway::link_id{node->next_client_id.fetch_add(1)}; };
   parts.gossip_to_routes = std::move(gossip_to_routes);
   actor_ = spawn_pinned<gateway::gateway_actor>(home, std::move(parts));

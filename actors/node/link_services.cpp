@@ -68,6 +68,10 @@ void link_services::open(driver_pool& reactors, const std::shared_ptr<node_conte
         caf::anon_send(routes->handle(), cluster::connected_gateways{std::move(clusters)});
     });
   if (routes) routes->open(home, node, hubs, env, listeners_of(*this));
+  node->roster.watch_borders([this] {
+    if (routes) caf::anon_send(routes->handle(), links::borders_changed{});
+    if (gateways) caf::anon_send(gateways->handle(), links::borders_changed{});
+  });
 }
 
 std::vector<std::pair<caf::actor, std::string>> link_services::actors() const {

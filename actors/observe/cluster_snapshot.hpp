@@ -43,10 +43,25 @@ struct route_snapshot {
   const std::string& name() const { return remote_name.empty() ? address : remote_name; }
 };
 
-/// Another server that says on the system account that it has JetStream.
+/// A server with JetStream at the other end of a route or a gateway.
 struct jetstream_peer {
+  enum class relation : uint8_t {
+    replicates, // with this one
+    nats_server,
+    old_release,
+    unfit_here, // this server's configuration rules out replication
+    unfit_there,
+    other_domain,
+  };
+
   std::string server_id, name, domain;
+  relation is = relation::replicates;
+  bool is_foreign = false; // no `$JS.API` interest passes between the two
+  bool operator==(const jetstream_peer&) const = default;
 };
+
+/// For the log and the list of problems: the effect of a second JetStream, and the remedy.
+std::string describe_separation(const jetstream_peer& peer);
 
 struct cluster_snapshot {
   std::string name;                    // empty: there is no cluster

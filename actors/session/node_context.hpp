@@ -20,6 +20,7 @@
 #include "actors/reactor/tls_context.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/session/cluster_view.hpp"
+#include "actors/session/link_roster.hpp"
 #include "actors/session/session_events.hpp"
 #include "actors/session/session_settings.hpp"
 #include "actors/session/websocket_policy.hpp"
@@ -85,6 +86,10 @@ struct node_context {
   std::atomic<bool> lame_duck{false};
   uint64_t closed_kept = max_closed_clients_kept;  // of the whole node
   std::atomic<uint64_t> closed{0};  // sessions that ended so far
+  link_roster roster;
+
+  /// The servers behind routes and gateways. Any thread; costs a lock and a pointer's copy.
+  link_census_ptr census() const { return roster.census(); }
 
   /// The policy in force. Any thread; sessions ask their hub instead, which has it at hand.
   node_policy_ptr policy() const {
@@ -92,6 +97,7 @@ struct node_context {
     return policy_;
   }
   void publish(node_policy_ptr policy) {
+    if (policy->options) roster.configure(*policy->options);
     std::lock_guard lock(mutex_);
     policy_ = std::move(policy);
   }

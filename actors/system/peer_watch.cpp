@@ -1,5 +1,6 @@
 #include "actors/system/peer_watch.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -51,10 +52,10 @@ void peer_watch::on_word(const routing::internal_message& m) {
                       go_quote(m.subject));
   }
   if (word->server_id == server_id_) return;
-  warn_of_second_jetstream(*word);
   const bool is_new = remote_.heard(word->server_id, client_->place().now());
   servers_ = static_cast<int64_t>(remote_.servers());
-  if (remote_.knows(word->server_id)) note_jetstream(*word);
+  if (remote_.knows(word->server_id) && note_jetstream(*word) && !is_new) on_new_server_();
+  warn_of_second_jetstream(*word);
   if (!word->account.empty() && context_->accounts->find(word->account)) {
     remote_.set(*word);
     settle(word->account);
@@ -67,34 +68,31 @@ void peer_watch::on_word(const routing::internal_message& m) {
   on_new_server_();
 }
 
-void peer_watch::note_jetstream(const remote_word& word) {
+/// Returns whether this server's STATSZ changes by it.
+bool peer_watch::note_jetstream(const remote_word& word) {
   constexpr size_t longest_name = 256;
-  const std::lock_guard lock(jetstream_mutex_);
-  if (word.jetstream)
-    with_jetstream_[word.server_id] = {word.server_id, word.server_name.substr(0, longest_name),
-                                       word.domain.substr(0, longest_name)};
-  else with_jetstream_.erase(word.server_id);
+  const bool was_hidden = context_->census()->hides_jetstream;
+  context_->roster.set_announced(
+      word.server_id, announced_jetstream{word.jetstream, word.domain.substr(0, longest_name)});
+  return context_->census()->hides_jetstream != was_hidden;
 }
 
-std::vector<observe::jetstream_peer> peer_watch::jetstream_peers() const {
-  const std::lock_guard lock(jetstream_mutex_);
-  std::vector<observe::jetstream_peer> all;
-  all.reserve(with_jetstream_.size());
-  for (const auto& [id, peer] : with_jetstream_)
-    all.push_back(peer);
-  return all;
-}
-
+/// The roster reports the servers behind routes and gateways.
 void peer_watch::warn_of_second_jetstream(const remote_word& word) {
   const nanos now = client_->place().now();
-  if (!word.jetstream || now < warn_again_ || !context_->policy()->options->jetstream) return;
+  const node_policy_ptr policy = context_->policy();
+  if (!word.jetstream || now < warn_again_ || !policy->options->jetstream) return;
   // A leaf node with a domain of its own is a separate JetStream by design.
-  const bool is_peer = !word.cluster.empty() && word.cluster == context_->cluster()->name;
-  if (!is_peer && word.domain != context_->policy()->options->js.domain) return;
+  if (word.domain != policy->options->js.domain) return;
+  const link_census_ptr census = context_->census();
+  if (std::ranges::count(census->jetstream_peers, word.server_id,
+                         &observe::jetstream_peer::server_id)
+      != 0)
+    return;
   warn_again_ = now + 1min;
-  log::error("JetStream is enabled both here and on server {} of this cluster. Streams are NOT "
-             "replicated: each server answers API requests and keeps streams of its own. Enable "
-             "JetStream on one server only",
+  log::error("JetStream is enabled both here and on server {}, which has neither a route nor a "
+             "gateway to this one. Streams are NOT replicated. Give each side of a leaf "
+             "connection a jetstream {{ domain }} of its own",
              go_quote(word.server_name));
 }
 
@@ -109,8 +107,7 @@ void peer_watch::forget(const std::string& server_id) {
   servers_ = static_cast<int64_t>(remote_.servers());
   for (const std::string& account : had)
     settle(account);
-  const std::lock_guard lock(jetstream_mutex_);
-  with_jetstream_.erase(server_id);
+  context_->roster.set_announced(server_id, std::nullopt);
 }
 
 void peer_watch::sweep(nanos now) {

@@ -10,7 +10,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,7 +52,9 @@ public:
   /// Any thread.
   int64_t servers() const { return servers_.load(std::memory_order_relaxed); }
   /// Any thread.
-  std::vector<observe::jetstream_peer> jetstream_peers() const;
+  std::vector<observe::jetstream_peer> jetstream_peers() const {
+    return context_->census()->jetstream_peers;
+  }
 
 private:
   struct poll {
@@ -64,7 +65,7 @@ private:
   };
 
   void on_word(const routing::internal_message& m);
-  void note_jetstream(const remote_word& word);
+  bool note_jetstream(const remote_word& word);
   void warn_of_second_jetstream(const remote_word& word);
   void on_end(const routing::internal_message& m);
   void on_count(const routing::internal_message& m);
@@ -86,8 +87,6 @@ private:
   uint64_t last_poll_ = 0;
   timer late_;
   nanos warn_again_{};
-  mutable std::mutex jetstream_mutex_;
-  std::map<std::string, observe::jetstream_peer> with_jetstream_; // of those in remote_, by id
 };
 
 } // namespace troupe

@@ -30,8 +30,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Stop the server and run `troupe store import` with store_dir. If the streams are not "
      "needed, move nats-server's folder away."},
     {"second_jetstream", "critical", "",
-     "Keep JetStream on one server of the cluster. Back up the streams of the others, remove "
-     "`jetstream` or `-js` there and restart them: their clients use the one that is left."},
+     "Give each server a `server_name`, a system account, the same JetStream domain and the same "
+     "release of Troupe. Or back up the streams of all servers but one, and remove `jetstream` or "
+     "`-js` there."},
     {"link_down", "critical", "",
      "Check that the other server runs, that its port can be reached, and that credentials and "
      "certificates match."},
@@ -40,6 +41,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"reload_failed", "warning", "",
      "Correct the file and run `troupe reload`. The old configuration stays in force, but a "
      "restart may fail."},
+    {"foreign_jetstream", "warning", "",
+     "Connect each client to the side that has its streams, and let no two streams share a "
+     "subject. To end this, move the streams and switch JetStream off on one side."},
     {"link_lost", "warning", "connections lost",
      "A count that keeps rising means that the link flaps: check the network, proxies on the way, "
      "and whether the other server restarts."},

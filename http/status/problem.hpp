@@ -27,6 +27,7 @@ enum class problem_kind : uint8_t {
   link_down,
   connection_limit,
   reload_failed,
+  foreign_jetstream,
   link_lost,
   link_closed,
   client_lagging,

@@ -235,19 +235,19 @@ private:
             + format_bytes(static_cast<double>(limit)));
   }
 
-  /// A domain's subjects are mapped to `$JS.API.>` before they go onto routes.
-  void check_jetstream_peer(const observe::jetstream_peer& peer, const std::string& domain) {
-    std::string reason = "streams are not replicated: both servers answer requests, and each keeps "
-                         "streams of its own";
-    if (peer.domain != domain) reason += "; domains do not separate the servers of one cluster";
-    add(kind::second_jetstream, "JetStream also runs on " + go_quote(peer.name), std::move(reason))
+  void check_jetstream_peer(const observe::jetstream_peer& peer) {
+    using enum observe::jetstream_peer::relation;
+    if (peer.is == replicates) return;
+    add(peer.is == nats_server && peer.is_foreign ? kind::foreign_jetstream
+                                                  : kind::second_jetstream,
+        "JetStream also runs on " + go_quote(peer.name), observe::describe_separation(peer))
         .link = peer.name;
   }
 
   void check_jetstream(const observe::jetstream_snapshot& all) {
     const process_facts& p = node_.process;
     for (const observe::jetstream_peer& peer : node_.jetstream_peers)
-      check_jetstream_peer(peer, all.options.domain);
+      check_jetstream_peer(peer);
     if (p.disk_free_bytes < p.disk_bytes / 20)
       add(kind::storage_low, "The disk of the store is nearly full",
           all.directory + " has " + format_bytes(static_cast<double>(p.disk_free_bytes))

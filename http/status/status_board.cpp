@@ -50,10 +50,6 @@ survey status_board::take_survey(observe::wall_time now) {
   s.cluster_name = cluster.name;
   s.links = link_states(cluster, leafs, gateways);
   s.jetstream_peers = source_.jetstream_peers();
-  std::erase_if(s.jetstream_peers, [&](const observe::jetstream_peer& peer) {
-    return std::ranges::count(cluster.routes, peer.server_id, &observe::route_snapshot::remote_id)
-           == 0;
-  });
   s.jetstream = ask([&] { return source_.jetstream({observe::jetstream_depth::consumers}); });
   if (s.jetstream)
     for (const auto& account : s.jetstream->accounts) {

@@ -26,7 +26,7 @@ struct survey {
   std::map<uint64_t, std::string> held_names;
   std::string cluster_name;
   std::vector<link_state> links;
-  std::vector<observe::jetstream_peer> jetstream_peers; // those with a route
+  std::vector<observe::jetstream_peer> jetstream_peers; // behind routes and gateways
   observe::actor_snapshot actors;
   observe::jetstream_snapshot_ptr jetstream; // with consumers; nullptr: it is off
   uint64_t streams = 0, consumers = 0;

@@ -51,6 +51,8 @@ constexpr std::array peer_info_fields{
     json_member_if<&peer_info::gateway_reply_prefix>("gateway_nrp"),
     json_member_if<&peer_info::gateway_interest_only>("gateway_iom"),
     json_member_if<&peer_info::leafnode_urls>("leafnode_urls"),
+    json_member_if<&peer_info::troupe_jetstream>("troupe_jetstream"),
+    json_member_if<&peer_info::troupe_raft>("troupe_raft"),
 };
 
 constexpr std::array peer_connect_fields{

@@ -75,6 +75,9 @@ struct peer_info {
   bool gateway_reply_prefix = false;      // ? "gateway_nrp"
   bool gateway_interest_only = false;     // ? "gateway_iom"
   std::vector<std::string> leafnode_urls; // ?
+  std::string
+      troupe_jetstream;    // ? "on" or "off"; empty: nats-server, or Troupe without replication
+  int32_t troupe_raft = 0; // ? 1: the server can replicate streams
 
   bool operator==(const peer_info&) const = default;
 };

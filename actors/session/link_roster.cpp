@@ -1,0 +1,89 @@
+#include "actors/session/link_roster.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/peer/route_url.hpp"
+
+namespace troupe {
+namespace {
+
+void await_urls(link_tally& tally, const std::vector<std::string>& urls) {
+  for (const std::string& text : urls) {
+    const auto url = read_route_url(text);
+    if (!url) continue;
+    tally.has_addresses = true;
+    tally.awaited.push_back("nats://" + url->address);
+  }
+}
+
+void log_other_jetstream(const observe::jetstream_peer& peer) {
+  using enum observe::jetstream_peer::relation;
+  if (peer.is == replicates) return;
+  const std::string text = "JetStream is enabled both here and on server " + go_quote(peer.name)
+                           + ": " + observe::describe_separation(peer);
+  if (peer.is == nats_server) log::warn("{}", text);
+  else log::error("{}", text);
+}
+
+} // namespace
+
+link_census_ptr link_roster::census() const {
+  const std::lock_guard lock(mutex_);
+  return census_;
+}
+
+void link_roster::configure(const config::server_options& options) {
+  std::unique_lock lock(mutex_);
+  known_.jetstream = options.jetstream;
+  known_.can_replicate = can_replicate(options);
+  known_.domain = options.js.domain;
+  if (!std::exchange(is_configured_, true)) {
+    if (options.cluster.port != 0) await_urls(known_.routes, options.cluster.routes);
+    for (const config::remote_gateway_options& remote : options.gateway.gateways)
+      if (options.gateway.port != 0 && remote.name != options.gateway.name)
+        await_urls(known_.gateways, remote.urls);
+  }
+  recount(std::move(lock));
+}
+
+void link_roster::set_routes(link_tally tally) {
+  std::unique_lock lock(mutex_);
+  if (known_.routes == tally) return;
+  known_.routes = std::move(tally);
+  recount(std::move(lock));
+}
+
+void link_roster::set_gateways(link_tally tally) {
+  std::unique_lock lock(mutex_);
+  if (known_.gateways == tally) return;
+  known_.gateways = std::move(tally);
+  recount(std::move(lock));
+}
+
+void link_roster::set_announced(const std::string& server_id,
+                                std::optional<announced_jetstream> word) {
+  std::unique_lock lock(mutex_);
+  const auto it = known_.announced.find(server_id);
+  if (it == known_.announced.end() ? !word : it->second == word) return;
+  if (word) known_.announced[server_id] = std::move(*word);
+  else known_.announced.erase(it);
+  recount(std::move(lock));
+}
+
+void link_roster::recount(std::unique_lock<std::mutex> lock) {
+  const link_census_ptr now = std::make_shared<const link_census>(take_census(known_));
+  const link_census_ptr before = std::exchange(census_, now);
+  const bool has_jetstream = known_.jetstream;
+  lock.unlock();
+  for (const observe::jetstream_peer& peer : now->jetstream_peers)
+    if (has_jetstream && std::ranges::count(before->jetstream_peers, peer) == 0)
+      log_other_jetstream(peer);
+  if (on_borders_
+      && (before->borders != now->borders || before->foreign_clusters != now->foreign_clusters))
+    on_borders_();
+}
+
+} // namespace troupe

@@ -1,0 +1,40 @@
+// Collects the parts of the `link_census` from the configuration, the supervisors of links and the
+// system account, and logs each foreign JetStream once.
+//
+// Any thread. A read takes a lock and copies a pointer; a change takes time linear in the servers.
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "actors/session/link_census.hpp"
+
+namespace troupe {
+
+class link_roster {
+public:
+  link_census_ptr census() const;
+
+  /// At the start and at each reload. Until a supervisor reports, all its addresses are awaited.
+  void configure(const config::server_options& options);
+  void set_routes(link_tally tally);
+  void set_gateways(link_tally tally);
+  /// Nothing: the server has gone.
+  void set_announced(const std::string& server_id, std::optional<announced_jetstream> word);
+  /// `notify` is called after a border has changed, on the thread of the change. Set it before
+  /// other threads use the roster.
+  void watch_borders(std::function<void()> notify) { on_borders_ = std::move(notify); }
+
+private:
+  void recount(std::unique_lock<std::mutex> lock);
+
+  mutable std::mutex mutex_;
+  census_input known_;
+  bool is_configured_ = false;
+  link_census_ptr census_ = std::make_shared<const link_census>();
+  std::function<void()> on_borders_;
+};
+
+} // namespace troupe

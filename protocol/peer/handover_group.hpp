@@ -1,0 +1,18 @@
+// The queue groups in which replicated streams and the gates of the API subscribe. Exactly one
+// server takes each message, also while a leader hands over and two subscribe.
+//
+// Troupe never draws a member of such a group at random, and clients cannot join one. To
+// nats-server it is an ordinary group.
+#pragma once
+
+#include <string_view>
+
+namespace troupe {
+
+inline constexpr std::string_view handover_group_prefix = "_sys_.";
+
+constexpr bool is_handover_group(std::string_view queue) {
+  return queue.starts_with(handover_group_prefix);
+}
+
+} // namespace troupe
