@@ -119,6 +119,10 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   if (m.producer.id == id_ || (m.trace != nullptr && m.trace->only())) return false;
   const served_account& served = accounts_.find(sub.sid())->second;
   routing::account& in = *served.account;
+  // nats-server copies each request of its clients into the system account. The original comes in
+  // the client's account, and is the one to answer.
+  if (in.is_system() && m.producer.is_remote() && find_header(m.headers(), "Nats-Request-Info"))
+    return true;
   const api_subject what = parse_api_subject(m.subject);
   const bool is_origin = &front_.gate_of(m.producer) == this;
   if (is_origin
