@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/offer_group.hpp"
 
 namespace troupe::leaf {
@@ -183,7 +184,8 @@ bool leaf_permissions::may_announce(std::string_view filter) const {
 
 bool leaf_permissions::may_send(std::string_view subject, std::string_view queue) const {
   subject = plain_subject(subject);
-  if (is_offer_group(queue)) queue = {}; // rules for groups are about those of clients
+  // Rules for groups are about those of clients.
+  if (is_offer_group(queue) || is_handover_group(queue)) queue = {};
   if (!border_.own_api.empty() && subject.starts_with(border_.own_api)) return false;
   return !stops_at_border(subject) && user_out_.passes(subject, queue)
          && out_.passes(subject, queue);

@@ -1,7 +1,10 @@
 #include "actors/links/delivery_core.hpp"
 
 #include <algorithm>
+#include <tuple>
 
+#include "actors/routing/handover_order.hpp"
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 
 namespace troupe::links {
@@ -19,6 +22,19 @@ bool is_within(const reach& how, const interest_source& source) {
   return (how.receivers & kinds(source.kind)) != 0
          && (how.origin == nullptr || how.origin != source.origin.get());
 }
+
+bool is_named(const reach& how, std::string_view group) {
+  return how.all_queues || std::ranges::find(how.queues, group) != how.queues.end();
+}
+
+/// Whether the group that a forecast stands for has been announced.
+bool has_real_handover_group(const routing::match_result& found) {
+  return std::ranges::any_of(found.queues, [](const routing::queue_match& group) {
+    return is_handover_group(group.name) && group.name != any_handover_group;
+  });
+}
+
+constexpr size_t most_cached_groups = 63;
 
 } // namespace
 
@@ -64,11 +80,22 @@ inline delivery_target& delivery_core::target_of(const interest_source& source, 
   return added;
 }
 
+/// A bit for each group that the message names, and the lowest for `all_handover_groups`.
+uint64_t delivery_core::named_groups(const routing::match_result& found, const reach& how) {
+  uint64_t named = how.all_handover_groups ? 1 : 0;
+  for (size_t i = 0; i < std::min(found.queues.size(), most_cached_groups); ++i) {
+    if (!is_handover_group(found.queues[i].name)) break; // such a plan is not kept
+    if (is_named(how, found.queues[i].name)) named |= uint64_t{2} << i;
+  }
+  return named;
+}
+
 /// Returns whether the same question will have the same answer.
 bool delivery_core::make_plan(const routing::match_result& found, std::string_view subject,
                               const reach& how) {
   used_ = 0;
-  bool holds = found.queues.empty();
+  ++plans_made_;
+  bool holds = found.queues.size() <= most_cached_groups;
   if (how.plain && how.hops == 0)
     for (const routing::subscription* indexed : found.plain)
       for (const claim& c : interest_.filter_of(*indexed).claims) {
@@ -77,9 +104,14 @@ bool delivery_core::make_plan(const routing::match_result& found, std::string_vi
         if (link != nullptr && link->is_restricted()) holds = false;
         if (is_usable(*c.by, subject, {}, how)) target_of(*c.by, 0).plain = true;
       }
-  for (const routing::queue_match& group : found.queues)
-    if (how.all_queues || std::ranges::find(how.queues, group.name) != how.queues.end())
-      pick(group, found, subject, how);
+  for (const routing::queue_match& group : found.queues) {
+    if (is_handover_group(group.name)) {
+      holds = pick_for_handover(group, found, subject, how) && holds;
+      continue;
+    }
+    holds = false;
+    if (is_named(how, group.name)) pick(group, found, subject, how);
+  }
   return holds;
 }
 
@@ -97,6 +129,44 @@ bool delivery_core::takes_passed_on(const interest_source& source,
               return std::ranges::any_of(interest_.filter_of(*indexed).claims,
                                          [&](const claim& c) { return c.by->owner == server; });
             });
+}
+
+/// Within the best rank the nearest reactor, else the server that announced the group last. Returns
+/// whether the choice depends on the `question` alone.
+bool delivery_core::pick_for_handover(const routing::queue_match& group,
+                                      const routing::match_result& found, std::string_view subject,
+                                      const reach& how) {
+  const bool named = is_named(how, group.name);
+  const bool is_guess = group.name == any_handover_group;
+  if (!named && (!how.all_handover_groups || how.hops > 0)) return how.hops == 0;
+  if (is_guess && has_real_handover_group(found)) return true;
+  const interest_source* chosen = nullptr;
+  std::tuple<queue_rank, unsigned, uint64_t> best{queue_rank::none, 0, 0};
+  bool holds = how.hops == 0;
+  for (const routing::subscription* indexed : group.members)
+    for (const claim& c : interest_.filter_of(*indexed).claims) {
+      const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
+      const bool is_reactor = c.by->kind == source_kind::reactor;
+      const decltype(best) order{
+          rank, is_reactor ? routing::turn_of(c.by->reactor, home_) : max_reactors, ~c.grown};
+      if (order >= best) continue;
+      if (rank == queue_rank::passed_on && (!named || is_guess || how.hops >= max_queue_hops))
+        continue;
+      const server_link* const link = c.by->owner != nullptr ? c.by->owner->link : nullptr;
+      if (link != nullptr && link->is_restricted()) holds = false;
+      if (!is_usable(*c.by, subject, group.name, how)) continue;
+      if ((rank == queue_rank::passed_on || how.hops > 0) && !takes_passed_on(*c.by, found, how)) {
+        holds = false;
+        continue;
+      }
+      best = order;
+      chosen = c.by;
+    }
+  if (chosen == nullptr) return holds;
+  const bool is_passed_on = std::get<queue_rank>(best) == queue_rank::passed_on;
+  target_of(*chosen, static_cast<uint8_t>(how.hops + (is_passed_on ? 1 : 0)))
+      .queues.push_back(group.name);
+  return holds && !is_passed_on;
 }
 
 /// One pass: each claim of the best rank so far replaces the choice by its share of their weight.

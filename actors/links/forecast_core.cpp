@@ -5,6 +5,7 @@
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 #include "protocol/line_word.hpp"
+#include "protocol/peer/handover_group.hpp"
 
 namespace troupe::links {
 
@@ -15,22 +16,29 @@ void forecast_core::on_request(member& gateway, std::string_view subject, std::s
   if (asked.call == api_call::consumer_create || asked.call == api_call::consumer_durable_create) {
     const std::string names =
         stream + '.' + std::string(asked.consumer.empty() ? "*" : asked.consumer);
-    expect(gateway, "$JS.API.CONSUMER.MSG.NEXT." + names, {}, now);
-    expect(gateway, "$JS.ACK." + names + ".>", {}, now);
-    expect(gateway, "$JS.ACK.*.*." + names + ".>", {}, now);
+    expect_stream(gateway, "$JS.API.CONSUMER.MSG.NEXT." + names, now);
+    expect_stream(gateway, "$JS.ACK." + names + ".>", now);
+    expect_stream(gateway, "$JS.ACK.*.*." + names + ".>", now);
   }
   if (asked.call != api_call::stream_create && asked.call != api_call::stream_update) return;
   const result<stream_config> config = read_stream_config(body);
   if (!config) return;
   for (const std::string& filter : config->subjects)
-    expect(gateway, filter, {}, now);
+    expect_stream(gateway, filter, now);
   if (config->subjects.empty() && !config->mirror && config->sources.empty())
-    expect(gateway, stream, {}, now);
+    expect_stream(gateway, stream, now);
   // A guess must not take a group's messages from a member that is known.
   const std::string gets = "$JS.API.DIRECT.GET." + stream;
   if (!config->allow_direct || !interest_.match(gets).queues.empty()) return;
   expect(gateway, gets, direct_get_queue, now);
   expect(gateway, gets + ".>", direct_get_queue, now);
+}
+
+/// A replicated stream and its consumers subscribe in a group whose name is not known yet.
+void forecast_core::expect_stream(member& gateway, const std::string& filter, nanos now) {
+  expect(gateway, filter, {}, now);
+  if (gateway.link != nullptr && gateway.link->role().is_troupe)
+    expect(gateway, filter, any_handover_group, now);
 }
 
 void forecast_core::expect(member& gateway, const std::string& filter, std::string_view queue,

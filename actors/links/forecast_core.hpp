@@ -48,6 +48,7 @@ private:
   using place = std::list<forecast>::iterator;
 
   void expect(member& gateway, const std::string& filter, std::string_view queue, nanos now);
+  void expect_stream(member& gateway, const std::string& filter, nanos now);
   void end(place which, nanos now);
 
   interest_core& interest_;

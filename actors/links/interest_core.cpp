@@ -216,6 +216,7 @@ void interest_core::set_claim(interest_source& by, uint32_t id, uint32_t weight)
     if ((kinds(by.kind) & counted_sources) != 0) ++remote_claims_;
   }
   const int64_t growth = int64_t{weight} - std::exchange(own->weight, weight);
+  if (growth > 0) own->grown = changes_;
   if (weight == 0) {
     const uint32_t moved = by.filters[own->position] = by.filters.back();
     std::ranges::find(filters_[moved].claims, &by, &claim::by)->position = own->position;

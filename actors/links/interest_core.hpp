@@ -78,6 +78,7 @@ struct claim {
   interest_source* by = nullptr;
   uint32_t weight = 0;
   uint32_t position = 0; // in by->filters
+  uint64_t grown = 0;    // `interest_core::changes_` when the weight last grew
 };
 
 struct wanted_filter {

@@ -11,6 +11,7 @@
 #include "actors/links/link_trace.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/peer/offer_group.hpp"
 
@@ -41,7 +42,7 @@ link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
       shards_(account_->shard_handles()), exchange_(context.accounts->exchange_of(home().index())),
       latency_(exchange_ != nullptr ? exchange_->latency_with_peers() : nullptr),
       interest_(account_->name(), context.seed),
-      delivery_(interest_, account_->name(), context.seed), replies_(interest_),
+      delivery_(interest_, account_->name(), context.seed, home().index()), replies_(interest_),
       offers_(interest_, account_->name(), context.server_id), writer_(account_->name()),
       reactors_(shards_.size()), outgoing_(shards_.size()), timer_(timer_fired, this) {
   for (size_t r = 0; r < reactors_.size(); ++r)
@@ -260,6 +261,7 @@ void link_shard::read_queues(const server_link& by, const peer_op& op, reach& ho
   for (const std::string_view name : op.queues) {
     if (hops_in_marker(name) != 0 && by.role().is_troupe) how.hops = hops_in_marker(name);
     else queues_.push_back(name);
+    if (name == any_handover_group) how.all_handover_groups = true;
   }
   how.queues = queues_;
 }
@@ -334,6 +336,8 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     // The sender knew only the groups of the old subject. One server draws for the cluster.
     p.how.all_queues = scope == offer_scope::cluster
                        || (is_chosen && std::ranges::all_of(p.how.queues, is_offer_group));
+    // A server that asked alone is like one with a plain subscription for its own streams.
+    p.how.all_handover_groups = is_chosen;
     if (!is_chosen) p.how.queues = {};
   }
   if (!is_passed_on || mapped) route(p);

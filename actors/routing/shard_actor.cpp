@@ -12,8 +12,10 @@
 #include "actors/observe/refused_lines.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "actors/routing/exchange.hpp"
+#include "actors/routing/handover_order.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 
 namespace troupe::routing {
@@ -221,6 +223,12 @@ bool shard_actor::deliver_one(subscription& sub, const message& m) {
 
 /// Whether a member here took it; else it is noted for another reactor, if there are members.
 bool shard_actor::deliver_queue(const queue_match& q, const message& m, uint8_t hops) {
+  if (is_handover_group(q.name)) {
+    if (deliver_to_member(q, m, 0)) return true;
+    if (const auto next = next_handover_place(q, m.producer.reactor, 0, links_place_))
+      note_remote_queue(*next, q.name, hops);
+    return false;
+  }
   uint64_t near = q.total_weight;
   for (const remote_weight& w : q.remote)
     if (w.reactor > links_place_) near -= w.weight;
@@ -323,7 +331,7 @@ void shard_actor::forget_queue_targets() {
 inline void shard_actor::note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops) {
   remote_delivery& how = queue_targets_[target];
   how.queues.push_back(queue);
-  how.hops = hops;
+  how.hops = std::max(how.hops, hops);
   queue_target_set_ |= uint64_t{1} << target;
 }
 
@@ -464,6 +472,20 @@ bool shard_actor::take_queues(const message& m, const match_result& r, const rem
   for (std::string_view wanted : how.queues) {
     for (const queue_match& q : r.queues) {
       if (q.name != wanted) continue;
+      if (is_handover_group(q.name)) {
+        if (deliver_to_member(q, m, 0)) {
+          taken = true;
+          break;
+        }
+        const reactor_index start = m.producer.reactor;
+        const auto next =
+            next_handover_place(q, start, turn_of(home().index(), start) + 1, links_place_);
+        // Only the way back to the links counts as a hop: the circle ends by itself.
+        if (next && *next < links_place_) note_remote_queue(*next, q.name, how.hops);
+        else if (next && how.hops < max_queue_hops)
+          note_remote_queue(*next, q.name, static_cast<uint8_t>(how.hops + 1));
+        break;
+      }
       // The weights said that members are here. If they left meanwhile, pass it on.
       const bool done =
         !q.members.empty() && deliver_to_member(q, m, pick_below(random_, q.members.size()));

@@ -8,6 +8,7 @@
 #include "protocol/client/encoder.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/reader.hpp"
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -363,7 +364,7 @@ void client_core::answer_no_responders(std::string_view subject, std::string_vie
 // -- SUB, UNSUB ------------------------------------------------------------------------------------
 
 void client_core::on_sub(const op& o) {
-  if (o.queue == reserved_queue || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
+  if (o.queue == reserved_queue || is_handover_group(o.queue) || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
     port_.log_violation(o.subject, "Subscription Violation - " + described(o));
     return send_err(err_text::subscription_denied(o.subject, o.queue));
   }

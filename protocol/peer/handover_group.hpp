@@ -10,6 +10,9 @@
 namespace troupe {
 
 inline constexpr std::string_view handover_group_prefix = "_sys_.";
+/// Stands for the group of a stream that the sender has not heard of yet. The receiver gives the
+/// message to all handover groups that match.
+inline constexpr std::string_view any_handover_group = "_sys_.*";
 
 constexpr bool is_handover_group(std::string_view queue) {
   return queue.starts_with(handover_group_prefix);
