@@ -1,0 +1,84 @@
+// The folder of the node's log: its parts by number, the files `members` and `key`, and the marks
+// of damage.
+//
+// A mark `<name>.damaged` is made before a start changes a damaged log, and removed once all groups
+// are durably in doubt. So no crash in between hides the damage, and a marked file goes to the
+// quarantine instead of being removed.
+//
+// Thread: one at a time. Errors name the file.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "protocol/result.hpp"
+#include "storage/data_key.hpp"
+#include "storage/files/file_system.hpp"
+#include "storage/log/log_format.hpp"
+#include "storage/log/log_part.hpp"
+
+namespace troupe::storage {
+
+struct log_options {
+  std::string directory;  // created if missing
+  std::string quarantine; // the same
+  store_keys keys{};
+  bool must_exist = false; // the store has had a log: a missing one is damage
+  size_t part_bytes = size_t{32} << 20;
+  size_t parts_kept = 8;
+};
+
+struct log_key {
+  uint64_t id = 0; // 0: no encryption
+  data_key_ptr key;
+};
+
+class log_directory {
+public:
+  static constexpr const char *members_name = "members", *key_name = "key";
+  static std::string part_name(uint64_t number) { return std::to_string(number) + ".log"; }
+
+  log_directory(file_system& files, log_options options);
+
+  file_system& files() const { return files_; }
+  const log_options& options() const { return options_; }
+  std::string path_of(const std::string& name) const { return options_.directory + "/" + name; }
+
+  /// First. Makes the names durable, and returns the numbers of the parts in ascending order.
+  result<std::vector<uint64_t>> open();
+  /// Salt and end are left to the caller.
+  result<log_part> open_part(uint64_t number) const;
+  /// With a number above all others.
+  result<log_part> create_part();
+  /// Removes the file, or moves it to the quarantine if it is marked. Durable after sync().
+  result<void> discard(const std::string& name);
+  result<void> sync() { return files_.sync_directory(options_.directory); }
+
+  /// Errors: `not_found`, `malformed`, `unavailable` for a newer format, and those of the disk.
+  result<log_format::members_by_group> read_members() const;
+  result<void> write_members(const log_format::members_by_group& all);
+  /// The same, and `unauthorized` if no configured key fits.
+  result<log_key> read_key() const;
+  /// Draws a key if the options want one, and stores it under the configured key.
+  result<void> update_key(log_key& own);
+
+  bool has_marks() const { return !marked_.empty(); }
+  result<void> mark(const std::set<std::string>& names);
+  result<void> clear_marks();
+
+  /// For the server's log.
+  std::vector<std::string> notes;
+
+private:
+  error about(const std::string& name, const error& what) const;
+
+  file_system& files_;
+  log_options options_;
+  std::set<std::string> marked_;
+  uint64_t highest_part_ = 0;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,94 @@
+#include "storage/log/log_part.hpp"
+
+#include <algorithm>
+#include <string_view>
+
+namespace troupe::storage {
+namespace {
+
+constexpr size_t log_zeros_bytes = 64 * 1024;
+
+std::string_view log_zeros(size_t size) {
+  static const std::string zeros(log_zeros_bytes, '\0');
+  return std::string_view{zeros}.substr(0, size);
+}
+
+} // namespace
+
+result<void> log_part::sync() {
+  if (auto done = handle->sync_data(); !done) return error{errc::io_failed, done.error().context};
+  synced_size = allocated;
+  return {};
+}
+
+result<void> log_part::allocate(file_system& files, uint64_t size) {
+  if (is_spoiled)
+    if (auto done = cut(); !done) return done;
+  if (size <= allocated) return {};
+  if (size > log_format::most_part_bytes) return error{errc::limit_exceeded, path + " is full"};
+  if (auto done = handle->allocate(allocated, size - allocated); !done) {
+    (void)handle->truncate(allocated); // a failed call keeps what it has got
+    return done;
+  }
+  const auto grown = handle->size();
+  if (!grown) return grown.error();
+  if (*grown < size) { // this file system reserves nothing
+    if (files.free_bytes(path) < size - end)
+      return error{errc::limit_exceeded, "no space left for " + path};
+    if (auto done = handle->truncate(size); !done) return done;
+  }
+  allocated = size;
+  return {};
+}
+
+/// The sync of a block that was written before changes no metadata.
+result<void> log_part::write_zeros_ahead() {
+  const uint64_t from = std::max(zeroed, end);
+  if (from >= end + log_zeros_bytes / 8 || from >= allocated) return {};
+  const std::string_view zeros = log_zeros(allocated - from);
+  zeroed = from + zeros.size();
+  const auto done = write_part(*handle, from, zeros);
+  return is_no_space(done) ? result<void>{} : done;
+}
+
+result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes) {
+  if (synced_size < end + bytes + log_format::sector_bytes)
+    if (auto done = sync(); !done) return done;
+  if (auto done = handle->write_at(pieces, end); !done) {
+    is_spoiled = true;
+    return done;
+  }
+  end += bytes;
+  if (bytes <= log_zeros_bytes / 8)
+    if (auto done = write_zeros_ahead(); !done) return done;
+  return sync();
+}
+
+result<void> log_part::cut() {
+  const auto clear_head = [&]() -> result<void> {
+    auto done = write_part(*handle, end, log_zeros(log_format::sector_bytes));
+    return done ? sync() : done;
+  };
+  // The head goes first, or it would announce a frame beyond the end of the file. A full file
+  // system that copies on write forces the other order; a crash in between then counts as damage.
+  const auto cleared = is_spoiled ? clear_head() : result<void>{};
+  if (!cleared && !is_no_space(cleared)) return cleared;
+  const uint64_t size = end + log_format::sector_bytes;
+  if (auto done = handle->truncate(size); !done) return done;
+  allocated = size;
+  synced_size = std::min(synced_size, size);
+  zeroed = 0;
+  if (!is_spoiled) return {};
+  auto done = cleared ? sync() : clear_head();
+  is_spoiled = !done;
+  return done;
+}
+
+result<void> log_part::sync_again(uint64_t offset) {
+  const auto bytes = read_part(*handle, offset, end - offset);
+  if (!bytes) return bytes.error();
+  if (auto done = write_part(*handle, offset, *bytes); !done && !is_no_space(done)) return done;
+  return sync();
+}
+
+} // namespace troupe::storage
