@@ -4,6 +4,7 @@
 
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/offer_group.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -170,6 +171,7 @@ void leaf_permissions::deny_outbound(const std::vector<std::string>& subjects,
 
 bool leaf_permissions::stops_at_border(std::string_view subject) const {
   if (!subject.starts_with('$')) return false;
+  if (is_private_subject(subject)) return true;
   if (border_.cluster && (subject.starts_with("$JSC.") || subject.starts_with("$NRG.")))
     return true;
   return border_.api

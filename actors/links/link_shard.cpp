@@ -14,6 +14,7 @@
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/peer/offer_group.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::links {
 namespace {
@@ -286,14 +287,15 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
     const auto way_back = read_routed_reply(op.reply);
     if (way_back) p.m.reply = way_back->inbox;
     if (p.m.reply.starts_with('$')) p.m.stream_subject = take_stream_subject(p.m.reply);
-    // A leaf node must not divert what is published at its hub.
-    if (way_back && from.kind != link_kind::leaf)
+    // A leaf node must not divert what is published at its hub, and nobody a private subject.
+    if (way_back && from.kind != link_kind::leaf && !is_private_subject(p.m.reply))
       p.routed_reply = {op.reply.begin(), p.m.reply.end()};
     if (routing::remote_latency::is_tracked(p.m.reply) && latency_ != nullptr) [[unlikely]]
       latency_->on_routed_request(*account_, p.m.reply);
   }
   routed_trace asked;
-  if (op.header_bytes > 0 && routing::may_ask_for_trace(p.m.headers())) [[unlikely]] {
+  if (op.header_bytes > 0 && routing::may_ask_for_trace(p.m.headers())
+      && !is_private_subject(op.subject)) [[unlikely]] {
     asked = begin_routed_trace(op, by, account_);
     if (asked.is_dropped) return;
     p.m.trace = asked.trace.get();
@@ -312,7 +314,7 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
   p.how.from_leaf = from.origin || !op.origin.empty();
   if (const auto way = read_routed_reply(op.subject)) take_routed_reply(p, *way);
   else if (from.origin) take_from_leaf(p, by);
-  else route(p);
+  else if (!p.how.from_leaf || !is_private_subject(op.subject)) route(p);
   if (asked.trace) local_.end_trace(*asked.trace);
 }
 
@@ -331,7 +333,7 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
   const std::optional<std::string> mapped = local_.map(p.m.subject);
   if (mapped) {
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
-    if (mapped->empty()) return;
+    if (mapped->empty() || is_private_subject(*mapped)) return;
     p.m.subject = *mapped;
     // The sender knew only the groups of the old subject. One server draws for the cluster.
     p.how.all_queues = scope == offer_scope::cluster
@@ -352,6 +354,7 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
 // -- replies over gateways ------------------------------------------------------------------------
 
 void link_shard::take_routed_reply(passage& p, const routed_reply& way) {
+  if (is_private_subject(way.inbox)) return; // a client can choose such a subject for a delivery
   const link_kind from = p.how.sender->kind;
   if (is_leaf_connection(from)) send_routed_reply(p);
   if (is_leaf_connection(from) || way.cluster != cluster_hash_) return;

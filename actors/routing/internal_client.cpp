@@ -10,6 +10,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "protocol/rollback.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::routing {
 
@@ -77,6 +78,11 @@ void internal_client::guarded(F&& call) {
 
 uint64_t internal_client::subscribe(const account_ptr& to, std::string_view filter,
                                     std::string_view queue, handler on_message) {
+  return is_private_subject(filter) ? 0 : subscribe_private(to, filter, queue, std::move(on_message));
+}
+
+uint64_t internal_client::subscribe_private(const account_ptr& to, std::string_view filter,
+                                            std::string_view queue, handler on_message) {
   if (entries_.size() >= bounds_.subscriptions) return 0;
   const uint64_t number = last_number_ + 1;
   // Its place first: nothing may be subscribed that has none.
@@ -84,7 +90,7 @@ uint64_t internal_client::subscribe(const account_ptr& to, std::string_view filt
     entries_.emplace(number, entry{to, nullptr, std::make_shared<const handler>(std::move(on_message))}).first;
   rollback drop([&] { entries_.erase(at); });
   at->second.sub =
-    to->shard(home().index()).subscribe(this, filter, queue, std::to_string(number));
+    to->shard(home().index()).subscribe_private(this, filter, queue, std::to_string(number));
   if (!at->second.sub) return 0;
   drop.keep();
   last_number_ = number;
@@ -158,7 +164,8 @@ bool internal_client::publish(account& to, const internal_publish& out) {
   }
   m.producer = {home().index(), id_};
   m.origin = this;
-  const bool delivered = to.shard(home().index()).publish(m, nullptr);
+  shard_actor& shard = to.shard(home().index());
+  const bool delivered = out.is_private ? shard.publish_private(m) : shard.publish(m, nullptr);
   home().run_early_flushes();
   return delivered;
 }

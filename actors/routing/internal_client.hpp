@@ -67,6 +67,8 @@ struct internal_publish {
   std::string_view reply;
   std::string_view headers;  // a whole header block (protocol/headers.hpp), empty: none
   std::string_view body;
+  /// The subject may be private (`private_subject.hpp`). Never for one that a client has chosen.
+  bool is_private = false;
 };
 
 class internal_client final : public pinned<internal_handle::base>, public subscriber {
@@ -86,6 +88,9 @@ public:
   /// many. The number is for `unsubscribe`.
   uint64_t subscribe(const account_ptr& to, std::string_view filter, std::string_view queue,
                      handler on_message);
+  /// Takes private filters too. Never for a filter that a client has chosen.
+  uint64_t subscribe_private(const account_ptr& to, std::string_view filter, std::string_view queue,
+                             handler on_message);
   /// No handler of it is called any more, not even for what waits.
   void unsubscribe(uint64_t number);
 

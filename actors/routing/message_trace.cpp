@@ -8,6 +8,7 @@
 #include "protocol/json/writer.hpp"
 #include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::routing {
 
@@ -107,7 +108,7 @@ trace_request read_trace_request(std::string_view block) {
 }
 
 bool is_reserved_destination(std::string_view subject, bool of_system_account) {
-  return subject.starts_with("_GR_.") || subject.starts_with("$GR.")
+  return subject.starts_with("_GR_.") || subject.starts_with("$GR.") || is_private_subject(subject)
          || (subject.starts_with("$NRG.") && !of_system_account);
 }
 

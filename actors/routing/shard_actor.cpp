@@ -17,6 +17,7 @@
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::routing {
 
@@ -92,6 +93,11 @@ void shard_actor::on_exit() {
 
 subscription* shard_actor::subscribe(subscriber* owner, std::string_view subject,
                                      std::string_view queue, std::string_view sid) {
+  return is_private_subject(subject) ? nullptr : subscribe_private(owner, subject, queue, sid);
+}
+
+subscription* shard_actor::subscribe_private(subscriber* owner, std::string_view subject,
+                                             std::string_view queue, std::string_view sid) {
   if (!is_line_word(subject) || !is_line_word(queue)) [[unlikely]] {
     observe::record_refused_line(account_->name, is_line_word(subject) ? line_flaw{"queue", queue}
                                                                        : line_flaw{"subject", subject});
@@ -131,6 +137,10 @@ void shard_actor::unsubscribe_all(std::span<subscription* const> subs) {
 // -- publishing ------------------------------------------------------------------------------------
 
 bool shard_actor::publish(const message& m, producer* from, const request_chain* chain) {
+  return !is_private_subject(m.subject) && publish_private(m, from, chain);
+}
+
+bool shard_actor::publish_private(const message& m, producer* from, const request_chain* chain) {
   if (const line_flaw flaw = flaw_of(m)) [[unlikely]] {
     observe::record_refused_line(account_->name, flaw);
     return false;
@@ -183,7 +193,7 @@ bool shard_actor::publish_to_services(const message& m, uint64_t plain_targets, 
 }
 
 bool shard_actor::serve(const message& m, producer* from, const request_chain* chain) {
-  if (!exchange_) return false;
+  if (!exchange_ || is_private_subject(m.subject)) return false;
   bool taken = false;
   const auto links = links_;  // a reload may come meanwhile
   links->imports.for_each_service(m.subject, [&](const service_import& import) {
@@ -300,6 +310,9 @@ void shard_actor::take_interest(const interest_batch& batch) {
   try {
     if (batch.whole) core_.forget(batch.from);
     for (const interest_change& change : batch.changes) core_.apply(batch.from, change);
+    if (on_private_interest_ && batch.from >= links_place_)
+      for (const interest_change& change : batch.changes)
+        if (is_private_subject(change.subject)) on_private_interest_(change);
   } catch (const std::exception& e) {
     counters_->failures.add(1);
     log::error("{}: the interest of reactor {} is asked for anew: {}", label(), batch.from, e.what());

@@ -97,6 +97,9 @@ public:
   /// On the account's reactor: how many other servers get a message; INT_MAX if some pass it on.
   int count_servers(std::string_view subject) const { return count_servers_ ? count_servers_(subject) : 0; }
   void count_servers_by(std::function<int(std::string_view)> count) { count_servers_ = std::move(count); }
+  /// `tell` hears when other servers begin or cease to want a private filter. It must not change
+  /// the shard. nullptr ends that.
+  void watch_private_interest(std::function<void(const interest_change&)> tell) { on_private_interest_ = std::move(tell); }
   /// Makes the draws for queue groups repeatable, for the simulation.
   void seed(uint64_t value) { random_ = value; }
   const std::shared_ptr<const account_links>& links() const { return links_; }
@@ -104,17 +107,23 @@ public:
   // -- called by sessions of this reactor --------------------------------------------------------
 
   const account_info& account() const { return *account_; }
-  /// nullptr: the filter is invalid, or it or the queue is no word of a protocol line.
+  /// nullptr: the filter is invalid or private, or it or the queue is no word of a protocol line.
   subscription* subscribe(subscriber* owner, std::string_view subject, std::string_view queue,
                           std::string_view sid);
+  /// Takes private filters too (`private_subject.hpp`). Never for a filter that a client has chosen.
+  subscription* subscribe_private(subscriber* owner, std::string_view subject,
+                                  std::string_view queue, std::string_view sid);
   void unsubscribe(subscription* sub);
   void unsubscribe_all(std::span<subscription* const> subs);
   /// Routes one message; whether anyone was there to take it. `from` is held back when a link to
   /// another reactor is full; nullptr: a publisher inside the node, whom nothing holds back.
   /// `chain`: the service imports through which it came. A message with a flaw (`flaw_of`) is
-  /// recorded and reaches nobody.
+  /// recorded and reaches nobody. Nor does one with a private subject.
   bool publish(const message& m, producer* from, const request_chain* chain = nullptr);
-  /// The same without the check, for a message whose words come from the parser or a mapping.
+  /// Takes private subjects too. Never for a subject that a client has chosen.
+  bool publish_private(const message& m, producer* from = nullptr, const request_chain* chain = nullptr);
+  /// The same without a check, for a message whose words come from the parser or a mapping, and
+  /// whose subject the session has judged.
   bool publish_parsed(const message& m, producer* from, const request_chain* chain = nullptr);
   /// Gives it to the services that the account imports.
   bool serve(const message& m, producer* from, const request_chain* chain);
@@ -176,6 +185,7 @@ private:
   std::shared_ptr<const account_links> links_;
   std::map<const void*, std::function<void()>> links_watchers_;
   std::function<int(std::string_view)> count_servers_;
+  std::function<void(const interest_change&)> on_private_interest_;
   exchange* exchange_ = nullptr;
   std::vector<delivery_batch_ptr> outgoing_;   // by target reactor
   std::vector<producer_list> contributors_;    // who filled each of them

@@ -164,7 +164,7 @@ public:
   void visit_told_interest(F&& visit) const;
 
   /// Visits the nodes whose filters match a literal subject: visit(const node&) -> bool, false ends
-  /// the walk. `hash` is that of the subject.
+  /// the walk. `hash` is that of the subject. No wildcard matches within the prefix of a private subject.
   template <class F>
   void walk(std::string_view subject, uint64_t hash, F&& visit) const;
 

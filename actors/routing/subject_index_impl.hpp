@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/routing/subject_index.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::routing {
 
@@ -11,12 +12,14 @@ void subject_index::walk(std::string_view subject, uint64_t subject_hash, F&& vi
   stack_.clear();
   uint32_t node_id = root;
   uint32_t token = 0;
+  const uint32_t wildcards_from = is_private_subject(subject) ? private_prefix_tokens : 0;
   for (;;) {
     const node& here = nodes_[node_id];
     const branch& b = branches_[here.branch];
     const uint32_t start = token == 0 ? 0 : token_ends_[token - 1] + 1;
     const bool last = token + 1 == token_ends_.size();
-    if (b.any_tail != 0 && !visit(std::as_const(nodes_[b.any_tail]))) return;
+    if (b.any_tail != 0 && token >= wildcards_from && !visit(std::as_const(nodes_[b.any_tail])))
+      return;
     // All that is left as one text. Children that only lead on are no tails, unless one token is.
     if (here.kind != detail::node_kind::text
         && (b.text_children > b.inner_children || (last && b.text_children != 0))) {
@@ -25,7 +28,7 @@ void subject_index::walk(std::string_view subject, uint64_t subject_hash, F&& vi
       const uint32_t found = find_child(node_id, rest, key(node_id, rest_hash));
       if (found != 0 && !visit(std::as_const(nodes_[found]))) return;
     }
-    if (b.any_token != 0) {
+    if (b.any_token != 0 && token >= wildcards_from) {
       const node& any = nodes_[b.any_token];
       if (last) {
         if (!visit(any)) return;

@@ -5,11 +5,12 @@
 #include <string_view>
 
 #include "protocol/raft/ids.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::raft {
 
 /// No client publishes or receives subjects with this prefix, in any account.
-inline constexpr std::string_view subject_prefix = "$NRG.T.";
+inline constexpr std::string_view subject_prefix = private_prefix;
 
 /// As nats-server derives its peer id: `n0` gives `6DVFpukC`.
 node_id node_id_of(std::string_view server_name);

@@ -87,6 +87,23 @@ TEST_CASE("doubts: options that let in more than they seem to", "[config]") {
   CHECK(about(o) == "");
 }
 
+TEST_CASE("doubts: route permissions that keep JetStream from replicating", "[config]") {
+  const auto warns = [](bool jetstream, const permissions& rules) {
+    server_options o;
+    o.jetstream = jetstream;
+    o.cluster.perms = rules;
+    return !find_doubtful_options(o).empty();
+  };
+  const auto imports = [](subject_permission rules) { return permissions{rules, {}, {}}; };
+  const auto exports = [](subject_permission rules) { return permissions{{}, rules, {}}; };
+  CHECK(warns(true, imports({{}, {"$NRG.>"}})));
+  CHECK(warns(true, exports({{}, {"*.T.*.7"}})));
+  CHECK(warns(true, exports({{"orders.>"}, {}})));
+  CHECK(!warns(false, imports({{}, {"$NRG.>"}})));
+  CHECK(!warns(true, imports({{"orders.>", "$NRG.>"}, {"$NRG.V.>"}})));
+  CHECK(!warns(true, exports({{}, {"internal.>"}})));
+}
+
 TEST_CASE("validate: what asks for protection never starts open", "[config]") {
   CHECK(problem_between("authorization { password: x }").find("no user") != std::string::npos);
   CHECK(problem_between("resolver: MEM").find("operator") != std::string::npos);
