@@ -132,7 +132,17 @@ struct stored_case {
     read->key = key;
     const auto again = decode_stream_meta(encode_stream_meta(*read, keys), keys);
     require(again && again->id == read->id && again->name == read->name
-            && again->config == read->config);
+            && again->config == read->config && again->group == read->group
+            && again->peers == read->peers);
+  }
+
+  /// Any content is sealed and opened as the same, and any body is safe to open.
+  void sealed() const {
+    const store_keys keys{key ? "key" : "", "", cipher_kind::chacha};
+    const std::string_view magic = "TRPxxx\r\n";
+    (void)decode_sealed_file(magic, format::with_head(magic, 1, input), keys);
+    const auto again = decode_sealed_file(magic, encode_sealed_file(magic, input, keys), keys);
+    require(again && *again == input);
   }
 };
 
@@ -150,6 +160,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   else if (kind == 1) one.compressed();
   else if (kind == 2) one.summary();
   else if (kind == 3) one.meta();
+  else if (kind == 7) one.sealed();
   else one.consumers();
   return 0;
 }
