@@ -1,0 +1,65 @@
+// When a member without a leader campaigns, and whether it has won.
+//
+// Pure. Each campaign begins with a pre-vote. The votes of the last campaign go on counting during
+// the next pre-vote, so that slow disks cannot prevent an election.
+#pragma once
+
+#include <cstdint>
+#include <random>
+#include <vector>
+
+#include "actors/raft/member_context.hpp"
+
+namespace troupe::raft {
+
+class election {
+public:
+  /// The first pre-vote waits for `preferred`, or without one for the word of a present leader.
+  election(member_context& context, node_id preferred, core_time now);
+
+  core_time deadline() const { return due_; }
+  bool has_won() const { return is_quorum(votes_); }
+
+  /// While a leader is alive.
+  void rest();
+  /// While none is; `gone` was the last. Starts the pre-vote when it is due.
+  void advance(node_id gone, core_time now);
+  /// The term has changed, or it has a leader.
+  void abandon();
+  /// Campaigns without a pre-vote.
+  void stand(bool is_forced, core_time now);
+
+  /// Call it after the term of a real request has been adopted.
+  vote_answer on_request(node_id from, const raft_message& message, bool has_leader, core_time now);
+  void on_answer(node_id from, const raft_message& message, core_time now);
+  /// The member has just started, so it has missed the request.
+  void on_hello(node_id from);
+  /// An obstacle to a campaign has gone.
+  void hurry(core_time now);
+
+private:
+  struct ballot {
+    node_id node{};
+    bool is_sound = false;
+  };
+  using ballots = std::vector<ballot>; // empty, or with this member's own
+
+  bool is_quorum(const ballots& granted) const;
+  bool may_campaign() const;
+  core_time stagger(node_id gone) const;
+  core_time retry_delay();
+  void poll(core_time now);
+  void open(ballots& granted, bool is_pre, bool is_forced);
+  void ask_learners(bool is_pre);
+  bool may_vote_for(node_id candidate, incarnation of) const;
+
+  member_context& context_;
+  ballots pre_votes_, votes_;
+  core_time due_ = never;
+  node_id awaited_{}; // the preferred leader, until the first pre-vote
+  unsigned attempts_ = 0;
+  bool is_needed_ = false; // it has refused a candidate whose log is older
+  std::minstd_rand random_;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,194 @@
+#include "actors/raft/follower_progress.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::raft {
+namespace {
+
+/// A busy group's next entries carry the commit index sooner.
+constexpr core_time commit_notice_delay = std::chrono::milliseconds{8};
+// Each of the two doubles while beats bring no progress.
+constexpr core_time first_probe_delay = std::chrono::milliseconds{20};
+constexpr core_time first_repeat_delay = std::chrono::milliseconds{100};
+constexpr std::size_t most_unacked_appends = 4096;
+
+} // namespace
+
+bool follower_progress::is_active(const member_context& context) const {
+  constexpr std::uint64_t most_silent_beats = 4;
+  return context.is_up(node_)
+         && silent_beats_ <= most_silent_beats + unacked_weight_ / bytes_per_beat;
+}
+
+bool follower_progress::is_following(const member_context& context) const {
+  return is_active(context) && acked_ != log_index{} && !is_in_doubt_ && !is_receiving_;
+}
+
+void follower_progress::probe_from(log_index next) {
+  next_ = next;
+  is_probing_ = true;
+  fruitless_beats_ = 0;
+  beat_at_ = {};
+  while (!unacked_.empty() && unacked_.back().last >= next) {
+    unacked_weight_ -= unacked_.back().weight;
+    unacked_.pop_back();
+  }
+}
+
+void follower_progress::on_heard(const member_context& context, const raft_message& message) {
+  silent_beats_ = 0;
+  if (message.sender == start_) {
+    is_in_doubt_ = is_in_doubt_ && message.is_in_doubt; // an incarnation never returns to doubt
+    return;
+  }
+  const bool is_first = std::exchange(start_, message.sender) == incarnation{};
+  is_in_doubt_ = message.is_in_doubt;
+  doubt_ends_at_ = {};
+  if ((is_first && !is_in_doubt_) || !context.rules.forgets_progress) return;
+  acked_ = {};
+  round_ = 0;
+  is_receiving_ = false;
+  unacked_.clear();
+  unacked_weight_ = 0;
+  probe_from(context.log.last().index + 1);
+}
+
+void follower_progress::take_ack(log_index acked) {
+  if (acked <= acked_) return;
+  acked_ = acked;
+  fruitless_beats_ = 0;
+  const auto open = std::ranges::upper_bound(unacked_, acked, {}, &sent_append::last);
+  for (auto sent = unacked_.begin(); sent != open; ++sent)
+    unacked_weight_ -= sent->weight;
+  unacked_.erase(unacked_.begin(), open);
+  if (unacked_.empty() && unacked_.capacity() > 16) unacked_.shrink_to_fit();
+}
+
+void follower_progress::on_refusal(const log_tail& tail, const append_refusal& refusal) {
+  const bool is_stale = refusal.previous <= acked_ || refusal.previous >= next_
+                        || (is_probing_ && refusal.previous + 1 != next_);
+  if (is_stale) return;
+  const log_position bound{std::min(refusal.hint.index, refusal.previous - 1), refusal.hint.term};
+  const log_index next = std::max(tail.last_within(bound).index, acked_) + 1;
+  // At the log's start there is nothing else to try: the follower needs a transfer.
+  if (next != next_ || !is_probing_) probe_from(next);
+}
+
+void follower_progress::on_answer(const member_context& context, const append_answer& answer,
+                                  core_time now) {
+  const log_tail& tail = context.log.tail();
+  round_ = std::max(round_, answer.round);
+  take_ack(answer.acked);
+  is_receiving_ = answer.is_receiving;
+  if (is_receiving_) {
+    if (!is_probing_) probe_from(std::max(acked_, tail.before().index) + 1);
+    return;
+  }
+  if (answer.refusal) return on_refusal(tail, *answer.refusal);
+  log_index matched = std::max(answer.matched, acked_);
+  if (tail.holds(answer.committed)) matched = std::max(matched, answer.committed.index);
+  if (matched + 1 >= next_) {
+    is_probing_ = false;
+    next_ = matched + 1;
+    if (matched > answer.matched) beat_at_ = {}; // it acks only what an append has matched
+  }
+  if (is_settled() && sent_commit_ >= acked_) beat_at_ = now + group_beat;
+}
+
+void follower_progress::on_unsent(log_index previous, core_time now) {
+  if (previous + 1 >= next_ || previous < acked_) return;
+  probe_from(previous + 1);
+  beat_at_ = now + first_probe_delay;
+}
+
+append_request follower_progress::next_append(const member_context& context,
+                                              const leader_facts& facts) const {
+  const member_log& log = context.log;
+  append_request append;
+  append.previous = log.tail().position(next_ - 1);
+  append.commit = log.committed();
+  append.last = log.last().index;
+  append.held_by_all = facts.held_by_all;
+  append.round = facts.round;
+  append.wants_answer = facts.round > sent_round_ || silent_beats_ > 0;
+  append.is_oldest = append.previous == log.tail().before();
+  append.is_established = facts.is_established;
+  if (is_in_doubt_)
+    append.doubt = {start_, doubt_ends_at_, log.history().newest_since(), log.members()};
+  return append;
+}
+
+void follower_progress::send(member_context& context, append_request append) {
+  sent_commit_ = append.commit;
+  sent_round_ = append.round;
+  commit_at_ = never;
+  context.send(node_, std::move(append));
+}
+
+bool follower_progress::send_entries(member_context& context, const leader_facts& facts) {
+  const group_limits& limits = context.limits;
+  if (is_probing_ || unacked_.size() >= most_unacked_appends) return false;
+  std::vector<log_entry> entries;
+  std::uint64_t weight = 0;
+  for (log_index index = next_;
+       index <= context.log.last().index && entries.size() < most_entries_in_message;
+       index = index + 1) {
+    const log_entry* entry = cursor_.fetch(context, node_, index);
+    if (entry == nullptr) break;
+    const std::uint64_t with = weight + body_size(*entry) + group_limits::entry_overhead;
+    if ((weight != 0 && with > limits.message)
+        || (weight + unacked_weight_ != 0 && with + unacked_weight_ > limits.unacked))
+      break;
+    weight = with;
+    entries.push_back(*entry);
+  }
+  if (entries.empty()) return false;
+  append_request append = next_append(context, facts);
+  if (weight >= bytes_per_beat) {
+    append_request warning = append;
+    warning.bytes_ahead = weight;
+    send(context, std::move(warning));
+  }
+  next_ = next_ + entries.size();
+  cursor_.pass(next_ - 1);
+  unacked_.push_back({next_ - 1, weight});
+  unacked_weight_ += weight;
+  append.entries = std::move(entries);
+  send(context, std::move(append));
+  return true;
+}
+
+void follower_progress::flush(member_context& context, const leader_facts& facts, core_time now) {
+  const member_log& log = context.log;
+  if (!context.is_up(node_)) {
+    was_down_ = true;
+    beat_at_ = commit_at_ = never;
+    cursor_.pass(log.last().index);
+    return;
+  }
+  if (std::exchange(was_down_, false)) {
+    silent_beats_ = 0;
+    probe_from(next_);
+  }
+  if (next_ <= log.tail().before().index) probe_from(log.tail().before().index + 1);
+  bool has_sent = false;
+  while (send_entries(context, facts))
+    has_sent = true;
+  if (has_sent) {
+    beat_at_ = now + first_repeat_delay;
+  } else if (now >= beat_at_ || facts.round > sent_round_) {
+    append_request beat = next_append(context, facts);
+    beat.wants_answer = true;
+    send(context, std::move(beat));
+    const core_time delay = is_probing_ ? first_probe_delay : first_repeat_delay;
+    if (is_settled()) beat_at_ = now + group_beat;
+    else beat_at_ = now + std::min(group_beat, delay * (1 << std::min(fruitless_beats_++, 6U)));
+  } else if (now >= commit_at_) {
+    send(context, next_append(context, facts));
+  } else if (log.committed() > sent_commit_ && !is_probing_) {
+    commit_at_ = std::min(commit_at_, now + commit_notice_delay);
+  }
+}
+
+} // namespace troupe::raft

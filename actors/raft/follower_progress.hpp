@@ -1,0 +1,77 @@
+// What a leader knows of one follower, and what it sends to it next.
+//
+// Pure. While it *probes*, it sends beats until one matches the follower's log. Otherwise it sends
+// entries without waiting for acks. A beat names the last entry sent, so a refusal shows each loss.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "actors/raft/entry_cursor.hpp"
+#include "actors/raft/member_context.hpp"
+
+namespace troupe::raft {
+
+/// What the leader says in each append.
+struct leader_facts {
+  log_index held_by_all{};
+  std::uint64_t round = 0;
+  bool is_established = false;
+};
+
+class follower_progress {
+public:
+  /// Assumes that the follower has the entries before `next`.
+  follower_progress(node_id node, log_index next) : node_(node), next_(next) {}
+
+  node_id node() const { return node_; }
+  log_index acked() const { return acked_; }
+  std::uint64_t round() const { return round_; }
+  /// True until it says otherwise.
+  bool is_sound() const { return !is_in_doubt_; }
+  /// Its node is up, and it has not been silent for several beats.
+  bool is_active(const member_context& context) const;
+  /// It is active, has said that it is sound, and takes entries.
+  bool is_following(const member_context& context) const;
+  bool needs_doubt_entry() const { return is_in_doubt_ && doubt_ends_at_ == log_index{}; }
+  core_time deadline() const { return std::min(beat_at_, commit_at_); }
+
+  void set_doubt_entry(log_index index) { doubt_ends_at_ = index; }
+  /// For each message from it.
+  void on_heard(const member_context& context, const raft_message& message);
+  void on_answer(const member_context& context, const append_answer& answer, core_time now);
+  /// It shows that it does not know this leader.
+  void beat_now() { beat_at_ = {}; }
+  /// The append of the entries behind `previous` did not leave this node.
+  void on_unsent(log_index previous, core_time now);
+  void on_read(std::vector<log_entry> entries) { cursor_.on_read(std::move(entries)); }
+  void on_beat() { ++silent_beats_; }
+  void flush(member_context& context, const leader_facts& facts, core_time now);
+
+private:
+  struct sent_append {
+    log_index last{};
+    std::uint64_t weight = 0;
+  };
+
+  void probe_from(log_index next);
+  void on_refusal(const log_tail& tail, const append_refusal& refusal);
+  void take_ack(log_index acked);
+  append_request next_append(const member_context& context, const leader_facts& facts) const;
+  bool send_entries(member_context& context, const leader_facts& facts);
+  void send(member_context& context, append_request append);
+  bool is_settled() const { return !is_probing_ && acked_ + 1 >= next_ && round_ >= sent_round_; }
+
+  node_id node_;
+  incarnation start_{}; // none until it is heard
+  log_index next_, acked_{}, sent_commit_{}, doubt_ends_at_{};
+  std::uint64_t round_ = 0, sent_round_ = 0, silent_beats_ = 0;
+  std::vector<sent_append> unacked_;
+  std::uint64_t unacked_weight_ = 0;
+  entry_cursor cursor_;
+  core_time beat_at_{}, commit_at_ = never;
+  unsigned fruitless_beats_ = 0;
+  bool is_probing_ = false, is_in_doubt_ = false, is_receiving_ = false, was_down_ = false;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,54 @@
+// A member's dealings with the leader of one term: takes its appends and answers them, once a turn.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "actors/raft/member_context.hpp"
+
+namespace troupe::raft {
+
+/// Whether the append differs from an entry that the log knows to be committed.
+bool contradicts_commit(const member_log& log, const append_request& append);
+
+class follower_role {
+public:
+  follower_role(member_context& context, node_id leader, incarnation of)
+      : context_(context), leader_(leader), leader_start_(of) {}
+
+  node_id leader() const { return leader_; }
+  incarnation leader_start() const { return leader_start_; }
+  /// Its node is up, and it has neither resigned nor been silent for several beats.
+  bool is_leader_alive() const;
+  bool lacks_entries() const { return lacked_ > std::max(matched_, context_.log.committed()); }
+  log_index held_by_all() const { return held_by_all_; }
+  /// The first commit index that the leader named after it had committed in its term.
+  std::optional<log_index> first_commit() const { return first_commit_; }
+
+  void on_append(append_request append);
+  void on_beat() { ++silent_beats_; }
+  void on_leader_end() { has_ended_ = true; }
+  void on_install();
+  /// Ends the member's doubt if it can, and answers. `may_ack`: the owner keeps up.
+  void flush(bool may_ack);
+
+private:
+  bool take_notice(const std::optional<doubt_notice>& notice);
+  bool matches(log_position previous) const;
+  void refuse(const append_request& append);
+
+  member_context& context_;
+  node_id leader_;
+  incarnation leader_start_;
+  log_index matched_{}, acked_{}, held_by_all_{};
+  log_index lacked_{}; // the leader cannot send it
+  log_index doubt_ends_at_{}, members_since_{};
+  std::optional<log_index> first_commit_;
+  std::optional<append_refusal> refusal_;
+  std::uint64_t round_ = 0, silent_beats_ = 0, extra_beats_ = 0;
+  bool owes_answer_ = false, has_ended_ = false;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,204 @@
+#include "actors/raft/group_member.hpp"
+
+#include <utility>
+#include <variant>
+
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/raft/names.hpp"
+
+namespace troupe::raft {
+namespace {
+
+constexpr std::size_t most_waiting_notes = 4096, most_waiting_note_bytes = 64 << 20;
+
+core_setup core_setup_of(member_setup& setup) {
+  core_setup core;
+  core.self = setup.port->self();
+  core.start = incarnation{random_seed() | 1};
+  core.has_log = setup.log != nullptr;
+  if (core.has_log) core.stored = std::move(setup.stored);
+  core.first.at = setup.first_position;
+  core.first.members = std::move(setup.first_members);
+  core.first.is_in_doubt = !setup.is_sound;
+  core.preferred_leader = setup.preferred_leader;
+  core.is_up = [port = setup.port](node_id node) {
+    return node == port->self() ? port->is_fit() : port->is_up(node);
+  };
+  return core;
+}
+
+} // namespace
+
+struct group_member::return_path {
+  const std::function<void(std::function<void()>)> courier;
+  group_member* member; // on its reactor only; nullptr once it has ended
+};
+
+group_member::group_member(member_setup setup, member_calls calls)
+    : group_(setup.group), lane_(setup.lane), label_(std::move(setup.label)), port_(*setup.port),
+      log_(setup.log), wake_(std::move(calls.wake)),
+      return_path_(std::make_shared<return_path>(return_path{std::move(calls.courier), this})),
+      core_(core_setup_of(setup), now()),
+      timer_([](void* self, nanos) { static_cast<group_member*>(self)->wake_(); }, this) {
+  port_.attach(group_, *this);
+  wake_soon();
+}
+
+group_member::~group_member() {
+  return_path_->member = nullptr;
+  port_.detach(group_);
+  for (const addressed_message& last : core_.stop())
+    send(last);
+}
+
+void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }
+
+void group_member::advance() {
+  if (!failure_.empty()) return;
+  core_effects effects = core_.flush(now());
+  for (storage::log_write& what : effects.writes)
+    write(std::move(what));
+  for (const addressed_message& what : effects.messages)
+    if (!send(what)) core_.on_unsent(what, now());
+  for (const read_order& order : effects.reads)
+    read(order);
+  port_.home().timers().arm(timer_, core_.deadline());
+  if (leader() == known_leader_) return;
+  known_leader_ = leader();
+  const peer_state* state = port_.peer(known_leader_);
+  leader_process_ = state != nullptr ? state->start : incarnation{};
+  if (known_leader_ == node_id{}) log::debug("{} has no leader", label_);
+  else log::debug("{} has the leader {} in term {}", label_, to_text(known_leader_), value(term()));
+}
+
+bool group_member::send(const addressed_message& what) {
+  std::string head;
+  return port_.send(what.to, lane_, group_, encode_message(what.message, head));
+}
+
+void group_member::write(storage::log_write what) {
+  what.group = group_;
+  log_->write(std::move(what), [path = return_path_](const result<void>& outcome) {
+    path->courier([path, outcome] {
+      group_member* member = path->member;
+      if (member == nullptr) return;
+      if (outcome) member->core_.on_written();
+      else member->fail(outcome.error().context);
+      member->wake_();
+    });
+  });
+}
+
+void group_member::read(const read_order& order) {
+  log_->read(group_, order.from, order.most_bytes,
+             [path = return_path_, order](result<std::vector<log_entry>> outcome) {
+               path->courier([path, order, outcome = std::move(outcome)]() mutable {
+                 group_member* member = path->member;
+                 if (member == nullptr) return;
+                 std::vector<log_entry> entries;
+                 if (outcome) entries = std::move(*outcome);
+                 if (!member->core_.on_read(order, std::move(entries)))
+                   member->fail("entry " + std::to_string(value(order.from))
+                                + " cannot be read from the log: "
+                                + (outcome ? "another one is there" : outcome.error().context));
+                 member->wake_();
+               });
+             });
+}
+
+void group_member::fail(const std::string& reason) {
+  if (!failure_.empty()) return;
+  failure_ = reason.empty() ? "the log has failed" : reason;
+  log::error("{} takes no part in its group on this node any more: {}", label_, failure_);
+  for (const addressed_message& last : core_.stop())
+    send(last);
+}
+
+bool group_member::on_message(node_id from, std::string_view body) {
+  auto message = decode_message(body);
+  if (!message) return false;
+  if (const auto* note = std::get_if<owner_note>(&message->body)) keep_note(from, note->body);
+  else if (!core_.on_message(from, std::move(*message), now())) return false;
+  wake_();
+  return true;
+}
+
+void group_member::on_peers() {
+  const peer_state* state = port_.peer(known_leader_);
+  if (state != nullptr && state->start != leader_process_ && leader() == known_leader_)
+    core_.on_leader_restart();
+  wake_();
+}
+
+const log_entry* group_member::next_command() {
+  const log_entry* command = core_.next_command();
+  if (command == nullptr && core_.waits_for_flush()) wake_soon();
+  return command;
+}
+
+void group_member::pop_command() { core_.pop_command(); }
+
+void group_member::rewind() {
+  core_.rewind();
+  wake_soon();
+}
+
+void group_member::checkpoint(log_position durable, std::string state, bool forgets) {
+  core_.checkpoint(durable, std::move(state), forgets);
+  wake_soon();
+}
+
+log_position group_member::propose_applied(std::string body) {
+  wake_soon();
+  return core_.propose_applied(std::move(body));
+}
+
+log_position group_member::propose(std::string body) {
+  wake_soon();
+  return core_.propose(std::move(body));
+}
+
+std::uint64_t group_member::begin_round() {
+  wake_soon();
+  return core_.begin_round();
+}
+
+void group_member::want_voters(std::vector<node_id> voters) {
+  if (core_.want_voters(std::move(voters))) wake_soon();
+}
+
+bool group_member::hand_over(node_id to) {
+  if (!core_.hand_over(to, now())) return false;
+  wake_soon();
+  return true;
+}
+
+void group_member::begin_receiving() {
+  core_.begin_receiving();
+  wake_soon();
+}
+
+bool group_member::install(log_position at, membership members, std::string state) {
+  wake_soon();
+  return core_.install(at, std::move(members), std::move(state), now());
+}
+
+void group_member::send_note(node_id to, std::string_view body) {
+  if (failure_.empty()) send(core_.note(to, body));
+}
+
+void group_member::keep_note(node_id from, std::string_view body) {
+  if (!core_.takes_notes_from(from) || notes_.size() >= most_waiting_notes
+      || note_bytes_ >= most_waiting_note_bytes)
+    return;
+  note_bytes_ += body.size();
+  notes_.push_back({from, std::string{body}});
+}
+
+std::vector<group_note> group_member::take_notes() {
+  note_bytes_ = 0;
+  return std::exchange(notes_, {});
+}
+
+} // namespace troupe::raft

@@ -1,0 +1,183 @@
+// One replica's part in its Raft group: carries out what `raft_core` decides, through the port and
+// the node's log. It knows no streams: its owner proposes and applies bodies.
+//
+// A member of its owner's actor, on the reactor of the group's lane. It never calls the owner but
+// through `wake`; the owner then calls `advance` and looks at what has changed.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/raft/log_writer.hpp"
+#include "actors/raft/raft_core.hpp"
+#include "actors/raft/raft_port.hpp"
+
+namespace troupe::raft {
+
+struct member_setup {
+  group_id group{};
+  lane_number lane{};
+  std::string label; // for the server's log
+  raft_port* port = nullptr;
+  log_writer* log = nullptr; // nullptr: entries are kept in memory only, up to a bound
+  storage::stored_group stored;
+  // These three count only if the log has no checkpoint of the group.
+  membership first_members;    // empty: it waits for a leader to tell it
+  log_position first_position; // of the state that the owner has
+  bool is_sound = false;       // it has never been a member before
+  /// In a new group this voter campaigns at once, and again quickly while the others start.
+  node_id preferred_leader{};
+};
+
+struct member_calls {
+  /// There is work for `advance`. Called on the member's reactor.
+  std::function<void()> wake;
+  /// Any thread: runs the function on the member's reactor, unless the owner has ended.
+  std::function<void(std::function<void()>)> courier;
+};
+
+/// Sent beside the log: may be lost or repeated.
+struct group_note {
+  node_id from{};
+  std::string body;
+};
+
+class group_member final : private port_receiver {
+public:
+  /// On the port's reactor. Attaches to the port.
+  group_member(member_setup setup, member_calls calls);
+  /// Detaches. A leader tells its followers that it resigns. Only `advance` writes: call it first.
+  ~group_member();
+  group_member(const group_member&) = delete;
+  group_member& operator=(const group_member&) = delete;
+
+  /// Outside of matches, at the end of the owner's turn: sends and writes all that the turn has
+  /// brought, so that one message and one write serve many entries. Has its own timer.
+  void advance();
+
+  // State.
+
+  node_id self() const { return core_.self(); }
+  bool is_leader() const { return core_.is_leader(); }
+  /// None while it knows of no leader that is up.
+  node_id leader() const { return core_.leader(); }
+  term_number term() const { return core_.log().term(); }
+  log_position last() const { return core_.log().last(); }
+  log_index committed() const { return core_.log().committed(); }
+  /// Committed, and durable in this node's log: so far the owner may write its files.
+  log_index writable() const { return core_.log().writable(); }
+  const membership& members() const { return core_.log().members(); }
+  bool is_in_doubt() const { return core_.log().is_in_doubt(); }
+  /// The entry that ended the last doubt.
+  log_index sound_since() const { return core_.log().checkpoint().sound_since; }
+  /// Sound, not receiving, with a leader, and since its start it has applied a commit index that
+  /// it heard from a leader.
+  bool is_current() const { return core_.is_current(); }
+  /// The other members.
+  std::vector<peer_status> peers() const { return core_.peers(); }
+  /// The log has failed, so the member takes no part any more; empty otherwise.
+  const std::string& failure() const { return failure_; }
+
+  // Applying.
+
+  /// The owner's state has all entries up to here. A start sets it to the checkpoint.
+  log_position applied() const { return core_.applied(); }
+  /// The next command up to `writable`, or nullptr; the member passes over its own entries. Bodies
+  /// that are not in memory are read from the log, and `wake` follows. Valid until the next call.
+  /// An empty command has no body.
+  const log_entry* next_command();
+  /// The owner has applied that command.
+  void pop_command();
+  /// The owner has lost its state behind the last checkpoint: commands follow from there again.
+  /// A member without a log goes back to `durable`, which it has kept the entries for.
+  void rewind();
+  /// The owner's files are durable up to `durable`, which is at most `writable`. Each start and
+  /// each `rewind` goes on from there, with `state` as `checkpoint_state`. `forgets`: see
+  /// log_write.
+  void checkpoint(log_position durable, std::string state, bool forgets = false);
+  const std::string& checkpoint_state() const { return core_.log().checkpoint().state; }
+
+  // Leading.
+
+  /// As `may_serve`, but it stays true while proposals wait and during a hand-over.
+  bool is_established() const { return core_.is_established(); }
+  /// It leads, an entry of its term is committed, and the owner has applied all commands.
+  bool may_serve() const { return core_.may_serve(); }
+  /// Appends a command that the owner has already carried out, so it counts as applied. Only while
+  /// `may_serve`. If the member then ceases to lead before it is committed, the owner must rewind.
+  log_position propose_applied(std::string body);
+  /// Appends a command that `next_command` will bring once it is committed. Only while it leads.
+  log_position propose(std::string body);
+  /// Bytes of the commands that are not committed.
+  std::uint64_t uncommitted_bytes() const { return core_.uncommitted_bytes(); }
+  /// Starts a round of acks, without a write, and returns its number. Once `confirmed_round`
+  /// reaches it, this member was still the leader after the call. Only while it leads.
+  std::uint64_t begin_round();
+  std::uint64_t confirmed_round() const { return core_.confirmed_round(); }
+  /// The leader moves the group to these voters, one change at a time; a new one is a learner until
+  /// it has caught up. The wish ends with its lead, and a follower ignores it. A leader that is not
+  /// wanted hands over, and its successor has to remove it.
+  void want_voters(std::vector<node_id> voters);
+  /// Hands the lead to `to`, or if that is none to the most current voter, once that has the whole
+  /// log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s. False: there is no
+  /// such voter.
+  bool hand_over(node_id to);
+
+  // Transfers: the owners of leader and follower exchange the state by notes.
+
+  /// The leader's log does not reach back to this member's, or an earlier transfer has not ended.
+  bool needs_transfer() const { return core_.needs_transfer(); }
+  /// Call it before a transfer changes the owner's files, and wait until `is_receiving`. From then
+  /// on, also after a restart, it brings no commands and does not campaign until `install`.
+  void begin_receiving();
+  bool is_receiving() const { return core_.is_receiving(); }
+  /// For the head of a transfer: the members as of an entry from the checkpoint on.
+  membership members_at(log_index index) const { return core_.log().history().at(index); }
+  /// The owner's files durably have the state as of the committed entry `at`. Later entries that
+  /// continue it stay in the log. False: `at` is before the checkpoint, so it needs a newer state.
+  bool install(log_position at, membership members, std::string state);
+
+  // Notes. Those of a node that is no member are dropped, and so are all beyond a bound.
+
+  /// Outside of matches. It leaves at once.
+  void send_note(node_id to, std::string_view body);
+  std::vector<group_note> take_notes();
+
+private:
+  bool on_message(node_id from, std::string_view body) override;
+  void on_peers() override;
+  void keep_note(node_id from, std::string_view body);
+  bool send(const addressed_message& what);
+  void write(storage::log_write what);
+  void read(const read_order& order);
+  void fail(const std::string& reason);
+  /// For an owner that does not call `advance` after this call.
+  void wake_soon();
+  core_time now() const { return port_.home().now(); }
+
+  /// Lets the log's threads reach the member for as long as it exists.
+  struct return_path;
+
+  const group_id group_;
+  const lane_number lane_;
+  const std::string label_;
+  raft_port& port_;
+  log_writer* const log_;
+  const std::function<void()> wake_;
+  const std::shared_ptr<return_path> return_path_;
+  raft_core core_;
+  timer timer_;
+  node_id known_leader_{};
+  incarnation leader_process_{};
+  std::vector<group_note> notes_;
+  std::size_t note_bytes_ = 0;
+  std::string failure_;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,230 @@
+#include "actors/raft/leader_role.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "actors/raft/quorum.hpp"
+#include "protocol/invariant.hpp"
+
+namespace troupe::raft {
+namespace {
+
+constexpr core_time hand_over_patience = std::chrono::seconds{1};
+constexpr core_time timeout_now_interval = std::chrono::milliseconds{100};
+
+} // namespace
+
+leader_role::leader_role(member_context& context, std::uint64_t round)
+    : context_(context), first_index_(context.log.last().index + 1),
+      commit_at_beat_(context.log.committed()), commit_a_beat_ago_(commit_at_beat_), round_(round) {
+  track_members();
+  // The log has to state the members that have elected a leader in doubt.
+  if (context.log.is_in_doubt()) append_members(membership{context.log.members()});
+  else append(entry_kind::empty, {});
+}
+
+const follower_progress* leader_role::find(node_id node) const {
+  const auto found = std::ranges::find(followers_, node, &follower_progress::node);
+  return found == followers_.end() ? nullptr : &*found;
+}
+
+follower_progress* leader_role::find(node_id node) {
+  return const_cast<follower_progress*>(std::as_const(*this).find(node));
+}
+
+log_position leader_role::append(entry_kind kind, std::string body) {
+  const log_position at{context_.log.last().index + 1, context_.log.term()};
+  context_.log.append(
+      {at, kind, body.empty() ? nullptr : std::make_shared<const std::string>(std::move(body))});
+  return at;
+}
+
+log_position leader_role::propose(std::string body) {
+  const log_position at = append(entry_kind::command, std::move(body));
+  last_command_ = at.index;
+  return at;
+}
+
+void leader_role::append_members(const membership& members) {
+  context_.log.tell_members(members);
+  append(entry_kind::members, encode_members(members));
+  track_members();
+}
+
+void leader_role::track_members() {
+  std::erase_if(followers_, [&](const follower_progress& follower) {
+    return !context_.log.members().contains(follower.node());
+  });
+  context_.for_others([&](node_id node) {
+    if (find(node) == nullptr) followers_.emplace_back(node, context_.log.last().index + 1);
+  });
+}
+
+bool leader_role::is_active_quorum(const std::vector<node_id>& voters) const {
+  return 0 != reached_by_quorum(voters, [&](node_id node) {
+           const follower_progress* follower = find(node);
+           if (follower == nullptr) return voter_standing{1, !context_.log.is_in_doubt()};
+           return voter_standing{follower->is_active(context_) ? 1U : 0U, follower->is_sound()};
+         });
+}
+
+std::uint64_t leader_role::confirmed_round() const {
+  if (!context_.rules.confirms_rounds) return round_;
+  return reached_by_quorum(context_.log.members().voters, [&](node_id node) {
+    const follower_progress* follower = find(node);
+    if (follower == nullptr) return voter_standing{round_, !context_.log.is_in_doubt()};
+    return voter_standing{follower->round(), follower->is_sound()};
+  });
+}
+
+log_index leader_role::held_by_all() const {
+  log_index least = context_.log.last().index;
+  for (const follower_progress& follower : followers_)
+    if (follower.is_active(context_)) least = std::min(least, follower.acked());
+  return least;
+}
+
+bool leader_role::is_current(const follower_progress& follower) const {
+  return follower.is_following(context_) && follower.acked() >= commit_a_beat_ago_;
+}
+
+core_time leader_role::deadline() const {
+  core_time first = is_handing_over() ? std::min(hand_over_ends_, next_timeout_now_) : never;
+  for (const follower_progress& follower : followers_)
+    first = std::min(first, follower.deadline());
+  return first;
+}
+
+bool leader_role::on_answer(follower_progress& follower, const raft_message& message,
+                            core_time now) {
+  const auto& answer = std::get<append_answer>(message.body);
+  member_log& log = context_.log;
+  if (answer.matched > log.last().index || answer.round > round_) return false;
+  follower.on_heard(context_, message);
+  follower.on_answer(context_, answer, now);
+  // A follower that is receiving can only install a state from its own checkpoint on.
+  if (log.tail().holds(answer.committed)) log.commit_through(answer.committed.index);
+  return true;
+}
+
+void leader_role::on_beat() {
+  commit_a_beat_ago_ = std::exchange(commit_at_beat_, context_.log.committed());
+  for (follower_progress& follower : followers_)
+    follower.on_beat();
+}
+
+void leader_role::commit() {
+  member_log& log = context_.log;
+  const bool trusts_all = !context_.rules.doubts_acks;
+  const log_index acked{reached_by_quorum(log.members().voters, [&](node_id node) {
+    const follower_progress* follower = find(node);
+    if (follower == nullptr)
+      return voter_standing{value(log.durable()), trusts_all || !log.is_in_doubt()};
+    return voter_standing{value(follower->acked()), trusts_all || follower->is_sound()};
+  })};
+  if (acked >= first_index_ || !context_.rules.commits_own_term) log.commit_through(acked);
+  if (log.is_in_doubt() && log.writable() >= first_index_) log.end_doubt(first_index_);
+}
+
+// The entry repeats the members, so that a sound member's log always has them.
+void leader_role::answer_doubts() {
+  if (std::ranges::none_of(followers_, &follower_progress::needs_doubt_entry)) return;
+  if (context_.rules.doubt_needs_entry) append_members(membership{context_.log.members()});
+  for (follower_progress& follower : followers_)
+    if (follower.needs_doubt_entry()) follower.set_doubt_entry(context_.log.last().index);
+}
+
+bool leader_role::want_voters(std::vector<node_id> voters) {
+  std::ranges::sort(voters);
+  voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+  invariant(voters.size() <= most_members && (voters.empty() || voters.front() != node_id{}));
+  return std::exchange(wanted_, voters) != voters;
+}
+
+bool leader_role::promote_learner(membership& members) const {
+  const auto ready = std::ranges::find_if(members.learners, [&](node_id node) {
+    const follower_progress* learner = find(node);
+    return learner != nullptr && is_current(*learner)
+           && learner->acked() >= context_.log.history().newest_since();
+  });
+  if (ready == members.learners.end()) return false;
+  members.voters.insert(std::ranges::upper_bound(members.voters, *ready), *ready);
+  members.learners.erase(ready);
+  return true;
+}
+
+bool leader_role::remove_voter(membership& members) const {
+  for (const node_id voter : members.voters) {
+    if (voter == context_.self || std::ranges::binary_search(wanted_, voter)) continue;
+    std::vector<node_id> rest = members.voters;
+    std::erase(rest, voter);
+    if (!is_active_quorum(rest)) continue;
+    members.voters = std::move(rest);
+    return true;
+  }
+  return false;
+}
+
+// A leader never removes itself: it hands over, and its successor does.
+void leader_role::change_members(core_time now) {
+  const member_log& log = context_.log;
+  const safety_rules& rules = context_.rules;
+  if (is_handing_over() || (rules.changes_when_established && !is_established())
+      || (rules.changes_singly && log.history().newest_since() > log.committed()))
+    return;
+  bool must_leave = !log.members().is_voter(context_.self);
+  if (!must_leave && !wanted_.empty()
+      && (wanted_ != log.members().voters || !log.members().learners.empty())) {
+    membership next{log.members().voters, {}};
+    std::ranges::set_difference(wanted_, next.voters, std::back_inserter(next.learners));
+    if (next != log.members()
+        || (next.learners.empty() ? remove_voter(next) : promote_learner(next)))
+      return append_members(next);
+    must_leave = next.learners.empty() && !std::ranges::binary_search(wanted_, context_.self);
+  }
+  // The pause lets it serve between attempts that fail.
+  if (must_leave && (hand_over_ends_ == core_time{} || now >= hand_over_ends_ + hand_over_patience))
+    hand_over({}, now);
+}
+
+bool leader_role::hand_over(node_id to, core_time now) {
+  const auto rank = [&](const follower_progress& follower) {
+    return std::pair{std::ranges::binary_search(wanted_, follower.node()), follower.acked()};
+  };
+  const follower_progress* best = nullptr;
+  for (const follower_progress& follower : followers_)
+    if ((to == node_id{} || to == follower.node()) && follower.is_following(context_)
+        && context_.log.members().is_voter(follower.node())
+        && (best == nullptr || rank(follower) > rank(*best)))
+      best = &follower;
+  if (best == nullptr) return false;
+  successor_ = best->node();
+  hand_over_ends_ = now + hand_over_patience;
+  next_timeout_now_ = never;
+  return true;
+}
+
+void leader_role::decide(core_time now) {
+  if (now >= hand_over_ends_) successor_ = {};
+  commit();
+  answer_doubts();
+  change_members(now);
+}
+
+void leader_role::send(core_time now) {
+  const leader_facts facts{held_by_all(), round_, is_established()};
+  for (follower_progress& follower : followers_)
+    follower.flush(context_, facts, now);
+  const follower_progress* successor = find(successor_);
+  const log_index last = context_.log.last().index;
+  if (successor == nullptr || successor->acked() < last || context_.log.committed() < last) {
+    next_timeout_now_ = never;
+  } else if (next_timeout_now_ == never || now >= next_timeout_now_) {
+    context_.send(successor_, timeout_now{});
+    next_timeout_now_ = now + timeout_now_interval;
+  }
+}
+
+} // namespace troupe::raft

@@ -1,0 +1,68 @@
+// A member's lead of one term: commits, read rounds, changes of members and the hand-over.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "actors/raft/follower_progress.hpp"
+#include "actors/raft/member_context.hpp"
+
+namespace troupe::raft {
+
+class leader_role {
+public:
+  /// Appends the term's first entry. Rounds go on from `round`.
+  leader_role(member_context& context, std::uint64_t round);
+
+  log_index first_index() const { return first_index_; }
+  log_index last_command() const { return last_command_; }
+  bool is_handing_over() const { return successor_ != node_id{}; }
+  /// The voters that are active are a quorum.
+  bool has_quorum() const { return is_active_quorum(context_.log.members().voters); }
+  std::uint64_t confirmed_round() const;
+  /// All followers that are up have acked it.
+  log_index held_by_all() const;
+  /// It follows, and has what was committed a beat ago.
+  bool is_current(const follower_progress& follower) const;
+  const follower_progress* find(node_id node) const;
+  follower_progress* find(node_id node);
+  core_time deadline() const;
+
+  log_position propose(std::string body);
+  void set_round(std::uint64_t round) { round_ = round; }
+  bool want_voters(std::vector<node_id> voters);
+  bool hand_over(node_id to, core_time now);
+
+  /// False: the follower claims what this leader has never sent.
+  bool on_answer(follower_progress& follower, const raft_message& message, core_time now);
+  void on_beat();
+  /// Commits, and appends the leader's own entries.
+  void decide(core_time now);
+  void send(core_time now);
+
+private:
+  bool is_established() const { return context_.log.committed() >= first_index_; }
+  bool is_active_quorum(const std::vector<node_id>& voters) const;
+  log_position append(entry_kind kind, std::string body);
+  void append_members(const membership& members);
+  void track_members();
+  void commit();
+  void answer_doubts();
+  void change_members(core_time now);
+  bool promote_learner(membership& members) const;
+  bool remove_voter(membership& members) const;
+
+  member_context& context_;
+  std::vector<follower_progress> followers_;
+  log_index first_index_, last_command_{};
+  log_index commit_at_beat_, commit_a_beat_ago_;
+  std::uint64_t round_;
+  std::vector<node_id> wanted_; // sorted; empty: no wish
+  node_id successor_{};
+  core_time hand_over_ends_{}, next_timeout_now_{};
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,90 @@
+// What the parts of `raft_core` share: who the member is, its log, and the effects of the turn.
+//
+// Pure.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "actors/raft/member_log.hpp"
+#include "actors/raft/raft_rules.hpp"
+#include "protocol/raft/raft_message.hpp"
+
+namespace troupe::raft {
+
+using core_time = std::chrono::nanoseconds;
+inline constexpr core_time never = core_time::max();
+inline constexpr core_time group_beat = std::chrono::seconds{1};
+
+struct core_setup {
+  node_id self{};
+  incarnation start{}; // random, and new for each core
+  bool has_log = true; // false: it orders no writes and no reads
+  storage::stored_group stored;
+  /// Counts if `stored` has no checkpoint; so does `preferred_leader`.
+  storage::checkpoint_record first;
+  node_id preferred_leader{};
+  /// As the port has it now. For this node: whether it is fit.
+  std::function<bool(node_id)> is_up;
+  safety_rules rules;
+  group_limits limits;
+};
+
+struct addressed_message {
+  node_id to{};
+  raft_message message;
+};
+
+/// To be answered by `raft_core::on_read`.
+struct read_order {
+  node_id reader{}; // a follower, or none for the owner
+  log_index from{};
+  std::uint64_t most_bytes = 0;
+  std::uint64_t cuts = 0; // of the log at the time of the order
+};
+
+/// A message is here only once all that it depends on is durable.
+struct core_effects {
+  std::vector<addressed_message> messages;
+  std::vector<storage::log_write> writes; // each is answered by `raft_core::on_written`
+  std::vector<read_order> reads;
+};
+
+struct member_context {
+  explicit member_context(core_setup& setup)
+      : self(setup.self), start(setup.start), has_log(setup.has_log), rules(setup.rules),
+        limits(setup.limits), is_up(std::move(setup.is_up)),
+        log(std::move(setup.stored), std::move(setup.first), rules) {}
+  member_context(const member_context&) = delete;
+  member_context& operator=(const member_context&) = delete;
+
+  template <class Body>
+  addressed_message address(node_id to, Body body) const {
+    return {to, {log.term(), start, log.is_in_doubt(), std::move(body)}};
+  }
+  template <class Body>
+  void send(node_id to, Body body) {
+    effects.messages.push_back(address(to, std::move(body)));
+  }
+  /// Calls `visit` for each voter and learner but this one.
+  template <class Visit>
+  void for_others(const Visit& visit) const {
+    for (const auto* nodes : {&log.members().voters, &log.members().learners})
+      for (const node_id node : *nodes)
+        if (node != self) visit(node);
+  }
+
+  const node_id self;
+  const incarnation start;
+  const bool has_log;
+  const safety_rules rules;
+  const group_limits limits;
+  const std::function<bool(node_id)> is_up;
+  member_log log;
+  core_effects effects;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,399 @@
+#include "actors/raft/raft_core.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <variant>
+
+#include "protocol/invariant.hpp"
+
+namespace troupe::raft {
+namespace {
+
+/// More than a century of elections, one each second.
+constexpr std::uint64_t longest_term_leap = std::uint64_t{1} << 32;
+constexpr std::size_t most_held_messages = 4 * most_members;
+
+} // namespace
+
+template <class Body>
+void raft_core::send_when_durable(node_id to, Body body) {
+  if (held_.size() < most_held_messages)
+    held_.push_back({log().promises_made(), context_.address(to, std::move(body))});
+}
+
+raft_core::raft_core(core_setup setup, core_time now)
+    : context_(setup),
+      election_(context_, log().promises_made() != 0 ? setup.preferred_leader : node_id{}, now),
+      applied_(log().checkpoint().at), next_beat_(now + group_beat) {
+  invariant(context_.start != incarnation{});
+  context_.for_others([&](node_id node) { send_when_durable(node, hello{}); });
+  choose_role(now);
+}
+
+// -- Messages
+// --------------------------------------------------------------------------------------
+
+bool raft_core::on_message(node_id from, raft_message message, core_time now) {
+  if (from == self() || value(message.term) > value(log().term()) + longest_term_leap) return false;
+  if (is_stopped_) return true;
+  const auto& body = message.body;
+  if (std::holds_alternative<append_request>(body)) return on_append(from, message);
+  if (std::holds_alternative<append_answer>(body)) return on_append_answer(from, message, now);
+  if (std::holds_alternative<vote_request>(body)) on_vote_request(from, message, now);
+  else if (std::holds_alternative<vote_answer>(body)) on_vote_answer(from, message, now);
+  else if (std::holds_alternative<hello>(body)) on_hello(from, message);
+  else if (follower_ && is_from_leader(from, message)) {
+    if (std::holds_alternative<resignation>(body)) follower_->on_leader_end();
+    if (std::holds_alternative<timeout_now>(body)) election_.stand(true, now);
+    if (log().term() != message.term) follower_.reset();
+  }
+  return true;
+}
+
+bool raft_core::is_from_leader(node_id from, const raft_message& message) const {
+  return follower_ && follower_->leader() == from && follower_->leader_start() == message.sender
+         && message.term == log().term();
+}
+
+void raft_core::adopt_term(term_number term) {
+  if (term <= log().term()) return;
+  leader_.reset();
+  follower_.reset();
+  election_.abandon();
+  context_.log.set_vote({term, {}, {}});
+}
+
+void raft_core::resign() {
+  if (!leader_) return;
+  context_.for_others([&](node_id node) { context_.send(node, resignation{}); });
+  leader_.reset();
+}
+
+bool raft_core::on_append(node_id from, raft_message& message) {
+  auto& append = std::get<append_request>(message.body);
+  const bool is_known = is_from_leader(from, message);
+  // A member that lags may not know the leader as a member, but then it has no other.
+  if (!is_known && !log().members().contains(from) && has_leader()) return true;
+  if (message.term < log().term()) {
+    send_when_durable(from, hello{});
+    return true;
+  }
+  if (contradicts_commit(log(), append)) return false;
+  if (!is_known) {
+    if (message.term == log().term() && (leader_ || follower_)) return false;
+    adopt_term(message.term);
+    election_.abandon();
+    follower_.emplace(context_, from, message.sender);
+  }
+  if (follower_) follower_->on_append(std::move(append));
+  return true;
+}
+
+bool raft_core::on_append_answer(node_id from, const raft_message& message, core_time now) {
+  follower_progress* follower = leader_ ? leader_->find(from) : nullptr;
+  if (follower == nullptr || message.term != log().term()
+      || std::get<append_answer>(message.body).asker != context_.start)
+    return true;
+  return leader_->on_answer(*follower, message, now);
+}
+
+void raft_core::on_vote_request(node_id from, const raft_message& message, core_time now) {
+  const auto& request = std::get<vote_request>(message.body);
+  const bool is_member = log().members().contains(from);
+  if (follower_ && follower_->leader() == from && message.term >= log().term()
+      && (request.is_pre || message.term > log().term()))
+    follower_->on_leader_end();
+  // A node that the log does not name can only be a member by entries that the log lacks.
+  const log_position last = log().last();
+  const bool is_ahead =
+      std::pair{request.last.term, request.last.index} > std::pair{last.term, last.index};
+  if (!is_member && (has_leader() || (!is_ahead && !log().members().voters.empty()))) return;
+  if (!request.is_pre && (request.is_forced || !has_leader())) adopt_term(message.term);
+  send_when_durable(from, election_.on_request(from, message, has_leader(), now));
+  if (follower_progress* follower = leader_ ? leader_->find(from) : nullptr) follower->beat_now();
+}
+
+void raft_core::on_vote_answer(node_id from, const raft_message& message, core_time now) {
+  if (has_leader() || !log().members().contains(from)) return;
+  adopt_term(message.term);
+  const term_number before = log().term();
+  election_.on_answer(from, message, now);
+  if (log().term() != before) follower_.reset();
+}
+
+void raft_core::on_hello(node_id from, const raft_message& message) {
+  if (follower_ && follower_->leader() == from && message.term >= log().term()
+      && (message.term > log().term() || message.sender != follower_->leader_start()))
+    follower_->on_leader_end();
+  follower_progress* follower = leader_ ? leader_->find(from) : nullptr;
+  if (follower == nullptr) return election_.on_hello(from);
+  if (message.term > log().term()) {
+    resign();
+    return adopt_term(message.term);
+  }
+  follower->on_heard(context_, message);
+  follower->beat_now();
+}
+
+void raft_core::on_leader_restart() {
+  if (follower_) follower_->on_leader_end();
+}
+
+void raft_core::on_unsent(const addressed_message& unsent, core_time now) {
+  const auto* append = std::get_if<append_request>(&unsent.message.body);
+  follower_progress* follower = leader_ ? leader_->find(unsent.to) : nullptr;
+  if (follower != nullptr && append != nullptr && !append->entries.empty())
+    follower->on_unsent(append->previous.index, now);
+}
+
+bool raft_core::on_read(const read_order& order, std::vector<log_entry> entries) {
+  const bool is_usable = !entries.empty() && entries.front().at.index == order.from
+                         && log().tail().holds(entries.front().at);
+  if (!is_usable) {
+    entries.clear();
+    if (order.cuts == log().cuts()) {
+      if (order.from > log().checkpoint().at.index) return false;
+      context_.log.forget_through(order.from);
+    }
+  }
+  if (order.reader == node_id{}) commands_.on_read(std::move(entries));
+  else if (follower_progress* follower = leader_ ? leader_->find(order.reader) : nullptr)
+    follower->on_read(std::move(entries));
+  return true;
+}
+
+// -- The end of a turn
+// -----------------------------------------------------------------------------
+
+// Counts beats, not time: a member that was stalled accuses nobody.
+void raft_core::beat(core_time now) {
+  if (now < next_beat_) return;
+  next_beat_ = now + group_beat;
+  if (leader_) leader_->on_beat();
+  if (follower_) follower_->on_beat();
+}
+
+void raft_core::choose_role(core_time now) {
+  const bool is_alone = log().members().voters.size() == 1 && log().members().is_voter(self());
+  if (leader_ && !is_alone && (!leader_->has_quorum() || !context_.is_up(self()))) resign();
+  if (has_leader()) return election_.rest();
+  const term_number before = log().term();
+  if (!election_.has_won()) election_.advance(follower_ ? follower_->leader() : node_id{}, now);
+  if (log().term() != before) follower_.reset();
+  if (!election_.has_won()) return;
+  election_.rest();
+  leader_ = std::make_unique<leader_role>(context_, round_);
+}
+
+void raft_core::take_writes() {
+  for (storage::log_write& write : context_.log.take_writes()) {
+    if (context_.has_log) context_.effects.writes.push_back(std::move(write));
+    else context_.log.on_written();
+  }
+}
+
+void raft_core::release_messages() {
+  const auto waiting = std::ranges::find_if(held_, [&](const held_message& held) {
+    return held.promises > log().promises_kept() && context_.rules.syncs_before_vote;
+  });
+  for (auto held = held_.begin(); held != waiting; ++held)
+    context_.effects.messages.push_back(std::move(held->what));
+  held_.erase(held_.begin(), waiting);
+  if (held_.empty()) held_.shrink_to_fit();
+}
+
+void raft_core::release_entries() {
+  const log_tail& tail = log().tail();
+  const bool has_log = context_.has_log;
+  const log_index done =
+      std::min(applied_.index, has_log ? log().writable() : log().checkpoint().at.index);
+  // Without a log a follower keeps them as well, since it may have to lead.
+  log_index unwanted = has_log ? done : log_index{};
+  if (leader_) unwanted = leader_->held_by_all();
+  else if (follower_ && !has_log) unwanted = follower_->held_by_all();
+  log_index through = std::max(tail.released(), std::min(done, unwanted));
+  while (tail.weight(through, done)
+         > (has_log ? context_.limits.kept : context_.limits.kept_without_log))
+    through = through + 1;
+  if (has_log) context_.log.release_through(through);
+  else context_.log.forget_through(through);
+}
+
+core_effects raft_core::flush(core_time now) {
+  if (is_stopped_) return {};
+  beat(now);
+  choose_role(now);
+  if (leader_) {
+    // Without a log an entry is durable at once, and its commit may allow the next.
+    for (log_index last{}; std::exchange(last, log().last().index) != log().last().index;) {
+      if (!context_.has_log) take_writes();
+      leader_->decide(now);
+    }
+    confirmed_round_ = std::max(confirmed_round_, leader_->confirmed_round());
+  }
+  if (!context_.has_log) take_writes();
+  pass_own_entries();
+  release_messages();
+  if (leader_ && log().has_kept_promises()) leader_->send(now);
+  is_behind_ = log().tail().weight(applied_.index, log().writable()) > context_.limits.unapplied;
+  if (follower_) follower_->flush(!is_behind_);
+  take_writes();
+  release_entries();
+  return std::exchange(context_.effects, {});
+}
+
+core_time raft_core::deadline() const {
+  if (is_stopped_) return never;
+  const bool may_send = leader_ && log().has_kept_promises();
+  return std::min({next_beat_, election_.deadline(), may_send ? leader_->deadline() : never});
+}
+
+std::vector<addressed_message> raft_core::stop() {
+  context_.effects = {};
+  resign();
+  follower_.reset();
+  is_stopped_ = true;
+  return std::exchange(context_.effects.messages, {});
+}
+
+// -- State
+// -----------------------------------------------------------------------------------------
+
+node_id raft_core::leader() const {
+  if (leader_) return self();
+  return follower_ && follower_->is_leader_alive() ? follower_->leader() : node_id{};
+}
+
+bool raft_core::is_current() const {
+  return has_caught_up_ && !log().is_in_doubt() && !needs_transfer() && has_leader();
+}
+
+std::vector<peer_status> raft_core::peers() const {
+  std::vector<peer_status> all;
+  context_.for_others([&](node_id node) {
+    peer_status status{node, log().members().is_voter(node), context_.is_up(node), 0};
+    if (const follower_progress* follower = leader_ ? leader_->find(node) : nullptr) {
+      status.is_current = leader_->is_current(*follower);
+      status.lag = log().committed() - std::min(log().committed(), follower->acked());
+    }
+    all.push_back(status);
+  });
+  return all;
+}
+
+// -- Applying
+// --------------------------------------------------------------------------------------
+
+// A deposed leader's `applied_` may name an entry that has been replaced; then it has to rewind.
+bool raft_core::may_apply() const {
+  return !is_stopped_ && applied_.index < log().writable() && !log().checkpoint().is_receiving
+         && log().tail().holds(applied_);
+}
+
+void raft_core::pass_own_entries() {
+  while (may_apply()) {
+    const log_entry* entry = log().tail().find(applied_.index + 1);
+    if (entry == nullptr || entry->kind == entry_kind::command) break;
+    applied_ = entry->at;
+  }
+  const auto goal = follower_ ? follower_->first_commit() : std::nullopt;
+  has_caught_up_ |= is_established() || (goal && applied_.index >= *goal);
+}
+
+const log_entry* raft_core::next_command() {
+  while (may_apply()) {
+    const log_entry* command = commands_.fetch(context_, {}, applied_.index + 1);
+    if (command == nullptr || command->kind == entry_kind::command) return command;
+    applied_ = command->at;
+  }
+  commands_.pass(applied_.index);
+  pass_own_entries();
+  return nullptr;
+}
+
+void raft_core::pop_command() {
+  invariant(may_apply());
+  applied_ = log().tail().position(applied_.index + 1);
+  pass_own_entries();
+}
+
+void raft_core::rewind() { applied_ = log().checkpoint().at; }
+
+void raft_core::checkpoint(log_position durable, std::string state, bool forgets) {
+  // The owner's sync may have begun before an install.
+  if (durable.index < log().checkpoint().at.index) return;
+  context_.log.set_checkpoint(durable, std::move(state), forgets);
+  if (applied_.index < durable.index) applied_ = durable;
+  if (forgets && !context_.has_log) context_.log.forget_through(durable.index);
+}
+
+// -- Leading
+// ---------------------------------------------------------------------------------------
+
+bool raft_core::may_serve() const {
+  return is_established() && !leader_->is_handing_over()
+         && applied_.index >= leader_->last_command();
+}
+
+log_position raft_core::propose(std::string body) {
+  invariant(is_leader());
+  return leader_->propose(std::move(body));
+}
+
+log_position raft_core::propose_applied(std::string body) {
+  invariant(is_established() && applied_.index >= leader_->last_command());
+  applied_ = propose(std::move(body));
+  return applied_;
+}
+
+std::uint64_t raft_core::uncommitted_bytes() const {
+  return log().tail().bytes(log().committed(), log().last().index);
+}
+
+std::uint64_t raft_core::begin_round() {
+  invariant(is_leader());
+  leader_->set_round(++round_);
+  return round_;
+}
+
+bool raft_core::want_voters(std::vector<node_id> voters) {
+  return leader_ && leader_->want_voters(std::move(voters));
+}
+
+// -- Transfers and notes
+// ---------------------------------------------------------------------------
+
+bool raft_core::needs_transfer() const {
+  return log().checkpoint().is_receiving || (follower_ && follower_->lacks_entries());
+}
+
+void raft_core::begin_receiving() {
+  if (log().checkpoint().is_receiving) return;
+  resign();
+  election_.abandon();
+  context_.log.begin_receiving();
+  receiving_promise_ = log().promises_made();
+}
+
+bool raft_core::is_receiving() const {
+  return log().checkpoint().is_receiving && log().promises_kept() >= receiving_promise_;
+}
+
+bool raft_core::install(log_position at, membership members, std::string state, core_time now) {
+  const term_number before = log().term();
+  resign();
+  election_.abandon();
+  if (!context_.log.install(at, std::move(members), std::move(state))) return false;
+  applied_ = at;
+  if (log().term() != before) follower_.reset();
+  if (follower_) follower_->on_install();
+  if (!has_leader()) election_.hurry(now);
+  return true;
+}
+
+bool raft_core::takes_notes_from(node_id node) const {
+  return !is_stopped_
+         && (log().members().contains(node) || (follower_ && follower_->leader() == node));
+}
+
+} // namespace troupe::raft

@@ -1,0 +1,136 @@
+// One member of a Raft group: messages, finished writes and the time go in, and `flush` returns
+// what to send, write and read. docs/architecture-raft.md has the rules; `group_member.hpp`
+// describes the calls of the same name.
+//
+// Pure. It follows a leader (`follower_role`), leads (`leader_role`), or has neither; `election`
+// runs while no leader is alive.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/raft/election.hpp"
+#include "actors/raft/entry_cursor.hpp"
+#include "actors/raft/follower_role.hpp"
+#include "actors/raft/leader_role.hpp"
+#include "actors/raft/member_context.hpp"
+
+namespace troupe::raft {
+
+struct peer_status {
+  node_id node{};
+  bool is_voter = false;
+  bool is_current = false; // up, sound, not receiving, and near the leader's commit
+  std::uint64_t lag = 0;   // entries; known to the leader only
+};
+
+class raft_core {
+public:
+  raft_core(core_setup setup, core_time now);
+
+  // Events.
+
+  /// Of a message that the codec accepts. False: no member sends it, and it has changed nothing.
+  bool on_message(node_id from, raft_message message, core_time now);
+  /// The oldest write is durable.
+  void on_written() { context_.log.on_written(); }
+  /// Without entries if the read has failed. False: the log has lost what the member needs.
+  bool on_read(const read_order& order, std::vector<log_entry> entries);
+  /// The port has dropped a message of the last `flush`.
+  void on_unsent(const addressed_message& unsent, core_time now);
+  /// The process of the leader has ended.
+  void on_leader_restart();
+  /// Call it after events and calls, when `is_up` has changed, and at the `deadline`.
+  core_effects flush(core_time now);
+  /// Valid after `flush`.
+  core_time deadline() const;
+  /// Ends its part for good, and returns its last messages.
+  std::vector<addressed_message> stop();
+
+  // State.
+
+  node_id self() const { return context_.self; }
+  const member_log& log() const { return context_.log; }
+  bool is_leader() const { return leader_ != nullptr; }
+  node_id leader() const;
+  bool is_current() const;
+  std::vector<peer_status> peers() const;
+
+  // Applying.
+
+  log_position applied() const { return applied_; }
+  const log_entry* next_command();
+  void pop_command();
+  void rewind();
+  void checkpoint(log_position durable, std::string state, bool forgets);
+  /// Whether `flush` has a read to order or an ack to release.
+  bool waits_for_flush() const { return !context_.effects.reads.empty() || is_behind_; }
+
+  // Leading.
+
+  bool is_established() const { return leader_ && applied_.index >= leader_->first_index(); }
+  bool may_serve() const;
+  log_position propose(std::string body);
+  log_position propose_applied(std::string body);
+  std::uint64_t uncommitted_bytes() const;
+  std::uint64_t begin_round();
+  std::uint64_t confirmed_round() const { return confirmed_round_; }
+  /// False: nothing has changed.
+  bool want_voters(std::vector<node_id> voters);
+  bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
+
+  // Transfers and notes.
+
+  bool needs_transfer() const;
+  void begin_receiving();
+  bool is_receiving() const;
+  bool install(log_position at, membership members, std::string state, core_time now);
+  bool takes_notes_from(node_id node) const;
+  addressed_message note(node_id to, std::string_view body) const {
+    return context_.address(to, owner_note{body});
+  }
+
+private:
+  struct held_message {
+    std::uint64_t promises = 0; // it leaves when the log has kept so many
+    addressed_message what;
+  };
+
+  bool has_leader() const { return leader_ || (follower_ && follower_->is_leader_alive()); }
+  bool is_from_leader(node_id from, const raft_message& message) const;
+  bool on_append(node_id from, raft_message& message);
+  bool on_append_answer(node_id from, const raft_message& message, core_time now);
+  void on_vote_request(node_id from, const raft_message& message, core_time now);
+  void on_vote_answer(node_id from, const raft_message& message, core_time now);
+  void on_hello(node_id from, const raft_message& message);
+  void adopt_term(term_number term);
+  void resign();
+  template <class Body>
+  void send_when_durable(node_id to, Body body);
+
+  void beat(core_time now);
+  void choose_role(core_time now);
+  void take_writes();
+  void pass_own_entries();
+  void release_entries();
+  void release_messages();
+  bool may_apply() const;
+
+  member_context context_;
+  election election_;
+  std::optional<follower_role> follower_;
+  std::unique_ptr<leader_role> leader_;
+  std::vector<held_message> held_;
+  log_position applied_;
+  entry_cursor commands_;
+  core_time next_beat_;
+  std::uint64_t round_ = 0, confirmed_round_ = 0;
+  std::uint64_t receiving_promise_ = 0;
+  bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,45 @@
+// The safety rules and the bounds of a Raft group. A server runs with the defaults.
+#pragma once
+
+#include <cstdint>
+
+namespace troupe::raft {
+
+/// Tests switch a rule off to show that their checkers notice.
+struct safety_rules {
+  bool votes_once = true;   // in a term
+  bool votes_by_log = true; // never for a candidate with an older log
+  bool syncs_before_vote = true;
+  bool syncs_before_ack = true;
+  bool cuts_pending_writes = true;      // a finished write says nothing of entries replaced since
+  bool checks_previous_term = true;     // of an append
+  bool commits_own_term = true;         // figure 8 of the Raft paper
+  bool confirms_rounds = true;          // by a quorum
+  bool changes_singly = true;           // the previous change of members is committed
+  bool changes_when_established = true; // and so is an entry of the leader's term
+  bool doubts_votes = true;
+  bool doubts_acks = true;
+  bool doubt_needs_entry = true; // a beat does not end it
+  bool votes_name_incarnation = true;
+  bool forgets_progress = true;   // of a follower with another incarnation
+  bool doubts_own_members = true; // a member in doubt goes by those that a leader told it
+  bool asks_learners = true;      // an election without a sound majority needs them too
+  bool install_keeps_entries = true;
+};
+
+/// In bytes. An entry counts with `entry_overhead` more than its body has.
+struct group_limits {
+  static constexpr std::uint64_t entry_overhead = 64;
+
+  std::uint64_t message = 1 << 20; // the entries of one append or read, or one entry
+  std::uint64_t unacked = 8 << 20; // sent beyond a follower's ack, or one entry
+  std::uint64_t kept = 16 << 20;   // applied entries in memory, for followers
+  std::uint64_t kept_without_log = 64 << 20;
+  std::uint64_t unapplied = 64 << 20; // beyond it a follower stops acking
+};
+
+/// A leader sends to each follower at least once a beat. A large append gets one more beat of
+/// patience for each so many bytes.
+inline constexpr std::uint64_t bytes_per_beat = 4 << 20;
+
+} // namespace troupe::raft
