@@ -27,6 +27,13 @@ bool is_named(const reach& how, std::string_view group) {
   return how.all_queues || std::ranges::find(how.queues, group) != how.queues.end();
 }
 
+/// Whether this server alone answers for the group, and may pass the message on.
+bool is_named_for_handover(const reach& how, std::string_view group) {
+  return (how.all_queues && !how.all_handover_groups)
+         || std::ranges::any_of(how.queues,
+                                [&](std::string_view one) { return is_same_text(one, group); });
+}
+
 /// Whether the group that a forecast stands for has been announced.
 bool has_real_handover_group(const routing::match_result& found) {
   return std::ranges::any_of(found.queues, [](const routing::queue_match& group) {
@@ -85,7 +92,7 @@ uint64_t delivery_core::named_groups(const routing::match_result& found, const r
   uint64_t named = how.all_handover_groups ? 1 : 0;
   for (size_t i = 0; i < std::min(found.queues.size(), most_cached_groups); ++i) {
     if (!is_handover_group(found.queues[i].name)) break; // such a plan is not kept
-    if (is_named(how, found.queues[i].name)) named |= uint64_t{2} << i;
+    if (is_named_for_handover(how, found.queues[i].name)) named |= uint64_t{2} << i;
   }
   return named;
 }
@@ -136,7 +143,7 @@ bool delivery_core::takes_passed_on(const interest_source& source,
 bool delivery_core::pick_for_handover(const routing::queue_match& group,
                                       const routing::match_result& found, std::string_view subject,
                                       const reach& how) {
-  const bool named = is_named(how, group.name);
+  const bool named = is_named_for_handover(how, group.name);
   const bool is_guess = group.name == any_handover_group;
   if (!named && (!how.all_handover_groups || how.hops > 0)) return how.hops == 0;
   if (is_guess && has_real_handover_group(found)) return true;

@@ -338,8 +338,8 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     // The sender knew only the groups of the old subject. One server draws for the cluster.
     p.how.all_queues = scope == offer_scope::cluster
                        || (is_chosen && std::ranges::all_of(p.how.queues, is_offer_group));
-    // A server that asked alone is like one with a plain subscription for its own streams.
-    p.how.all_handover_groups = is_chosen;
+    // Peers that asked alone each have the message: none may pass it on to another's stream.
+    p.how.all_handover_groups = scope == offer_scope::server;
     if (!is_chosen) p.how.queues = {};
   }
   if (!is_passed_on || mapped) route(p);

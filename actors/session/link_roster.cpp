@@ -10,6 +10,8 @@
 namespace troupe {
 namespace {
 
+constexpr size_t most_announced = 8192;
+
 void await_urls(link_tally& tally, const std::vector<std::string>& urls) {
   for (const std::string& text : urls) {
     const auto url = read_route_url(text);
@@ -68,8 +70,15 @@ void link_roster::set_announced(const std::string& server_id,
   std::unique_lock lock(mutex_);
   const auto it = known_.announced.find(server_id);
   if (it == known_.announced.end() ? !word : it->second == word) return;
+  const auto is_linked = [this](const std::string& id) {
+    return known_.routes.servers.contains(id) || known_.gateways.servers.contains(id);
+  };
+  // A server says goodbye before its links close, and its border has to stand until then.
+  if (!word && is_linked(server_id)) return;
+  if (known_.announced.size() >= most_announced)
+    std::erase_if(known_.announced, [&](const auto& one) { return !is_linked(one.first); });
   if (word) known_.announced[server_id] = std::move(*word);
-  else known_.announced.erase(it);
+  else known_.announced.erase(server_id);
   recount(std::move(lock));
 }
 
