@@ -13,28 +13,11 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/raft/peer_state.hpp"
 #include "actors/reactor/reactor.hpp"
 #include "protocol/raft/ids.hpp"
 
 namespace troupe::raft {
-
-/// What a node says of itself in its beats.
-struct node_facts {
-  std::string name, cluster;
-  std::vector<std::string> tags;
-  domain_id domain{};
-  bool has_streams = false;                    // its domain has some, or without a domain its store
-  std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
-  bool operator==(const node_facts&) const = default;
-};
-
-struct peer_state {
-  node_id id{};
-  node_facts facts;
-  incarnation start{}; // of its process
-  bool is_up = false;  // it is heard, hears this node, and is fit
-  nanos last_heard{};  // on the reactors' clock, exact to a beat
-};
 
 class port_receiver {
 public:
@@ -59,7 +42,8 @@ public:
   /// dropped, since there is no route to the node, or too much is under way to it.
   virtual bool send(node_id to, lane_number lane, group_id group,
                     std::span<const std::string_view> parts) = 0;
-  /// All other nodes that were heard since the start, of any domain, sorted by id.
+  /// All other nodes that were heard since the start, of any domain, sorted by id. Like the result
+  /// of `peer` they are valid during the current handler or call of a receiver.
   virtual std::span<const peer_state> peers() const = 0;
   /// nullptr unless it was heard and is of this domain.
   virtual const peer_state* peer(node_id node) const = 0;

@@ -1,0 +1,203 @@
+#include "actors/raft/liveness_actor.hpp"
+
+#include <caf/send.hpp>
+
+#include <chrono>
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::raft {
+namespace {
+
+/// A reactor or the log that stands still for so long makes the node unfit.
+constexpr std::chrono::seconds longest_standstill{5};
+
+std::string_view reason_for(liveness_status status) {
+  switch (status) {
+  case liveness_status::left:
+    return "it has stopped";
+  case liveness_status::no_route:
+    return "its route has closed";
+  case liveness_status::silent:
+    return "its beats are missing";
+  case liveness_status::unfit:
+    return "it reports a stalled reactor or log";
+  default:
+    return "it does not hear this node";
+  }
+}
+
+std::string shown_node_name(std::string_view name) {
+  constexpr std::size_t longest = 256;
+  return go_quote(name.substr(0, longest));
+}
+
+void log_liveness(const liveness_effects& effects) {
+  for (const auto& [name, status] : effects.changes) {
+    if (status == liveness_status::up)
+      log::info("JetStream cluster: node {} is up", shown_node_name(name));
+    else if (status == liveness_status::left)
+      log::info("JetStream cluster: node {} is down: {}", shown_node_name(name),
+                reason_for(status));
+    else
+      log::warn("JetStream cluster: node {} is down: {}", shown_node_name(name),
+                reason_for(status));
+  }
+  for (const std::string& name : effects.duplicates)
+    log::error("JetStream cluster: two running servers have the node id of {}. Stop one, and start "
+               "it with a server_name and an empty store of its own",
+               shown_node_name(name));
+}
+
+beat first_beat(const network_state& network) {
+  beat own;
+  own.sender = network.setup.self;
+  own.start = network.start;
+  own.reactors = network.setup.drivers->size();
+  own.is_fit = true;
+  own.facts = network.setup.facts;
+  return own;
+}
+
+} // namespace
+
+liveness_actor::liveness_actor(caf::actor_config& cfg, std::shared_ptr<network_state> network,
+                               std::vector<spawned_port> ports)
+    : pinned(cfg), network_(std::move(network)), ports_(std::move(ports)),
+      beat_subject_(beat_subject(network_->setup.jetstream_domain)),
+      bus_(*this, *this, home(), *network_), core_(first_beat(*network_)),
+      sent_ticks_(ports_.size()), timer_(
+                                      [](void* self, nanos) {
+                                        auto& liveness = *static_cast<liveness_actor*>(self);
+                                        liveness.bus_.contained([&] { liveness.on_tick(); });
+                                      },
+                                      this) {}
+
+liveness_actor::behavior_type liveness_actor::make_behavior() {
+  for (const spawned_port& port : ports_)
+    request(port.handle, caf::infinite, open_port{})
+        .then(
+            [this] {
+              if (++open_ports_ == ports_.size()) bus_.contained([this] { open(); });
+            },
+            [](const caf::error&) {}); // the network was stopped
+  return {[this](stop_network) { close(); }};
+}
+
+void liveness_actor::open() {
+  if (bus_.is_stopped()) return;
+  is_open_ = true;
+  bus_.subscribe(beat_subject_);
+  bus_.subscribe(presence_subject(network_->setup.self));
+  bus_.shard().watch_private_interest([this](const routing::interest_change& change) {
+    if (!is_presence_subject(change.subject)) return;
+    if (change.weight != 0) core_.on_new_route();
+    have_routes_changed_ = true;
+    bus_.wake();
+  });
+  on_tick();
+}
+
+void liveness_actor::close() {
+  timer_.cancel();
+  if (is_open_) {
+    beat last = core_.own();
+    last.is_leaving = true;
+    bus_.publish(beat_subject_, write_beat(last));
+    bus_.shard().watch_private_interest(nullptr);
+    bus_.close();
+  }
+  quit();
+}
+
+void liveness_actor::set_facts(node_facts facts) {
+  if (bus_.is_stopped()) return;
+  core_.set_facts(std::move(facts));
+  apply_effects(false);
+}
+
+void liveness_actor::on_payload(std::string_view payload) {
+  const std::optional<beat> from = read_beat(payload);
+  if (!from) return bus_.refuse("a malformed beat");
+  if (!core_.on_beat(*from, has_route_to(from->sender), home().now()))
+    bus_.refuse("the beat of a node beyond the first " + std::to_string(most_peers));
+}
+
+void liveness_actor::on_turn_end() {
+  if (std::exchange(have_routes_changed_, false))
+    for (const auto& [node, known] : core_.peers())
+      core_.on_route(node, has_route_to(node));
+  apply_effects(false);
+  if (std::exchange(is_beat_due_, false) && is_open_)
+    bus_.publish(beat_subject_, write_beat(core_.next_beat()));
+}
+
+void liveness_actor::on_tick() {
+  if (bus_.is_stopped()) return;
+  home().timers().arm(timer_, home().now() + liveness_core::tick);
+  for (const auto& [node, gauges] : gauges_)
+    if (gauges->is_heard.exchange(false, std::memory_order_relaxed))
+      core_.on_message(node, home().now());
+  core_.on_tick();
+  check_fitness();
+  apply_effects(true);
+}
+
+void liveness_actor::check_fitness() {
+  const std::string reason = reason_for_unfitness();
+  if (reason.empty() == core_.own().is_fit) return;
+  if (reason.empty()) log::info("JetStream cluster: this node is fit again");
+  else
+    log::warn("JetStream cluster: this node is unfit, and its peers count it as down: {}", reason);
+  core_.set_fit(reason.empty());
+}
+
+std::string liveness_actor::reason_for_unfitness() const {
+  const log_health health = network_->setup.check_log ? network_->setup.check_log() : log_health{};
+  if (!health.failure.empty()) return "its log has failed: " + health.failure;
+  if (health.busy_for >= longest_standstill) return "a write to its log has taken 5 s";
+  for (std::size_t port = 0; port < ports_.size(); ++port)
+    if (is_stalled(port)) return "reactor " + std::to_string(port) + " has not turned for 5 s";
+  return {};
+}
+
+bool liveness_actor::is_stalled(std::size_t port) const {
+  constexpr std::uint64_t ticks = longest_standstill / liveness_core::tick;
+  return sent_ticks_[port] - ports_[port].direct->taken_ticks() >= ticks;
+}
+
+bool liveness_actor::has_route_to(node_id node) const {
+  return bus_.shard().core().has_interest(presence_subject(node));
+}
+
+void liveness_actor::apply_effects(bool is_tick) {
+  const liveness_effects effects = core_.take_effects();
+  log_liveness(effects);
+  if (is_tick || effects.has_changed) tell_ports(is_tick, effects.has_changed);
+  if (effects.must_beat && !std::exchange(is_beat_due_, true)) bus_.wake();
+}
+
+void liveness_actor::tell_ports(bool is_tick, bool has_changed) {
+  const auto view = std::make_shared<network_view>();
+  view->domain = core_.own().facts.domain;
+  view->is_fit = core_.own().is_fit;
+  view->is_tick = is_tick;
+  view->has_changed = has_changed;
+  for (const auto& [node, known] : core_.peers()) {
+    std::shared_ptr<peer_gauges>& gauges = gauges_[node];
+    if (!gauges || gauges->start != known.state.start)
+      gauges = std::make_shared<peer_gauges>(known.state.start, known.reactors);
+    view->peers.push_back(known.state);
+    view->gauges.push_back(gauges);
+  }
+  for (std::size_t port = 0; port < ports_.size(); ++port) {
+    if (!has_changed && is_stalled(port)) continue; // its inbox would grow without bound
+    if (is_tick) ++sent_ticks_[port];
+    if (port == home().index()) ports_[port].direct->take_view(view);
+    else caf::anon_send(ports_[port].handle, network_view_ptr(view));
+  }
+}
+
+} // namespace troupe::raft

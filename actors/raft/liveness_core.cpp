@@ -1,0 +1,134 @@
+#include "actors/raft/liveness_core.hpp"
+
+#include <algorithm>
+
+namespace troupe::raft {
+namespace {
+
+/// The last beats of a process may arrive after the first of its successor, but not for so long.
+constexpr std::uint32_t ticks_of_a_duplicate = 3;
+constexpr std::uint64_t ticks_between_duplicate_reports =
+    std::chrono::minutes(1) / liveness_core::tick;
+
+liveness_status status_of(const liveness_core::peer& known) {
+  if (known.has_left) return liveness_status::left;
+  if (!known.has_route) return liveness_status::no_route;
+  if (!known.is_heard) return liveness_status::silent;
+  if (!known.is_fit) return liveness_status::unfit;
+  return known.hears_us ? liveness_status::up : liveness_status::does_not_hear;
+}
+
+bool differ_beyond_rooms(node_facts a, const node_facts& b) {
+  a.memory_room = b.memory_room;
+  a.disk_room = b.disk_room;
+  return a != b;
+}
+
+} // namespace
+
+void liveness_core::set_facts(node_facts facts) {
+  if (facts == own_.facts) return;
+  effects_.must_beat = true;
+  if (facts.domain != own_.facts.domain) effects_.has_changed = true;
+  own_.facts = std::move(facts);
+}
+
+void liveness_core::set_fit(bool is_fit) {
+  if (std::exchange(own_.is_fit, is_fit) != is_fit)
+    effects_.must_beat = effects_.has_changed = true;
+}
+
+bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanoseconds now) {
+  if (from.sender == own_.sender) {
+    if (from.start != own_.start && !from.is_leaving) report_duplicate(from.facts.name);
+    return true;
+  }
+  if (peers_.size() >= most_peers && !peers_.contains(from.sender)) return false;
+  peer& known = peers_[from.sender];
+  if (from.start != known.state.start) {
+    if (is_superseded(known, from)) return true;
+    known = {.state = {from.sender, {}, from.start, known.state.is_up, now},
+             .reactors = from.reactors,
+             .replaced = known.state.start};
+    effects_.has_changed = true;
+  }
+  if (known.has_left) return true;
+  if (differ_beyond_rooms(known.state.facts, from.facts)) effects_.has_changed = true;
+  known.state.facts = from.facts;
+  const bool hears_us = std::ranges::find(from.hears, own_.start) != from.hears.end();
+  if (known.hears_us && !hears_us) effects_.must_beat = true;
+  known.hears_us = hears_us;
+  known.is_fit = from.is_fit;
+  known.has_route = has_route;
+  known.has_left = from.is_leaving;
+  if (from.is_leaving) known.is_heard = false;
+  else hear(known, now);
+  judge(known);
+  return true;
+}
+
+/// Of two live processes with one id the one that was heard first is ignored.
+bool liveness_core::is_superseded(peer& known, const beat& from) {
+  if (from.start != known.replaced || !known.is_heard) return false;
+  if (std::exchange(known.duplicate_seen, ticks_) != ticks_
+      && ++known.duplicate_ticks >= ticks_of_a_duplicate)
+    report_duplicate(from.facts.name);
+  return true;
+}
+
+void liveness_core::report_duplicate(const std::string& name) {
+  if (ticks_ < next_duplicate_report_) return;
+  next_duplicate_report_ = ticks_ + ticks_between_duplicate_reports;
+  effects_.duplicates.push_back(name);
+}
+
+void liveness_core::on_message(node_id node, std::chrono::nanoseconds now) {
+  const auto at = peers_.find(node);
+  if (at == peers_.end() || at->second.has_left) return;
+  hear(at->second, now);
+  judge(at->second);
+}
+
+void liveness_core::on_route(node_id node, bool has_route) {
+  const auto at = peers_.find(node);
+  if (at == peers_.end() || std::exchange(at->second.has_route, has_route) == has_route) return;
+  // The next route may lead to another process: only a beat brings the peer up again.
+  if (!has_route) at->second.is_heard = at->second.hears_us = false;
+  judge(at->second);
+}
+
+void liveness_core::on_tick() {
+  ++ticks_;
+  effects_.must_beat = true;
+  for (auto& [id, known] : peers_) {
+    const std::uint32_t patience =
+        known.state.facts.cluster == own_.facts.cluster ? missing_beats : 2 * missing_beats;
+    // The first tick ends the interval in which it was heard.
+    if (!known.is_heard || ++known.quiet_ticks <= patience) continue;
+    known.is_heard = false;
+    judge(known);
+  }
+}
+
+beat liveness_core::next_beat() const {
+  beat next = own_;
+  for (const auto& [id, known] : peers_)
+    if (known.is_heard) next.hears.push_back(known.state.start);
+  return next;
+}
+
+void liveness_core::hear(peer& known, std::chrono::nanoseconds now) {
+  known.quiet_ticks = 0;
+  known.state.last_heard = now;
+  if (!std::exchange(known.is_heard, true)) effects_.must_beat = true;
+}
+
+void liveness_core::judge(peer& known) {
+  const liveness_status status = status_of(known);
+  const bool is_up = status == liveness_status::up;
+  if (std::exchange(known.state.is_up, is_up) == is_up) return;
+  effects_.has_changed = true;
+  effects_.changes.push_back({known.state.facts.name, status});
+}
+
+} // namespace troupe::raft

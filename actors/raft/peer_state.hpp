@@ -1,0 +1,18 @@
+// Another node, as this node's groups see it.
+#pragma once
+
+#include <chrono>
+
+#include "protocol/raft/beat.hpp"
+
+namespace troupe::raft {
+
+struct peer_state {
+  node_id id{};
+  node_facts facts;
+  incarnation start{};                   // of its process
+  bool is_up = false;                    // it is heard, hears this node, and is fit
+  std::chrono::nanoseconds last_heard{}; // on the reactors' clock, exact to a beat
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,224 @@
+#include "actors/raft/port_actor.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "protocol/raft/names.hpp"
+
+namespace troupe::raft {
+namespace {
+
+constexpr std::size_t lanes_of_a_node = 256;
+
+} // namespace
+
+port_actor::peer_flow::peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home)
+    : id(node), gauges(std::move(shared)),
+      window(gauges->under_way, home.pool().size(), gauges->reactors), queue(home.buffers()) {}
+
+const std::string& port_actor::peer_flow::subject(lane_number lane) {
+  if (subjects.size() <= value(lane)) subjects.resize(value(lane) + 1);
+  std::string& known = subjects[value(lane)];
+  if (known.empty()) known = lane_subject(id, lane);
+  return known;
+}
+
+port_actor::port_actor(caf::actor_config& cfg, std::shared_ptr<network_state> network)
+    : pinned(cfg), network_(std::move(network)), bus_(*this, *this, pinned::home(), *network_) {
+  auto first = std::make_shared<network_view>();
+  first->domain = network_->setup.facts.domain;
+  first->is_fit = true;
+  view_ = std::move(first);
+}
+
+port_actor::behavior_type port_actor::make_behavior() {
+  return {
+      [this](open_port) { bus_.contained([this] { open(); }); },
+      [this](const network_view_ptr& view) { bus_.contained([&] { take_view(view); }); },
+      [this](stop_network) { close(); },
+  };
+}
+
+void port_actor::open() {
+  if (bus_.is_stopped()) return;
+  for (std::size_t lane = home().index(); lane < lanes_of_a_node; lane += home().pool().size())
+    bus_.subscribe(lane_subject(self(), static_cast<lane_number>(lane)));
+  bus_.shard().send_interest();
+}
+
+void port_actor::close() {
+  bus_.close();
+  flows_.clear();
+  quit();
+}
+
+// -- peers ----------------------------------------------------------------------------------------
+
+void port_actor::take_view(network_view_ptr view) {
+  if (bus_.is_stopped()) return;
+  old_views_.push_back(std::exchange(view_, std::move(view)));
+  for (std::size_t i = 0; i < view_->peers.size(); ++i) {
+    const peer_state& state = view_->peers[i];
+    if (const auto old = flows_.find(state.id);
+        old != flows_.end() && old->second.gauges != view_->gauges[i])
+      flows_.erase(old);
+    peer_flow& flow =
+        flows_.try_emplace(state.id, state.id, view_->gauges[i], home()).first->second;
+    if (std::exchange(flow.is_up, state.is_up) == state.is_up) continue;
+    flow.is_back = state.is_up;
+    if (!state.is_up) flow.queue.clear();
+  }
+  if (view_->is_tick) taken_ticks_.fetch_add(1, std::memory_order_relaxed);
+  is_tick_due_ = is_tick_due_ || view_->is_tick;
+  has_peers_changed_ = has_peers_changed_ || view_->has_changed;
+  bus_.wake();
+}
+
+const peer_state* port_actor::peer(node_id node) const {
+  const auto at = std::ranges::lower_bound(view_->peers, node, {}, &peer_state::id);
+  const bool is_member = at != view_->peers.end() && at->id == node
+                         && at->facts.domain == view_->domain && view_->domain != domain_id{};
+  return is_member ? &*at : nullptr;
+}
+
+void port_actor::on_turn_end() {
+  const bool is_tick = std::exchange(is_tick_due_, false);
+  for (auto& [node, flow] : flows_) {
+    if (std::exchange(flow.is_back, false)) send_probes(flow, flow.window.on_peer_back());
+    if (!is_tick) continue;
+    if (flow.is_up) send_probes(flow, flow.window.on_tick());
+    flow.queue.release_buffers();
+    for (auto& [its_reactor, channel] : flow.inbound)
+      channel.on_tick();
+  }
+  if (std::exchange(has_peers_changed_, false)) tell_receivers();
+  old_views_.clear();
+}
+
+void port_actor::tell_receivers() {
+  std::vector<group_id> groups; // a receiver may attach and detach
+  groups.reserve(receivers_.size());
+  for (const auto& [group, receiver] : receivers_)
+    groups.push_back(group);
+  std::ranges::sort(groups); // the meta group first
+  for (const group_id group : groups)
+    if (const auto at = receivers_.find(group); at != receivers_.end() && !bus_.is_stopped())
+      bus_.contained([&] { at->second->on_peers(); });
+}
+
+// -- sending --------------------------------------------------------------------------------------
+
+bool port_actor::send(node_id to, lane_number lane, group_id group,
+                      std::span<const std::string_view> parts) {
+  const auto at = flows_.find(to);
+  if (at == flows_.end() || view_->domain == domain_id{} || bus_.is_stopped()) return false;
+  peer_flow& flow = at->second;
+  if (!flow.is_up
+      && !(flow.window.has_room() && bus_.shard().core().has_interest(flow.subject(lane))))
+    return false;
+  return flow.queue.push(lane, group, parts) && send_waiting(flow);
+}
+
+/// False: the queue was dropped.
+bool port_actor::send_waiting(peer_flow& to) {
+  for (; !to.queue.empty() && to.window.has_room(); to.queue.pop()) {
+    const piece_queue::piece& next = to.queue.front();
+    const std::size_t channel = value(next.lane) % to.window.channels();
+    envelope head = envelope_for(to);
+    head.position = to.window.position(channel) + next.bytes.size();
+    head.group = next.group;
+    head.total = next.total;
+    head.offset = next.offset;
+    write_envelope(next.bytes.data(), head);
+    if (!bus_.publish(to.subject(next.lane), {next.bytes.data(), next.bytes.size()},
+                      next.block.get())) {
+      to.queue.clear();
+      return false;
+    }
+    to.window.on_sent(channel, next.bytes.size());
+  }
+  if (to.queue.empty()) return true;
+  send_probes(to, to.window.on_blocked());
+  if (!to.is_up) to.queue.clear();
+  return to.is_up;
+}
+
+void port_actor::send_probes(peer_flow& to, const std::vector<std::size_t>& channels) {
+  for (const std::size_t channel : channels)
+    send_control(to, envelope_kind::probe, channel, to.window.position(channel));
+}
+
+/// The lane with a reactor's number leads to that reactor.
+void port_actor::send_control(peer_flow& to, envelope_kind kind, std::size_t channel,
+                              std::uint64_t position) {
+  envelope head = envelope_for(to);
+  head.kind = kind;
+  head.position = position;
+  std::array<char, envelope_bytes> bytes{};
+  write_envelope(bytes.data(), head);
+  bus_.publish(to.subject(static_cast<lane_number>(channel)), {bytes.data(), bytes.size()});
+}
+
+envelope port_actor::envelope_for(const peer_flow& to) const {
+  return {.reactor = home().index(),
+          .domain = view_->domain,
+          .sender = self(),
+          .sender_start = network_->start,
+          .receiver_start = to.gauges->start};
+}
+
+// -- receiving ------------------------------------------------------------------------------------
+
+void port_actor::on_payload(std::string_view payload) {
+  const std::optional<envelope> head = read_envelope(payload);
+  if (!head) return bus_.refuse("a message with a malformed envelope");
+  // A restart leaves messages from and for the former process, and a first beat may be overtaken.
+  const auto at = flows_.find(head->sender);
+  if (at == flows_.end() || at->second.gauges->start != head->sender_start
+      || head->receiver_start != network_->start)
+    return;
+  peer_flow& from = at->second;
+  if (!from.gauges->is_heard.load(std::memory_order_relaxed))
+    from.gauges->is_heard.store(true, std::memory_order_relaxed);
+  if (head->reactor >= from.gauges->reactors)
+    return bus_.refuse("a message from a reactor that node " + to_text(from.id) + " does not have");
+  switch (head->kind) {
+  case envelope_kind::piece:
+    return take_piece(from, *head, payload.substr(envelope_bytes));
+  case envelope_kind::probe:
+    channel_of(from, *head).on_probe(head->position);
+    return acknowledge(from, head->reactor, channel_of(from, *head));
+  case envelope_kind::ack:
+    if (from.window.on_ack(head->reactor, head->position)) send_waiting(from);
+    else bus_.refuse("an ack of node " + to_text(from.id) + " for bytes that were never sent");
+  }
+}
+
+reassembly& port_actor::channel_of(peer_flow& from, const envelope& head) {
+  return from.inbound.try_emplace(head.reactor, network_->reassembled_bytes).first->second;
+}
+
+void port_actor::take_piece(peer_flow& from, const envelope& head, std::string_view piece) {
+  if (head.domain != view_->domain || head.domain == domain_id{}) return;
+  reassembly& channel = channel_of(from, head);
+  const reassembly::outcome outcome = channel.on_piece(head, piece);
+  acknowledge(from, head.reactor, channel);
+  if (outcome == reassembly::outcome::nothing) return;
+  if (outcome == reassembly::outcome::too_much)
+    return bus_.refuse("a large message of node " + to_text(from.id)
+                       + ", since 1 GiB of others is under way");
+  const bool is_whole = outcome == reassembly::outcome::whole;
+  const std::string joined = is_whole ? std::string() : channel.take_message();
+  const auto to = receivers_.find(head.group);
+  if (to != receivers_.end() && !to->second->on_message(head.sender, is_whole ? piece : joined))
+    bus_.refuse("a malformed message of node " + to_text(head.sender) + " for group "
+                + std::to_string(value(head.group)));
+}
+
+void port_actor::acknowledge(peer_flow& from, reactor_index its_reactor, reassembly& channel) {
+  if (const std::optional<std::uint64_t> position = channel.take_ack())
+    send_control(from, envelope_kind::ack, its_reactor, *position);
+}
+
+} // namespace troupe::raft

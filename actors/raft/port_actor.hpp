@@ -1,0 +1,92 @@
+// The `raft_port` of one reactor: sends its groups' messages in pieces within each peer's window,
+// and hands arriving ones to their receivers.
+//
+// Messages from one port on one lane keep their order. Only a peer that is up has messages wait for
+// its window; they are dropped when it goes down.
+//
+// Thread: its reactor; `taken_ticks` on any.
+#pragma once
+
+#include <caf/typed_actor.hpp>
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "actors/raft/piece_queue.hpp"
+#include "actors/raft/raft_bus.hpp"
+#include "actors/raft/reassembly.hpp"
+#include "actors/raft/send_window.hpp"
+#include "actors/reactor/pinned_actor.hpp"
+
+namespace troupe::raft {
+
+using port_handle = caf::typed_actor<caf::reacts_to<open_port>, caf::reacts_to<network_view_ptr>,
+                                     caf::reacts_to<stop_network>>;
+
+class port_actor final : public pinned<port_handle::base>, public raft_port, private bus_listener {
+public:
+  port_actor(caf::actor_config& cfg, std::shared_ptr<network_state> network);
+
+  const char* name() const override { return "raft port"; }
+  /// Calls no receiver and publishes nothing before the end of the turn.
+  void take_view(network_view_ptr view);
+  std::uint64_t taken_ticks() const { return taken_ticks_.load(std::memory_order_relaxed); }
+
+  // raft_port
+  node_id self() const override { return network_->setup.self; }
+  reactor& home() const override { return pinned::home(); }
+  void attach(group_id group, port_receiver& receiver) override { receivers_[group] = &receiver; }
+  void detach(group_id group) override { receivers_.erase(group); }
+  bool send(node_id to, lane_number lane, group_id group,
+            std::span<const std::string_view> parts) override;
+  std::span<const peer_state> peers() const override { return view_->peers; }
+  const peer_state* peer(node_id node) const override;
+  bool is_fit() const override { return view_->is_fit; }
+
+protected:
+  behavior_type make_behavior() override;
+
+private:
+  /// The traffic with one incarnation of a peer.
+  struct peer_flow {
+    peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home);
+    const std::string& subject(lane_number lane);
+
+    const node_id id;
+    const std::shared_ptr<peer_gauges> gauges;
+    send_window window;
+    piece_queue queue;
+    std::map<reactor_index, reassembly> inbound; // by the peer's reactor
+    std::vector<std::string> subjects;           // by lane, made when first needed
+    bool is_up = false, is_back = false;
+  };
+
+  void open();
+  void close();
+  void on_payload(std::string_view payload) override;
+  void on_turn_end() override;
+  void take_piece(peer_flow& from, const envelope& head, std::string_view piece);
+  void acknowledge(peer_flow& from, reactor_index its_reactor, reassembly& channel);
+  reassembly& channel_of(peer_flow& from, const envelope& head);
+  bool send_waiting(peer_flow& to);
+  void send_probes(peer_flow& to, const std::vector<std::size_t>& channels);
+  void send_control(peer_flow& to, envelope_kind kind, std::size_t channel, std::uint64_t position);
+  envelope envelope_for(const peer_flow& to) const;
+  void tell_receivers();
+
+  const std::shared_ptr<network_state> network_;
+  raft_bus bus_;
+  network_view_ptr view_;
+  std::vector<network_view_ptr> old_views_; // a caller may still walk their peers in this turn
+  std::map<node_id, peer_flow> flows_;
+  std::unordered_map<group_id, port_receiver*> receivers_;
+  std::atomic<std::uint64_t> taken_ticks_{0};
+  bool is_tick_due_ = false, has_peers_changed_ = false;
+};
+
+} // namespace troupe::raft

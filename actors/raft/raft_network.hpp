@@ -1,0 +1,54 @@
+// The ports of all reactors and the liveness actor of a node.
+//
+// Thread: any. The actors start with their reactors' next turn; a group may attach before.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "actors/raft/log_writer.hpp"
+#include "actors/raft/raft_port.hpp"
+#include "actors/reactor/driver_pool.hpp"
+#include "actors/routing/account.hpp"
+
+namespace troupe::raft {
+
+struct network_setup {
+  driver_pool* drivers = nullptr;
+  routing::account_ptr system_account;
+  client_id id{};
+  node_id self{};
+  std::string jetstream_domain; // the option `domain`: nodes with another one do not meet
+  node_facts facts;
+  /// Called with each regular beat, on reactor 0.
+  std::function<log_health()> check_log;
+  /// One of the actors has failed, or a receiver has thrown; any thread.
+  std::function<void(std::string reason)> on_failure;
+};
+
+class raft_network {
+public:
+  explicit raft_network(network_setup setup);
+  /// Stops it. Before the end of `drivers`.
+  ~raft_network();
+  raft_network(const raft_network&) = delete;
+  raft_network& operator=(const raft_network&) = delete;
+
+  /// Valid while the network exists; after `stop` it sends and delivers nothing.
+  raft_port& port(reactor_index r) const;
+  /// On reactor 0. A change is announced at once.
+  void set_facts(node_facts facts);
+  /// Says goodbye to the peers and ends the actors, before the accounts' shards end. Does not wait:
+  /// a call of `check_log` or of a receiver that has begun on another thread goes on.
+  void stop();
+  /// Messages that the ports, their receivers and the liveness actor have refused.
+  std::uint64_t malformed_messages() const;
+
+private:
+  struct parts;
+  const std::unique_ptr<parts> parts_;
+};
+
+} // namespace troupe::raft

@@ -1,0 +1,92 @@
+#include "protocol/raft/beat.hpp"
+
+#include <utility>
+
+#include "protocol/json/record.hpp"
+
+namespace troupe {
+namespace {
+
+/// A beat with plain numbers for its ids.
+struct beat_document {
+  std::uint32_t level = 0, reactors = 0;
+  std::uint64_t sender = 0, start = 0, domain = 0;
+  bool is_fit = false, is_leaving = false, has_streams = false;
+  std::string name, cluster;
+  std::vector<std::string> tags;
+  std::int64_t memory_room = 0, disk_room = 0;
+  std::vector<std::uint64_t> hears;
+};
+
+} // namespace
+
+template <>
+struct json_record<beat_document> {
+  static constexpr std::string_view go_name = "Beat";
+  static constexpr auto fields = std::to_array<record_field<beat_document>>({
+      field<&beat_document::level>("level"),
+      field<&beat_document::sender>("node"),
+      field<&beat_document::start>("start"),
+      field<&beat_document::reactors>("reactors"),
+      field_if<&beat_document::is_fit>("fit"),
+      field_if<&beat_document::is_leaving>("leaving"),
+      field_if<&beat_document::name>("name"),
+      field_if<&beat_document::cluster>("cluster"),
+      field_if<&beat_document::tags>("tags"),
+      field_if<&beat_document::domain>("domain"),
+      field_if<&beat_document::has_streams>("has_streams"),
+      field_if<&beat_document::memory_room>("memory_room"),
+      field_if<&beat_document::disk_room>("disk_room"),
+      field_if<&beat_document::hears>("hears"),
+  });
+};
+
+namespace raft {
+
+std::string write_beat(const beat& from) {
+  beat_document out{.level = from.level,
+                    .reactors = from.reactors,
+                    .sender = value(from.sender),
+                    .start = value(from.start),
+                    .domain = value(from.facts.domain),
+                    .is_fit = from.is_fit,
+                    .is_leaving = from.is_leaving,
+                    .has_streams = from.facts.has_streams,
+                    .name = from.facts.name,
+                    .cluster = from.facts.cluster,
+                    .tags = from.facts.tags,
+                    .memory_room = from.facts.memory_room,
+                    .disk_room = from.facts.disk_room,
+                    .hears = {}};
+  for (const incarnation peer : from.hears)
+    out.hears.push_back(value(peer));
+  return to_json(out);
+}
+
+std::optional<beat> read_beat(std::string_view payload) {
+  if (payload.size() > most_beat_bytes) return std::nullopt;
+  const json_extent found = find_whole_json_value(payload);
+  if (found.what != json_extent::kind::value) return std::nullopt;
+  json_decoder decoder{payload.substr(found.begin, found.end - found.begin), false};
+  beat_document in;
+  decode(decoder, in);
+  if (!decoder.error().empty() || in.level == 0 || in.sender == 0 || in.start == 0
+      || in.reactors == 0 || in.reactors > max_reactors || in.hears.size() > most_peers
+      || in.tags.size() > most_node_tags)
+    return std::nullopt;
+  beat out{.level = in.level,
+           .sender = node_id{in.sender},
+           .start = incarnation{in.start},
+           .reactors = in.reactors,
+           .is_fit = in.is_fit,
+           .is_leaving = in.is_leaving,
+           .facts = {std::move(in.name), std::move(in.cluster), std::move(in.tags),
+                     domain_id{in.domain}, in.has_streams, in.memory_room, in.disk_room},
+           .hears = {}};
+  for (const std::uint64_t peer : in.hears)
+    out.hears.push_back(incarnation{peer});
+  return out;
+}
+
+} // namespace raft
+} // namespace troupe

@@ -1,0 +1,48 @@
+// The message by which a node tells all others that it lives, four times a second.
+//
+// Pure. It is JSON, and unknown members are ignored, so that nodes of all levels can read it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/raft/envelope.hpp"
+#include "protocol/raft/ids.hpp"
+
+namespace troupe::raft {
+
+inline constexpr std::size_t most_peers = 1024, most_node_tags = 1024;
+inline constexpr std::size_t most_beat_bytes = std::size_t{128} * 1024;
+
+/// What a node says of itself in its beats.
+struct node_facts {
+  std::string name, cluster;
+  std::vector<std::string> tags;
+  domain_id domain{};
+  bool has_streams = false;                    // its domain has some, or without a domain its store
+  std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
+  bool operator==(const node_facts&) const = default;
+};
+
+struct beat {
+  std::uint32_t level = protocol_level; // the highest that the sender speaks
+  node_id sender{};
+  incarnation start{};
+  std::uint32_t reactors = 1;
+  bool is_fit = false;
+  bool is_leaving = false; // the last beat of this incarnation
+  node_facts facts;
+  std::vector<incarnation> hears; // of the peers that it hears
+
+  bool operator==(const beat&) const = default;
+};
+
+std::string write_beat(const beat& from);
+/// Nothing: it is malformed or too long.
+std::optional<beat> read_beat(std::string_view payload);
+
+} // namespace troupe::raft

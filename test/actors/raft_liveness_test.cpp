@@ -1,0 +1,144 @@
+#include "actors/raft/liveness_core.hpp"
+#include "test/catch.hpp"
+
+namespace troupe::raft {
+namespace {
+
+constexpr node_id beating_node{2};
+
+beat beat_of(std::uint64_t node, std::uint64_t start, std::vector<incarnation> hears = {}) {
+  beat made;
+  made.sender = node_id{node};
+  made.start = incarnation{start};
+  made.is_fit = true;
+  made.facts.name = "n" + std::to_string(node);
+  made.hears = std::move(hears);
+  return made;
+}
+
+/// Node 1, with node 2 up.
+struct watching_node {
+  watching_node() { hear(); }
+
+  liveness_effects hear(bool has_route = true) {
+    core.on_beat(theirs, has_route, {});
+    return core.take_effects();
+  }
+  liveness_effects ticks(unsigned count) {
+    for (unsigned i = 0; i < count; ++i)
+      core.on_tick();
+    return core.take_effects();
+  }
+  const peer_state& peer() const { return core.peers().at(beating_node).state; }
+
+  liveness_core core{beat_of(1, 10)};
+  beat theirs = beat_of(2, 20, {incarnation{10}});
+};
+
+} // namespace
+
+TEST_CASE("liveness: a new peer is answered at once, and is up when it hears this node", "[raft]") {
+  liveness_core core(beat_of(1, 10));
+  core.on_beat(beat_of(2, 20), true, {});
+  CHECK(core.take_effects().must_beat);
+  CHECK(core.next_beat().hears == std::vector{incarnation{20}});
+  core.on_beat(beat_of(2, 20, {incarnation{9}}), true, {});
+  CHECK(!core.peers().at(beating_node).state.is_up);
+  core.on_beat(beat_of(2, 20, {incarnation{10}}), true, {});
+  const liveness_effects effects = core.take_effects();
+  CHECK(core.peers().at(beating_node).state.is_up);
+  CHECK(effects.has_changed);
+  CHECK(!effects.must_beat);
+}
+
+TEST_CASE("liveness: six missing beats take a peer down, twelve in another cluster", "[raft]") {
+  for (const unsigned patience : {6U, 12U}) {
+    watching_node here;
+    here.theirs.facts.cluster = patience == 6 ? "" : "east";
+    here.hear();
+    CHECK(!here.ticks(patience).has_changed);
+    here.core.on_message(beating_node, {});
+    CHECK(!here.ticks(patience).has_changed);
+    CHECK(here.ticks(1).changes.at(0).status == liveness_status::silent);
+    CHECK(here.core.next_beat().hears.empty());
+    CHECK(here.hear().must_beat);
+    CHECK(here.peer().is_up);
+  }
+}
+
+TEST_CASE("liveness: a closed route takes a peer down until it beats again", "[raft]") {
+  watching_node here;
+  here.core.on_route(beating_node, false);
+  CHECK(here.core.take_effects().changes.at(0).status == liveness_status::no_route);
+  here.core.on_message(beating_node, {});
+  here.core.on_route(beating_node, true);
+  CHECK(!here.peer().is_up);
+  here.hear();
+  CHECK(here.peer().is_up);
+  here.hear(false);
+  CHECK(!here.peer().is_up);
+}
+
+TEST_CASE("liveness: a peer is down when it is unfit, does not hear, or has left", "[raft]") {
+  watching_node unfit, deaf, left;
+  unfit.theirs.is_fit = false;
+  CHECK(unfit.hear().changes.at(0).status == liveness_status::unfit);
+  deaf.theirs.hears.clear();
+  CHECK(deaf.hear().must_beat);
+  CHECK(!deaf.peer().is_up);
+  left.theirs.is_leaving = true;
+  CHECK(left.hear().changes.at(0).status == liveness_status::left);
+  left.theirs.is_leaving = false;
+  left.hear();
+  left.core.on_message(beating_node, {});
+  CHECK(!left.peer().is_up);
+  left.theirs.start = incarnation{21};
+  left.hear();
+  CHECK(left.peer().is_up);
+}
+
+TEST_CASE("liveness: an incarnation and facts are changes, rooms are not", "[raft]") {
+  watching_node here;
+  here.theirs.facts.disk_room = 5;
+  CHECK(!here.hear().has_changed);
+  CHECK(here.peer().facts.disk_room == 5);
+  here.theirs.facts.has_streams = true;
+  CHECK(here.hear().has_changed);
+  here.theirs.start = incarnation{21};
+  CHECK(here.hear().has_changed);
+  CHECK(here.peer().start == incarnation{21});
+}
+
+TEST_CASE("liveness: two live processes with one id are reported, a late beat is not", "[raft]") {
+  watching_node here;
+  const beat former = here.theirs;
+  here.theirs.start = incarnation{21};
+  std::size_t reports = 0;
+  for (unsigned tick = 1; tick < 100; ++tick) {
+    here.hear();
+    for (int i = 0; i < 5; ++i)
+      here.core.on_beat(former, true, {});
+    reports += here.ticks(1).duplicates.size();
+    CHECK(reports == (tick < 3 ? 0U : 1U));
+    CHECK(here.peer().start == incarnation{21});
+  }
+  here.ticks(7);
+  here.core.on_beat(former, true, {});
+  CHECK(here.peer().start == former.start);
+
+  watching_node twin;
+  twin.theirs = beat_of(1, 11);
+  CHECK(twin.hear().duplicates == std::vector<std::string>{"n1"});
+  CHECK(twin.core.peers().size() == 1);
+}
+
+TEST_CASE("liveness: the number of peers is bounded", "[raft]") {
+  liveness_core core(beat_of(1, 10));
+  for (std::uint64_t node = 2; node < 2 + most_peers; ++node)
+    core.on_beat(beat_of(node, node), true, {});
+  CHECK(!core.on_beat(beat_of(5000, 1), true, {}));
+  CHECK(core.on_beat(beat_of(2, 2), true, {}));
+  CHECK(read_beat(write_beat(core.next_beat())));
+}
+
+} // namespace troupe::raft
