@@ -87,9 +87,11 @@ class Guards(LeafCase):
     def test_the_server_publishes_nothing_there_for_a_client(self) -> None:
         api = Asker(self, self.target, user="a", **{"pass": "pw"})
         api.create("S", subjects=["s"], republish={"src": "s", "dest": PRIVATE})
-        for name, to in (("private", PRIVATE), ("open", "_INBOX.a.push")):
+        self.peer.wire.send(f"RS+ A {PRIVATE}\r\n")  # a push consumer awaits literal interest
+        self.peer.lines_to_fence()
+        for name, to in (("private", PRIVATE), ("open", "push")):
             api.api(f"CONSUMER.CREATE.S.{name}", {"stream_name": "S", "config": {"durable_name": name, "deliver_subject": to}})
-        api.c.send(pub("s", "stored"))
+        api.c.send("SUB push 2\r\n").send(pub("s", "stored"))
         self.assertIn(b"stored", api.c.read_op())
         # Replies that no session has judged.
         self.peer.wire.send(f"RMSG A s {PRIVATE} 4\r\nnext\r\nRMSG A $JS.API.INFO {PRIVATE} 0\r\n\r\n")
