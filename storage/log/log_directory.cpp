@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "storage/bytes.hpp"
-#include "storage/meta_format.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -99,23 +98,16 @@ result<void> log_directory::write_members(const log_format::members_by_group& al
 result<log_key> log_directory::read_key() const {
   const auto bytes = read_file(files_, path_of(key_name));
   if (!bytes) return bytes.error();
-  const auto meta = decode_stream_meta(*bytes, options_.keys);
-  if (meta && meta->key) return log_key{meta->id, meta->key};
-  if (meta) return about(key_name, {errc::malformed, "the file has no key"});
-  if (meta.error().code != errc::unauthorized) return about(key_name, meta.error());
-  return about(key_name, {errc::unauthorized,
-                          "the log is encrypted with a key that is not configured: set that one as "
-                          "`key` in the jetstream block, or as `prev_key` to replace it"});
+  auto own = log_format::decode_key(*bytes, options_.keys);
+  if (!own) return about(key_name, own.error());
+  return own;
 }
 
 result<void> log_directory::update_key(log_key& own) {
   const store_keys& keys = options_.keys;
   if (keys.key.empty() || (own.key && keys.previous.empty())) return {};
   if (!own.key) own = {random_log_id(), std::make_shared<data_key>(random_bytes(32), keys.cipher)};
-  stream_meta meta;
-  meta.id = own.id;
-  meta.key = own.key;
-  return replace_file(files_, path_of(key_name), encode_stream_meta(meta, keys));
+  return replace_file(files_, path_of(key_name), log_format::encode_key(own, keys));
 }
 
 result<void> log_directory::mark(const std::set<std::string>& names) {

@@ -31,11 +31,6 @@ struct log_options {
   size_t parts_kept = 8;
 };
 
-struct log_key {
-  uint64_t id = 0; // 0: no encryption
-  data_key_ptr key;
-};
-
 class log_directory {
 public:
   static constexpr const char *members_name = "members", *key_name = "key";

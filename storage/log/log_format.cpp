@@ -6,15 +6,17 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
+#include "storage/sealed_file.hpp"
 
 namespace troupe::storage::log_format {
 namespace {
 
+using format::damaged_file;
 using format::get;
 using format::put;
 
 constexpr std::string_view part_magic{"TRPLOG\r\n", 8}, members_magic{"TRPmem\r\n", 8};
-constexpr std::string_view frame_magic{"\xf7TRL", 4};
+constexpr std::string_view key_magic{"TRPkey\r\n", 8}, frame_magic{"\xf7TRL", 4};
 constexpr uint16_t known_format = 1;
 /// The last byte of a frame and of its head, so that a write that broke off shows.
 constexpr char end_mark = '\xff';
@@ -26,6 +28,7 @@ uint32_t sum_of(std::string_view head, std::string_view body) {
   return crc32c(head) ^ crc32c(body);
 }
 
+/// Unlike `format::with_head` this sums the format too: a flip in it must not keep a node down.
 std::string summed(std::string_view magic, std::string_view body) {
   std::string out{magic};
   format::put_fixed(out, known_format);
@@ -33,8 +36,6 @@ std::string summed(std::string_view magic, std::string_view body) {
   format::put_fixed(out, sum_of(out, body));
   return out.append(body);
 }
-
-error damaged_file() { return {errc::malformed, "the file is damaged"}; }
 
 result<std::string_view> summed_body(std::string_view bytes, std::string_view magic) {
   if (bytes.size() < 16 || !bytes.starts_with(magic)
@@ -166,6 +167,25 @@ result<members_by_group> decode_members(std::string_view bytes) {
   }
   if (!in.ok()) return damaged_file();
   return all;
+}
+
+std::string encode_key(const log_key& own, const store_keys& keys) {
+  std::string text;
+  format::put_fixed(text, own.id);
+  format::put_sized(text, own.key->secret());
+  return summed(key_magic, format::encrypt_body(text, "log", keys));
+}
+
+result<log_key> decode_key(std::string_view bytes, const store_keys& keys) {
+  const auto body = summed_body(bytes, key_magic);
+  if (!body) return body.error();
+  const auto text = format::decrypt_body(*body, "log", keys, "the log");
+  if (!text) return text.error();
+  format::byte_reader in{*text};
+  const auto id = in.fixed<uint64_t>();
+  const std::string secret{in.sized()};
+  if (!in.ok()) return damaged_file();
+  return log_key{id, std::make_shared<data_key>(secret, keys.cipher)};
 }
 
 record record_of(raft::group_id group, const vote_record& vote) {

@@ -1,4 +1,4 @@
-// The bytes of the node's log: parts, frames, records and the file of members.
+// The bytes of the node's log: parts, frames, records and the files of members and key.
 // docs/storage-format.md lists them.
 //
 // Pure, but for the nonces of a key. Decoders are safe on any bytes.
@@ -19,7 +19,14 @@
 #include "storage/data_key.hpp"
 #include "storage/log/log_records.hpp"
 
-namespace troupe::storage::log_format {
+namespace troupe::storage {
+
+struct log_key {
+  uint64_t id = 0; // 0: no encryption
+  data_key_ptr key;
+};
+
+namespace log_format {
 
 /// The unit that a disk writes as a whole. A part's header is one, a frame a multiple.
 inline constexpr size_t sector_bytes = 512;
@@ -34,6 +41,10 @@ using members_by_group = std::map<raft::group_id, raft::membership>;
 std::string encode_members(const members_by_group& all);
 /// Errors as above.
 result<members_by_group> decode_members(std::string_view bytes);
+
+std::string encode_key(const log_key& own, const store_keys& keys);
+/// The same, and `unauthorized` if neither of `keys` fits.
+result<log_key> decode_key(std::string_view bytes, const store_keys& keys);
 
 enum class record_kind : uint8_t {
   entry = 1,   // replaces the entries from its index on
@@ -118,4 +129,5 @@ private:
 /// About the size of the write's records, and rather more.
 uint64_t estimated_bytes(const log_write& write);
 
-} // namespace troupe::storage::log_format
+} // namespace log_format
+} // namespace troupe::storage

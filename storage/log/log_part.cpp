@@ -71,7 +71,7 @@ result<void> log_part::cut() {
   };
   // The head goes first, or it would announce a frame beyond the end of the file. A full file
   // system that copies on write forces the other order; a crash in between then counts as damage.
-  const auto cleared = is_spoiled ? clear_head() : result<void>{};
+  auto cleared = is_spoiled ? clear_head() : result<void>{};
   if (!cleared && !is_no_space(cleared)) return cleared;
   const uint64_t size = end + log_format::sector_bytes;
   if (auto done = handle->truncate(size); !done) return done;

@@ -68,7 +68,7 @@ result<void> part_chain::allocate_ahead(log_part& part, uint64_t bytes) {
   const uint64_t room = part_bytes_ - std::min(end, part_bytes_);
   if (!part.is_spoiled && part.allocated >= least + std::min({bytes, most_step, room})) return {};
   const uint64_t step = std::min(std::clamp(end, least_step, most_step), room);
-  const auto done = part.allocate(directory_.files(), least + step);
+  auto done = part.allocate(directory_.files(), least + step);
   return is_no_space(done) ? part.allocate(directory_.files(), least) : done;
 }
 

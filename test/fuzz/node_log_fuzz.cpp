@@ -53,9 +53,7 @@ struct log_case {
       const std::string path = "log/" + names[in.number() % names.size()].name;
       std::string bytes = *read_file(files, path);
       const size_t at = in.number() % bytes.size();
-      // Zeros in the last frame are a torn write; a key's format is outside of its sum.
-      if (const char with = in.fixed<char>(); with != 0 && (at > 11 || path != "log/key"))
-        bytes[at] = with;
+      bytes[at] = in.fixed<char>();
       require(replace_file(files, path, bytes));
     }
   }

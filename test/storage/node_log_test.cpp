@@ -4,6 +4,7 @@
 #include <string>
 
 #include "test/catch.hpp"
+#include "test/effort.hpp"
 #include "test/storage/log_driver.hpp"
 
 using namespace troupe;
@@ -12,6 +13,8 @@ using namespace troupe::storage::test;
 using namespace std::chrono_literals;
 
 namespace {
+
+constexpr uint64_t log_seeds = troupe::test::rounds(20);
 
 void vary_log(log_driver& node, uint64_t seed) {
   if (seed % 2 == 1) node.options.keys.key = "key";
@@ -54,7 +57,7 @@ TEST_CASE("node_log: a crash after any disk call keeps each commit that returned
 }
 
 TEST_CASE("node_log: crashes in a row, also during the start, are no damage", "[log]") {
-  for (uint64_t seed = 0; seed < 12; ++seed) {
+  for (uint64_t seed = 0; seed < log_seeds; ++seed) {
     log_driver node{seed, seed};
     vary_log(node, seed);
     node.open();
@@ -236,7 +239,7 @@ TEST_CASE("node_log: a full disk retires the parts that are not needed", "[log]"
 }
 
 TEST_CASE("node_log: space that comes and goes loses nothing", "[log]") {
-  for (uint64_t seed = 0; seed < 20; ++seed) {
+  for (uint64_t seed = 0; seed < log_seeds; ++seed) {
     CAPTURE(seed);
     log_driver node{seed, seed};
     vary_log(node, seed);
