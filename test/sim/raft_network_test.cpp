@@ -206,6 +206,42 @@ TEST_CASE("raft network: a node with a stalled or failed log is down", "[raft]")
   }
 }
 
+TEST_CASE("raft network: a node is unfit while a reactor does not turn", "[raft]") {
+  actor_fixture actors;
+  cluster_simulation clock(actors.sys, 1);
+  driver_pool drivers(2);
+  drivers.attach(actors.sys);
+  const auto shards = std::make_shared<routing::shard_environment>();
+  shards->pool = &drivers;
+  shards->counters = {std::make_shared<observe::reactor_counters>(),
+                      std::make_shared<observe::reactor_counters>()};
+  routing::account_directory accounts(shards);
+  raft::network_setup setup;
+  setup.drivers = &drivers;
+  setup.system_account = accounts.get("SYS", true);
+  setup.self = id_of_node(0);
+  raft::raft_network network(std::move(setup));
+  const auto is_fit_after = [&](nanos time, reactor_index turning) {
+    for (const nanos end = clock.time + time; clock.time < end; clock.run_until(clock.time + 10ms))
+      for (reactor_index r = 0; r < turning; ++r) {
+        drivers.at(r).enter();
+        drivers.at(r).turn(0);
+        reactor::leave();
+      }
+    return network.port(0).is_fit();
+  };
+  CHECK(is_fit_after(1s, 2));
+  CHECK(is_fit_after(4500ms, 1));
+  CHECK(!is_fit_after(1s, 1));
+  CHECK(is_fit_after(500ms, 2));
+  network.stop();
+  is_fit_after(100ms, 2);
+  accounts.end();
+  is_fit_after(100ms, 2);
+  drivers.stop();
+  accounts.close();
+}
+
 TEST_CASE("raft network: malformed messages are counted, and local ones not taken", "[raft]") {
   networked_cluster cluster(1, 2);
   for (const std::size_t node : {0U, 1U})
