@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/cluster/route_tally.hpp"
 #include "actors/cluster/topology_core.hpp"
 #include "test/catch.hpp"
 
@@ -336,4 +337,28 @@ TEST_CASE("topology: a configured route is missing until its server has one", "[
   CHECK(t.core.name_of(link) == "name of P");
   t.core.on_closed(link, t.now);
   CHECK(t.core.missing_routes() == lines{"10.0.0.9:6222"});
+}
+
+TEST_CASE("topology: the tally awaits each pod of a chart until it is connected", "[cluster]") {
+  topology_settings settings = server_m();
+  settings.self.server_name = "nats-0";
+  for (const char* address : {"nats-0.headless:6222", "nats-1.headless:6222", "10.0.0.9:6222"})
+    settings.routes.push_back({address, "user", "secret"});
+  recorded_topology m(settings);
+  m.core.start(m.now);
+  m.at(0s);
+  CHECK(tally_routes(m.core).awaited
+        == lines{"nats://nats-1.headless:6222", "nats://10.0.0.9:6222"});
+
+  peer_info pod = peer_named("B");
+  pod.server_name = "nats-1";
+  const link_id inbound = m.arrive(pod);
+  m.arrive(peer_named("C"));
+  CHECK(tally_routes(m.core).awaited == lines{"nats://10.0.0.9:6222"});
+  m.core.on_introduction(link_id{3}, peer_named("C"), "10.0.0.9", m.now);
+  CHECK(tally_routes(m.core).awaited.empty());
+  CHECK(tally_routes(m.core).servers.size() == 2);
+
+  m.core.on_closed(inbound, m.now);
+  CHECK(tally_routes(m.core).awaited == lines{"nats://nats-1.headless:6222"});
 }

@@ -253,3 +253,70 @@ TEST_CASE_METHOD(routing_bench, "forecasts: a gateway is expected to want what i
     CHECK(targets("a b") == 0);
   }
 }
+
+TEST_CASE_METHOD(routing_bench,
+                 "handover: the nearest reactor, else the server that announced last") {
+  const std::vector<std::string_view> named{"_sys_.S"};
+  const auto taker = [&] {
+    const auto plan = delivery.plan("s.1", {.receivers = everybody, .queues = named});
+    REQUIRE(plan.size() == 1);
+    return plan[0];
+  };
+  recording_link &a = connect(link_kind::route, "a"), &b = connect(link_kind::route, "b"),
+                 &c = connect(link_kind::route, "c");
+  tell(a, "s.*", 100, named[0]);
+  tell(b, "s.1", 1, named[0]);
+  tell(c, "s.*", 1, named[0]);
+  tell(connect(link_kind::outbound_gateway, "g"), "s.*", 1, named[0]);
+  CHECK(taker().server == c.self);
+  tell(a, "s.*", 99, named[0]);
+  tell(c, "s.*", 0, named[0]);
+  CHECK(taker().server == b.self);
+  tell(a, "s.*", 100, named[0]);
+  CHECK(taker().server == a.self);
+
+  interest_source second{.reactor = 2}, first{.reactor = 1};
+  interest.set(first, "s.*", named[0], 1, now);
+  interest.set(second, "s.*", named[0], 1, now);
+  tell(c, "s.*", 1, named[0]);
+  CHECK(taker().server == nullptr);
+  CHECK(taker().reactor == 1);
+}
+
+TEST_CASE_METHOD(routing_bench, "handover: the plan is made once, for the groups that are named") {
+  const std::vector<std::string_view> named{"_sys_.S"};
+  tell(connect(link_kind::route, "a"), "s", 1, named[0]);
+  for (int i = 0; i < 1000; ++i)
+    REQUIRE(delivery.plan("s", {.receivers = everybody, .queues = named}).size() == 1);
+  CHECK(delivery.plans_made() == 1);
+  CHECK(delivery.plan("s", {.receivers = everybody}).empty());
+  CHECK(delivery.plan("s", {.receivers = everybody, .all_handover_groups = true}).size() == 1);
+
+  // From a route it is passed on only if the sender has named the group.
+  const source_kinds here = receivers_behind(link_kind::route, "s");
+  CHECK(delivery.plan("s", {.receivers = here, .all_handover_groups = true}).empty());
+  CHECK(delivery.plan("s", {.receivers = here, .all_queues = true, .all_handover_groups = true})
+            .empty());
+  const auto passed = delivery.plan("s", {.receivers = here, .queues = named});
+  REQUIRE(passed.size() == 1);
+  CHECK(passed[0].hops == 1);
+}
+
+TEST_CASE_METHOD(routing_bench,
+                 "handover: a forecast stands for the group until that is announced") {
+  forecast_core forecasts(interest);
+  const auto troupe = [](link_role& r) { r.is_troupe = true; };
+  recording_link &asked = connect(link_kind::outbound_gateway, "a", troupe),
+                 &other = connect(link_kind::outbound_gateway, "b", troupe);
+  forecasts.on_request(*asked.self, "$JS.API.STREAM.CREATE.T", R"({"name":"T"})", now);
+  const auto groups = [&] {
+    lines all;
+    for (const delivery_target& to :
+         delivery.plan("T", {.receivers = everybody, .all_queues = true}))
+      all.insert(all.end(), to.queues.begin(), to.queues.end());
+    return all;
+  };
+  CHECK(groups() == lines{"_sys_.*"});
+  tell(other, "*", 1, "_sys_.T");
+  CHECK(groups() == lines{"_sys_.T"});
+}

@@ -217,11 +217,11 @@ class InACluster(ClusterCase, AccountCase):
             a.create(name)
             self.assertEqual(a.publish(name, "x")["seq"], 1)
             self.assertEqual(a.api("STREAM.INFO." + name)["state"]["messages"], 1)
-        self.assertNotIn("NOT replicated", home.log())
+        self.assertNotIn("both here and on server", home.log())
 
-    def test_two_nodes_with_jetstream_warn(self) -> None:
+    def test_two_nodes_that_cannot_replicate_warn(self) -> None:
         one = self.node(name="one", more=f'jetstream {{ store_dir: "{self.folder()}" }}')
-        two = self.node([one], name="two", more=f'jetstream {{ store_dir: "{self.folder()}" }}')
+        two = self.node([one], name="two", more=f'jetstream {{ store_dir: "{self.folder()}", domain: apart }}')
         one.wait_log('both here and on server "two"')
         two.wait_log('both here and on server "one"')
 

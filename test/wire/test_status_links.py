@@ -48,24 +48,25 @@ class SecondJetStream(StatusCase):
     def jetstream(self, domain: str = "") -> str:
         return f'jetstream {{ store_dir: "{self.enterContext(tempfile.TemporaryDirectory())}"\n{domain and "domain: " + domain}\n}}'
 
-    def comes_and_goes(self, binary: str | None) -> None:
+    def comes_and_goes(self, kind: str, severity: str, remedy: str, **second: str) -> None:
         one = self.node(name="one", more=self.jetstream(), monitor=True)
         plain = self.node([one], monitor=True)
         wait_until(lambda: plain.json("/statusz").get("jetstream_peers") == ["one"], "the peer with JetStream")
-        self.assertEqual(problems(one, "second_jetstream") + problems(plain, "second_jetstream"), [])
-        two = self.node([one], name="two", more=self.jetstream(), binary=binary)
-        found = self.problem(one, "second_jetstream")
-        self.assertEqual((found["severity"], found["title"], found["link"]), ("critical", 'JetStream also runs on "two"', "two"))
-        self.assertIn("one server", found["advice"])
+        self.assertEqual(problems(one, kind) + problems(plain, kind), [])
+        two = self.node([one], name="two", **second)
+        found = self.problem(one, kind)
+        self.assertEqual((found["severity"], found["title"], found["link"]), (severity, 'JetStream also runs on "two"', "two"))
+        self.assertIn(remedy, found["reason"])
         two.kill()
-        wait_until(lambda: problems(one, "second_jetstream", "resolved"), "the end of the problem")
-        self.assertEqual(problems(one, "second_jetstream"), [])
+        wait_until(lambda: problems(one, kind, "resolved"), "the end of the problem")
+        self.assertEqual(problems(one, kind), [])
 
-    def test_of_troupe(self) -> None:
-        self.comes_and_goes(None)
+    def test_of_troupe_that_cannot_replicate(self) -> None:
+        self.comes_and_goes("second_jetstream", "critical", "the same jetstream { domain }", more=self.jetstream("apart"))
 
     def test_of_nats_server(self) -> None:
-        self.comes_and_goes(recent_go_server() or self.skipTest("no recent Go server"))
+        self.comes_and_goes("foreign_jetstream", "warning", "nats-server", more=self.jetstream(),
+                            binary=recent_go_server() or self.skipTest("no recent Go server"))
 
     def test_of_another_domain(self) -> None:
         one = self.node(more=self.jetstream("a"), monitor=True)
