@@ -14,7 +14,7 @@ bool contradicts_commit(const member_log& log, const append_request& append) {
 
 bool follower_role::is_leader_alive() const {
   constexpr std::uint64_t most_silent_beats = 3;
-  return !has_ended_ && silent_beats_ <= most_silent_beats + extra_beats_
+  return !has_resigned_ && !seems_gone_ && silent_beats_ <= most_silent_beats + extra_beats_
          && context_.is_up(leader_);
 }
 
@@ -46,6 +46,7 @@ void follower_role::on_append(append_request append) {
   constexpr std::uint64_t most_extra_beats = 128;
   member_log& log = context_.log;
   silent_beats_ = 0;
+  seems_gone_ = false;
   extra_beats_ = std::min(append.bytes_ahead / bytes_per_beat, most_extra_beats);
   round_ = std::max(round_, append.round);
   held_by_all_ = append.held_by_all;

@@ -29,7 +29,9 @@ public:
 
   void on_append(append_request append);
   void on_beat() { ++silent_beats_; }
-  void on_leader_end() { has_ended_ = true; }
+  void on_resignation() { has_resigned_ = true; }
+  /// The sign may be an old one, so the next append overrules it.
+  void on_sign_of_end() { seems_gone_ = true; }
   void on_install();
   /// Ends the member's doubt if it can, and answers. `may_ack`: the owner keeps up.
   void flush(bool may_ack);
@@ -48,7 +50,7 @@ private:
   std::optional<log_index> first_commit_;
   std::optional<append_refusal> refusal_;
   std::uint64_t round_ = 0, silent_beats_ = 0, extra_beats_ = 0;
-  bool owes_answer_ = false, has_ended_ = false;
+  bool owes_answer_ = false, has_resigned_ = false, seems_gone_ = false;
 };
 
 } // namespace troupe::raft

@@ -43,7 +43,7 @@ bool raft_core::on_message(node_id from, raft_message message, core_time now) {
   else if (std::holds_alternative<vote_answer>(body)) on_vote_answer(from, message, now);
   else if (std::holds_alternative<hello>(body)) on_hello(from, message);
   else if (follower_ && is_from_leader(from, message)) {
-    if (std::holds_alternative<resignation>(body)) follower_->on_leader_end();
+    if (std::holds_alternative<resignation>(body)) follower_->on_resignation();
     if (std::holds_alternative<timeout_now>(body)) election_.stand(true, now);
     if (log().term() != message.term) follower_.reset();
   }
@@ -102,7 +102,7 @@ void raft_core::on_vote_request(node_id from, const raft_message& message, core_
   const bool is_member = log().members().contains(from);
   if (follower_ && follower_->leader() == from && message.term >= log().term()
       && (request.is_pre || message.term > log().term()))
-    follower_->on_leader_end();
+    follower_->on_sign_of_end();
   // A node that the log does not name can only be a member by entries that the log lacks.
   const log_position last = log().last();
   const bool is_ahead =
@@ -124,7 +124,7 @@ void raft_core::on_vote_answer(node_id from, const raft_message& message, core_t
 void raft_core::on_hello(node_id from, const raft_message& message) {
   if (follower_ && follower_->leader() == from && message.term >= log().term()
       && (message.term > log().term() || message.sender != follower_->leader_start()))
-    follower_->on_leader_end();
+    follower_->on_sign_of_end();
   follower_progress* follower = leader_ ? leader_->find(from) : nullptr;
   if (follower == nullptr) return election_.on_hello(from);
   if (message.term > log().term()) {
@@ -136,7 +136,7 @@ void raft_core::on_hello(node_id from, const raft_message& message) {
 }
 
 void raft_core::on_leader_restart() {
-  if (follower_) follower_->on_leader_end();
+  if (follower_) follower_->on_sign_of_end();
 }
 
 void raft_core::on_unsent(const addressed_message& unsent, core_time now) {
