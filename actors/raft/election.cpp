@@ -1,7 +1,6 @@
 #include "actors/raft/election.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 #include "actors/raft/quorum.hpp"
 
@@ -11,8 +10,6 @@ namespace {
 constexpr core_time campaign_step = std::chrono::milliseconds{50};
 constexpr core_time wait_for_present_leader = std::chrono::milliseconds{100};
 constexpr core_time wait_for_preferred_leader = std::chrono::milliseconds{500};
-
-auto log_rank(log_position last) { return std::tuple{last.term, last.index}; }
 
 } // namespace
 
@@ -117,7 +114,7 @@ bool election::is_quorum(const ballots& granted) const {
   };
   const membership& members = context_.log.members();
   if (reached_by_majority(members.voters, standing) != 0) return true;
-  // A learner may have become a voter by an entry that only it and the doubtful voters had.
+  // A learner may be a voter by entries that only it and the doubtful voters had.
   return reached_by_all(members.voters, standing) != 0
          && (members.learners.empty() || !context_.rules.asks_learners
              || reached_by_all(members.learners, standing) != 0);

@@ -16,6 +16,18 @@ constexpr core_time timeout_now_interval = std::chrono::milliseconds{100};
 
 } // namespace
 
+// Until a demotion is committed, its learner and a voter that has since forgotten it may have
+// elected another leader.
+template <class Standing>
+std::uint64_t leader_role::reached(const Standing& of) const {
+  const member_log& log = context_.log;
+  std::uint64_t by_all = reached_by_all(log.members().voters, of);
+  for (const node_id learner : log.members().learners)
+    if (context_.rules.asks_learners && log.history().at(log.committed()).is_voter(learner))
+      by_all = std::min(by_all, of(learner).reached);
+  return std::max(by_all, reached_by_majority(log.members().voters, of));
+}
+
 leader_role::leader_role(member_context& context, std::uint64_t round)
     : context_(context), first_index_(context.log.last().index + 1),
       commit_at_beat_(context.log.committed()), commit_a_beat_ago_(commit_at_beat_), round_(round) {
@@ -72,7 +84,7 @@ bool leader_role::is_active_quorum(const std::vector<node_id>& voters) const {
 
 std::uint64_t leader_role::confirmed_round() const {
   if (!context_.rules.confirms_rounds) return round_;
-  return reached_by_quorum(context_.log.members().voters, [&](node_id node) {
+  return reached([&](node_id node) {
     const follower_progress* follower = find(node);
     if (follower == nullptr) return voter_standing{round_, !context_.log.is_in_doubt()};
     return voter_standing{follower->round(), follower->is_sound()};
@@ -118,7 +130,7 @@ void leader_role::on_beat() {
 void leader_role::commit() {
   member_log& log = context_.log;
   const bool trusts_all = !context_.rules.doubts_acks;
-  const log_index acked{reached_by_quorum(log.members().voters, [&](node_id node) {
+  const log_index acked{reached([&](node_id node) {
     const follower_progress* follower = find(node);
     if (follower == nullptr)
       return voter_standing{value(log.durable()), trusts_all || !log.is_in_doubt()};
@@ -146,7 +158,7 @@ bool leader_role::want_voters(std::vector<node_id> voters) {
 bool leader_role::promote_learner(membership& members) const {
   const auto ready = std::ranges::find_if(members.learners, [&](node_id node) {
     const follower_progress* learner = find(node);
-    return learner != nullptr && is_current(*learner)
+    return learner != nullptr && is_wanted(node) && is_current(*learner)
            && learner->acked() >= context_.log.history().newest_since();
   });
   if (ready == members.learners.end()) return false;
@@ -155,13 +167,28 @@ bool leader_role::promote_learner(membership& members) const {
   return true;
 }
 
-bool leader_role::remove_voter(membership& members) const {
+// A learner that is not wanted stays until it knows that it is no voter, if it can be told.
+membership leader_role::with_wanted_learners() const {
+  const membership& members = context_.log.members();
+  membership next{members.voters, {}};
+  std::ranges::set_difference(wanted_, next.voters, std::back_inserter(next.learners));
+  for (const node_id node : members.learners)
+    if (const follower_progress* learner = find(node);
+        learner != nullptr && !is_wanted(node) && learner->is_active(context_)
+        && learner->acked() < context_.log.history().newest_since())
+      next.learners.push_back(node);
+  std::ranges::sort(next.learners);
+  return next;
+}
+
+bool leader_role::demote_voter(membership& members) const {
   for (const node_id voter : members.voters) {
-    if (voter == context_.self || std::ranges::binary_search(wanted_, voter)) continue;
+    if (voter == context_.self || is_wanted(voter)) continue;
     std::vector<node_id> rest = members.voters;
     std::erase(rest, voter);
     if (!is_active_quorum(rest)) continue;
     members.voters = std::move(rest);
+    members.learners = {voter};
     return true;
   }
   return false;
@@ -177,12 +204,11 @@ void leader_role::change_members(core_time now) {
   bool must_leave = !log.members().is_voter(context_.self);
   if (!must_leave && !wanted_.empty()
       && (wanted_ != log.members().voters || !log.members().learners.empty())) {
-    membership next{log.members().voters, {}};
-    std::ranges::set_difference(wanted_, next.voters, std::back_inserter(next.learners));
+    membership next = with_wanted_learners();
     if (next != log.members()
-        || (next.learners.empty() ? remove_voter(next) : promote_learner(next)))
+        || (next.learners.empty() ? demote_voter(next) : promote_learner(next)))
       return append_members(next);
-    must_leave = next.learners.empty() && !std::ranges::binary_search(wanted_, context_.self);
+    must_leave = next.learners.empty() && !is_wanted(context_.self);
   }
   // The pause lets it serve between attempts that fail.
   if (must_leave && (hand_over_ends_ == core_time{} || now >= hand_over_ends_ + hand_over_patience))
@@ -191,7 +217,7 @@ void leader_role::change_members(core_time now) {
 
 bool leader_role::hand_over(node_id to, core_time now) {
   const auto rank = [&](const follower_progress& follower) {
-    return std::pair{std::ranges::binary_search(wanted_, follower.node()), follower.acked()};
+    return std::pair{is_wanted(follower.node()), follower.acked()};
   };
   const follower_progress* best = nullptr;
   for (const follower_progress& follower : followers_)

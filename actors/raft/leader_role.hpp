@@ -3,6 +3,7 @@
 // Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -45,6 +46,8 @@ public:
 
 private:
   bool is_established() const { return context_.log.committed() >= first_index_; }
+  template <class Standing>
+  std::uint64_t reached(const Standing& of) const;
   bool is_active_quorum(const std::vector<node_id>& voters) const;
   log_position append(entry_kind kind, std::string body);
   void append_members(const membership& members);
@@ -53,7 +56,9 @@ private:
   void answer_doubts();
   void change_members(core_time now);
   bool promote_learner(membership& members) const;
-  bool remove_voter(membership& members) const;
+  bool demote_voter(membership& members) const;
+  membership with_wanted_learners() const;
+  bool is_wanted(node_id node) const { return std::ranges::binary_search(wanted_, node); }
 
   member_context& context_;
   std::vector<follower_progress> followers_;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "protocol/raft/ids.hpp"
@@ -16,6 +17,9 @@ namespace troupe::raft {
 inline std::uint64_t body_size(const log_entry& entry) {
   return entry.body ? entry.body->size() : 0;
 }
+
+/// Orders logs by their last entries, as elections do.
+inline auto log_rank(log_position last) { return std::pair{last.term, last.index}; }
 
 class log_tail {
 public:

@@ -31,7 +31,14 @@ member_log::member_log(storage::stored_group stored, storage::checkpoint_record 
   if (vote_.term < last().term) vote_ = {last().term, {}, {}};
   if (is_in_doubt() && rules_.doubts_own_members)
     told_ = stored.newest_members.value_or(history_.newest());
-  if (!stored.checkpoint && !members().voters.empty()) write_members();
+  if (stored.checkpoint || members().voters.empty()) return;
+  write_members();
+  told_in_ = term_number{UINT64_MAX};
+}
+
+bool member_log::may_name_other_members(log_position last) const {
+  return members().voters.empty()
+         || (log_rank(last) > log_rank(tail_.last()) && (!told_ || last.term >= told_in_));
 }
 
 void member_log::load_entries(const storage::stored_group& stored) {
@@ -101,6 +108,7 @@ void member_log::commit_through(log_index index) {
 }
 
 void member_log::tell_members(const membership& members) {
+  told_in_ = term();
   if (!told_ || *told_ == members) return;
   told_ = members;
   write_members();

@@ -34,6 +34,8 @@ public:
   /// The newest. The log of a member in doubt may end before changes that it once knew, so that
   /// member goes by what a leader has told it.
   const membership& members() const { return told_ ? *told_ : history_.newest(); }
+  /// Whether a log that ends at `last` can have newer members than this member knows.
+  bool may_name_other_members(log_position last) const;
   const member_history& history() const { return history_; }
   /// Counts the times that entries were replaced: a read from before is void.
   std::uint64_t cuts() const { return cuts_; }
@@ -83,6 +85,7 @@ private:
   log_tail tail_;
   member_history history_;
   std::optional<membership> told_;
+  term_number told_in_{}; // beyond all terms if the owner has told them
   log_index committed_{}, durable_{};
   std::uint64_t cuts_ = 0, promises_made_ = 0, promises_kept_ = 0;
   std::vector<storage::log_write> untaken_;

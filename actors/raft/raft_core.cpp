@@ -103,11 +103,7 @@ void raft_core::on_vote_request(node_id from, const raft_message& message, core_
   if (follower_ && follower_->leader() == from && message.term >= log().term()
       && (request.is_pre || message.term > log().term()))
     follower_->on_sign_of_end();
-  // A node that the log does not name can only be a member by entries that the log lacks.
-  const log_position last = log().last();
-  const bool is_ahead =
-      std::pair{request.last.term, request.last.index} > std::pair{last.term, last.index};
-  if (!is_member && (has_leader() || (!is_ahead && !log().members().voters.empty()))) return;
+  if (!is_member && (has_leader() || !log().may_name_other_members(request.last))) return;
   if (!request.is_pre && (request.is_forced || !has_leader())) adopt_term(message.term);
   send_when_durable(from, election_.on_request(from, message, has_leader(), now));
   if (follower_progress* follower = leader_ ? leader_->find(from) : nullptr) follower->beat_now();

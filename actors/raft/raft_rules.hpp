@@ -23,7 +23,7 @@ struct safety_rules {
   bool votes_name_incarnation = true;
   bool forgets_progress = true;   // of a follower with another incarnation
   bool doubts_own_members = true; // a member in doubt goes by those that a leader told it
-  bool asks_learners = true;      // an election without a sound majority needs them too
+  bool asks_learners = true;      // where "all voters" make the quorum
   bool install_keeps_entries = true;
 };
 
