@@ -36,7 +36,21 @@ std::string cluster_block(size_t node, const std::vector<size_t>& routes, const 
 cluster_simulation::cluster_simulation(caf::actor_system& actors, uint64_t seed, unsigned reactors)
     : simulated_machine(seed), system(actors), reactor_count(reactors),
       compression(below(8) == 0 ? "s2_fast" : "off"), actors_before_(actors.registry().running()),
-      is_traced_(std::getenv("CLUSTER_TRACE") != nullptr) {}
+      is_traced_(std::getenv("CLUSTER_TRACE") != nullptr) {
+  is_logged = is_traced_;
+  // CAF's own actors belong to no process.
+  dynamic_cast<caf::scheduler::test_coordinator&>(actors.scheduler()).run();
+}
+
+void cluster_simulation::trace(std::string_view who, std::string_view text) const {
+  if (is_logged) std::cerr << time / 1us << " us " << who << ' ' << text << '\n';
+}
+
+void cluster_simulation::log(config::log_level level, std::string_view text) {
+  if (running == nullptr || running->is_dead) return;
+  trace(host_of_node(running->host.node), text);
+  if (on_log) on_log(running->host.node, level, text);
+}
 
 void cluster_simulation::fail(std::string violation) {
   if (fault.empty()) fault = std::move(violation);
@@ -44,8 +58,9 @@ void cluster_simulation::fail(std::string violation) {
 
 // -- servers --------------------------------------------------------------------------------------
 
-size_t cluster_simulation::add(const std::string& config) {
-  configs.push_back(config + "accounts { " + simulated_accounts[1] + " {} }\n");
+size_t cluster_simulation::add(const std::string& config, const std::string& accounts) {
+  hosts.push_back({configs.size(), simulated_disk{below(UINT64_MAX)}});
+  configs.push_back(config + "accounts { " + accounts + " }\n");
   servers.emplace_back();
   is_stubborn.push_back(below(4) == 0 && compression == "off");
   return configs.size() - 1;
@@ -53,12 +68,35 @@ size_t cluster_simulation::add(const std::string& config) {
 
 void cluster_simulation::start(size_t node) {
   servers[node] = std::make_unique<simulated_server>(*this, node);
+  // The new kernel resets the connections of the old one when it hears of them.
+  while (const auto unaware = unaware_.extract(node))
+    after(up_to(1s), [this, end = unaware.mapped()] { cut(*end, false); });
   on_started(*servers[node]);
 }
 
 void cluster_simulation::stop(size_t node) {
   gone_.push_back(std::move(servers[node]));
   gone_.back()->stop();
+}
+
+void cluster_simulation::crash(size_t node, bool with_kernel) {
+  if (!servers[node]) return;
+  simulated_server& server = *gone_.emplace_back(std::move(servers[node]));
+  server.process.is_dead = true;
+  hosts[node].disk.unmount();
+  for (simulated_end* const end : open_ends(server)) {
+    abandon(*end, with_kernel);
+    if (with_kernel) unaware_.emplace(node, end->other);
+  }
+  after(0ns, [&server] {
+    server.stop();
+    server.process.resume();
+  });
+}
+
+void cluster_simulation::cut_power(size_t node) {
+  crash(node, true);
+  hosts[node].disk.cut_power();
 }
 
 void cluster_simulation::retire(size_t node, nanos duration) {
@@ -106,12 +144,25 @@ result<links::open_socket> cluster_simulation::dial(simulated_server& from,
   return socket_of(end);
 }
 
-void cluster_simulation::part(size_t a, size_t b) {
+void cluster_simulation::part(size_t a, size_t b, bool may_leave_half_open) {
   if (a == b) return;
   parted_.insert(std::minmax(a, b));
   for (simulated_end& end : ends)
     if (end.is_open() && end.server->node == a && end.other->server->node == b)
-      cut(end, below(2) == 0);
+      cut(end, may_leave_half_open && below(2) == 0);
+}
+
+void cluster_simulation::stall(size_t from, size_t to) {
+  if (from == to) return;
+  parted_.insert(std::minmax(from, to));
+  for (simulated_end& end : ends)
+    if (end.server->node == from && end.other->server->node == to) end.is_stalled = true;
+}
+
+void cluster_simulation::heal() {
+  parted_.clear();
+  for (simulated_end& end : ends)
+    release(end);
 }
 
 std::vector<simulated_end*> cluster_simulation::open_ends(const simulated_server& of) {
@@ -147,7 +198,8 @@ void cluster_simulation::on_line(simulated_end& from, std::string_view line) {
   if (!line.starts_with("-ERR") || (from.is_compressed && !std::ranges::all_of(line, is_text)))
     return;
   if (line.find("Stale") != line.npos) ++paths[rare_path::stale_link];
-  else if (line.find("cluster name") == line.npos && line.find("Duplicate") == line.npos)
+  else if (line.find("cluster name") == line.npos && line.find("Duplicate") == line.npos
+           && line.find("Authentication Timeout") == line.npos)
     fail(host_of_node(from.server->node) + " sent " + std::string(line));
 }
 

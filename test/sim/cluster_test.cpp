@@ -6,14 +6,10 @@
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/sim/scenario.hpp"
+#include "test/sim/seed_search.hpp"
 
 namespace troupe::test {
 namespace {
-
-uint64_t number_from_environment(const char* name, uint64_t otherwise) {
-  const char* const text = std::getenv(name);
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
 
 operations kept_operations(uint64_t seed) {
   operations ops = operations_of(seed);
@@ -42,24 +38,17 @@ std::string shrunk_failure(decltype(run_scenario)& run, caf::actor_system& syste
 
 void try_seeds(decltype(run_scenario)& run, std::initializer_list<rare_path> to_reach) {
   actor_fixture actors;
-  const uint64_t one = number_from_environment("CLUSTER_SEED", 0);
-  const uint64_t last = one != 0 ? one : number_from_environment("CLUSTER_SEEDS", TROUPE_SIM_SEEDS);
-  const uint64_t first = one != 0 ? one : number_from_environment("CLUSTER_FIRST", 1);
-  path_counts reached;
-  for (uint64_t seed = first; seed <= last; ++seed) {
+  seed_search search("CLUSTER", TROUPE_SIM_SEEDS);
+  for (uint64_t seed = search.first; seed <= search.last; ++seed) {
     INFO("CLUSTER_SEED=" << seed);
     const run_outcome outcome = run(actors.sys, seed, kept_operations(seed));
-    reached.add(outcome.paths);
+    search.reached.add(outcome.paths);
     if (outcome.fault.empty()) continue;
     // A trace is to show one run.
     FAIL((std::getenv("CLUSTER_TRACE") != nullptr ? outcome.fault
                                                   : shrunk_failure(run, actors.sys, seed)));
   }
-  if (one != 0) return;
-  for (const rare_path path : to_reach) {
-    INFO("how often " << rare_path_names.at(static_cast<size_t>(path)));
-    CHECK(reached[path] > 0);
-  }
+  search.check_reached(to_reach);
 }
 
 } // namespace

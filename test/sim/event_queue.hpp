@@ -30,6 +30,14 @@ public:
     }
     time = end;
   }
+  /// False: `end` came first.
+  bool run_until(const std::function<bool()>& is_done, nanos end) {
+    while (!is_done()) {
+      if (events_.empty() || events_.begin()->first > end) return false;
+      run_until(events_.begin()->first);
+    }
+    return true;
+  }
   void drop_events() { events_.clear(); }
 
   nanos time{};

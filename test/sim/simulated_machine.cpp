@@ -16,6 +16,7 @@ namespace {
 
 /// Descriptors count down from here, so that a system call on one fails.
 constexpr int first_fd = -2;
+constexpr nanos wall_clock_at_start = 1'800'000'000s;
 constexpr size_t longest_line = 1024;
 constexpr size_t least_window = size_t{32} * 1024;
 
@@ -64,13 +65,33 @@ private:
 };
 
 simulated_machine::simulated_machine(uint64_t seed) : event_queue(seed) {
-  current = this;
+  machine_port::current = this;
+  process_port::current = this;
   randombytes_set_implementation(&seeded_bytes);
 }
 
 simulated_machine::~simulated_machine() {
   randombytes_set_implementation(&randombytes_sysrandom_implementation);
-  current = nullptr;
+  machine_port::current = nullptr;
+  process_port::current = nullptr;
+}
+
+void simulated_machine::add_to_digest(std::string_view bytes) {
+  digest = digest * 31 + std::hash<std::string_view>{}(bytes) + static_cast<uint64_t>(time.count());
+}
+
+// -- processes ------------------------------------------------------------------------------------
+
+std::unique_ptr<machine_thread> simulated_machine::make_thread(machine_thread::step step) {
+  return running->make_thread(std::move(step));
+}
+
+void simulated_machine::wait_until(const std::function<bool()>& is_ready) {
+  running->wait_until(is_ready);
+}
+
+nanos simulated_machine::wall_clock() {
+  return wall_clock_at_start + time + (running != nullptr ? running->host.wall_offset : 0ns);
 }
 
 // -- connections ----------------------------------------------------------------------------------
@@ -113,6 +134,19 @@ void simulated_machine::cut(simulated_end& end, bool half_open) {
   }
 }
 
+void simulated_machine::abandon(simulated_end& end, bool with_kernel) {
+  if (!with_kernel && end.is_open()) in_order(end, [to = end.other] { to->has_ended = true; });
+  end.is_mute = end.is_reset = true;
+  end.closed_at = std::min(end.closed_at, time);
+}
+
+void simulated_machine::release(simulated_end& end) {
+  if (!std::exchange(end.is_stalled, false)) return;
+  for (const std::function<void()>& arrive : std::exchange(end.withheld, {}))
+    arrive();
+  on_change(*end.other);
+}
+
 void simulated_machine::close(simulated_end& end) {
   end.is_kept = false;
   if (!end.is_open()) return;
@@ -130,9 +164,10 @@ size_t simulated_machine::maybe_less(size_t bytes) {
 void simulated_machine::in_order(simulated_end& from, std::function<void()> arrive) {
   if (from.is_mute) return;
   from.last_arrival = std::max(from.last_arrival, time + up_to(from.longest_delay));
-  after(from.last_arrival - time, [this, to = from.other, arrive = std::move(arrive)] {
+  after(from.last_arrival - time, [this, &from, arrive = std::move(arrive)] {
+    if (from.is_stalled) return from.withheld.push_back(arrive);
     arrive();
-    on_change(*to);
+    on_change(*from.other);
   });
 }
 
@@ -164,7 +199,7 @@ io_result simulated_machine::write(simulated_end& end, const iovec* pieces, int 
     text.append(static_cast<const char*>(pieces->iov_base),
                 std::min(pieces->iov_len, bytes - text.size()));
   end.unread += bytes;
-  digest = digest * 31 + std::hash<std::string>{}(text) + static_cast<uint64_t>(time.count());
+  add_to_digest(text);
   in_order(end, [to = end.other, text] {
     if (!to->has_ended) to->input += text;
   });

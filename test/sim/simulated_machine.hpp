@@ -1,5 +1,5 @@
 // The machine under all simulated servers: virtual time, seeded randomness, and TCP connections
-// with delays, partial reads and writes, a bounded window, cuts and half-open ends.
+// with delays, partial reads and writes, a bounded window, cuts, stalls and half-open ends.
 #pragma once
 
 #include <deque>
@@ -11,11 +11,13 @@
 #include <vector>
 
 #include "actors/links/link_messages.hpp"
+#include "actors/observe/process_port.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "test/sim/event_queue.hpp"
 
 namespace troupe::test {
 
+class simulated_process;
 class simulated_server;
 
 /// The kinds of links, by the port at which a server accepts them.
@@ -43,16 +45,20 @@ struct simulated_end {
   bool has_ended = false;         // the end of the stream follows `input`
   bool is_reset = false;          // reads and writes fail
   bool is_mute = false;           // its writes are lost
+  bool is_stalled = false;        // its writes are withheld
   bool throws = false;            // at the next read
   bool is_compressed = false;     // its lines are S2, where only literals can be read
   bool has_introduced = false;    // the dialer of a route has sent its INFO
+
+  std::vector<std::function<void()>> withheld;
 
   const socket_set* watcher = nullptr;
   epoll_event watched{};
 };
 
-/// The thread's `machine_port` and the source of libsodium's random bytes, while it exists.
-class simulated_machine : public event_queue, private machine_port {
+/// The thread's `machine_port`, its `process_port` and the source of libsodium's random bytes,
+/// while it exists.
+class simulated_machine : public event_queue, private machine_port, private observe::process_port {
 public:
   explicit simulated_machine(uint64_t seed);
   virtual ~simulated_machine();
@@ -68,18 +74,26 @@ public:
   links::open_socket socket_of(simulated_end& end);
   /// Resets both ends, or only this one: the other hears nothing more.
   void cut(simulated_end& end, bool half_open);
+  /// The process of this end is gone. Its kernel closes the connection, unless it is gone too.
+  void abandon(simulated_end& end, bool with_kernel);
+  /// Ends a stall: all that was withheld arrives.
+  void release(simulated_end& end);
+  void add_to_digest(std::string_view bytes);
   bool has_ready(const socket_set& set);
 
   std::deque<simulated_end> ends; // the dialer's, then the other one
   /// Of all bytes written so far and their times; equal for two runs that are the same.
   uint64_t digest = 0;
   size_t full_windows = 0; // writes that found no room
+  simulated_process* running = nullptr;
 
 protected:
   /// An end has written a line; a long one is cut short.
   virtual void on_line(simulated_end& from, std::string_view line) = 0;
   /// An end may have become ready.
   virtual void on_change(simulated_end& end) = 0;
+  /// A server has logged a line; `running` tells which, if it is set.
+  void log(config::log_level level, std::string_view text) override = 0;
 
 private:
   class socket;
@@ -88,8 +102,9 @@ private:
   uint64_t seed() override { return below(UINT64_MAX); }
   void control(const socket_set& set, int op, int fd, const epoll_event* event) override;
   int ready(const socket_set& set, epoll_event* events, int room) override;
-  std::unique_ptr<machine_thread> make_thread(machine_thread::step) override { return nullptr; }
-  void wait_until(const std::function<bool()>&) override {}
+  std::unique_ptr<machine_thread> make_thread(machine_thread::step step) override;
+  void wait_until(const std::function<bool()>& is_ready) override;
+  nanos wall_clock() override;
 
   io_result read(simulated_end& end, const iovec* pieces, int count);
   io_result write(simulated_end& end, const iovec* pieces, int count);

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "actors/reactor/driver_pool.hpp"
-#include "test/sim/simulated_machine.hpp"
+#include "test/sim/simulated_process.hpp"
 
 namespace troupe::test {
 
 class simulated_reactors {
 public:
-  simulated_reactors(simulated_machine& machine, caf::actor_system& system, unsigned count);
+  simulated_reactors(simulated_process& process, caf::actor_system& system, unsigned count);
 
   /// Runs `what` on the reactor as if a client's socket had been read, and lets the turn end soon.
   /// Calls do not nest.
@@ -32,6 +32,7 @@ private:
   void turn(reactor_index r);
   void set_alarm(reactor_index r);
 
+  simulated_process& process_;
   simulated_machine& machine_;
   std::vector<schedule> schedules_; // by reactor
 };

@@ -5,6 +5,7 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <map>
 #include <stdexcept>
 #include <utility>
 
@@ -29,10 +30,7 @@ public:
       : world_(world), server_(server) {}
 
   bool run(work, std::function<void()> job) override {
-    world_.after(world_.up_to(3ms), [this, job = std::move(job)] {
-      job();
-      server_.reactors.wake();
-    });
+    server_.process.after(world_.up_to(3ms), std::move(job));
     return true;
   }
   result<links::open_socket> connect(const std::string& address, nanos) override {
@@ -45,6 +43,19 @@ private:
   simulated_server& server_;
 };
 
+/// Cached, since a search starts the same few servers again and again.
+std::shared_ptr<const config::server_options> options_of(const std::string& text) {
+  constexpr size_t most_known = 64;
+  static std::map<std::string, std::shared_ptr<const config::server_options>> known;
+  if (const auto found = known.find(text); found != known.end()) return found->second;
+  const config::parse_outcome parsed = config::parse(text, "simulated.conf", {});
+  if (parsed.failure) throw std::runtime_error("no configuration: " + text);
+  config::load_result loaded = config::load(parsed.root);
+  if (!loaded.ok()) throw std::runtime_error(loaded.to_string());
+  if (known.size() == most_known) known.clear();
+  return known[text] = std::make_shared<const config::server_options>(std::move(loaded.options));
+}
+
 template <class Actor, class Handle>
 Actor& actor_behind(const Handle& handle) {
   return static_cast<Actor&>(*caf::actor_cast<caf::abstract_actor*>(handle));
@@ -55,10 +66,15 @@ Actor& actor_behind(const Handle& handle) {
 // -- start and end --------------------------------------------------------------------------------
 
 simulated_server::simulated_server(cluster_simulation& world, size_t number)
-    : node(number), reactors(world, world.system, world.reactor_count), world_(world),
+    : node(number), process(world, world.system, world.hosts[number]),
+      reactors(process, world.system, world.reactor_count), world_(world),
       id_("N" + std::to_string(world.below(UINT64_MAX))),
       shards_(std::make_shared<routing::shard_environment>()),
       context_(std::make_shared<node_context>()) {
+  process.run([this] { boot(); });
+}
+
+void simulated_server::boot() {
   const node_policy_ptr policy = make_policy();
   if (const result<void> bound = links_.bind(*policy); !bound)
     throw std::runtime_error(bound.error().context);
@@ -66,27 +82,32 @@ simulated_server::simulated_server(cluster_simulation& world, size_t number)
   context_->publish(
       std::make_shared<const cluster_view>(cluster_view{policy->options->cluster.name, {}, {}}));
   open_accounts();
-  for (reactor_index r = 0; r < world.reactor_count; ++r)
+  for (reactor_index r = 0; r < world_.reactor_count; ++r)
     hubs_.push_back(spawn_pinned<client_hub>(reactors.drivers.at(r), context_));
-  for (reactor_index r = 0; r < world.reactor_count; ++r)
+  for (reactor_index r = 0; r < world_.reactor_count; ++r)
     hub(r).introduce(hubs_);
-  links_.workers = std::make_unique<simulated_workers>(world, *this);
+  links_.workers = std::make_unique<simulated_workers>(world_, *this);
   links_.open(reactors.drivers, context_, hubs_, *shards_);
   for (size_t account = 0; account < simulated_accounts.size(); ++account)
-    for (reactor_index r = 0; r < world.reactor_count; ++r)
-      shard(r, account).seed(world.below(UINT64_MAX));
+    for (reactor_index r = 0; r < world_.reactor_count; ++r)
+      shard(r, account).seed(world_.below(UINT64_MAX));
   watch_for_failures();
-  reactors.wake();
+  if (options().jetstream) open_streams();
+}
+
+void simulated_server::open_streams() {
+  jetstream::storage_setup setup = process.host.sizes;
+  setup.disk = process.host.disk.mount();
+  if (const result<void> opened = streams.open(options(), setup); !opened)
+    return world_.fail(host_of_node(node) + " does not start: " + opened.error().context);
+  streams.start({&world_.system, &reactors.drivers, context_, hubs_, {}});
 }
 
 node_policy_ptr simulated_server::make_policy() const {
-  const config::parse_outcome parsed = config::parse(world_.configs[node], "simulated.conf", {});
-  if (parsed.failure) throw std::runtime_error("no configuration: " + world_.configs[node]);
-  config::load_result loaded = config::load(parsed.root);
-  if (!loaded.ok()) throw std::runtime_error(loaded.to_string());
   auto policy = std::make_shared<node_policy>();
-  policy->options = std::make_shared<const config::server_options>(std::move(loaded.options));
-  policy->auth = make_config_authenticator(*policy->options, {});
+  policy->options = options_of(world_.configs[node]);
+  policy->system_account = policy->options->system_account;
+  policy->auth = make_config_authenticator(*policy->options, policy->system_account);
   server_info& info = policy->info;
   info.server_id = id_;
   info.server_name = info.host = host_of_node(node);
@@ -94,6 +115,7 @@ node_policy_ptr simulated_server::make_policy() const {
   info.version = config::compatible_version;
   info.go = troupe_runtime;
   info.headers = true;
+  info.jetstream = policy->options->jetstream;
   info.max_payload = policy->options->max_payload;
   return policy;
 }
@@ -105,19 +127,21 @@ void simulated_server::open_accounts() {
   }
   shards_->pool = &reactors.drivers;
   shards_->counters = context_->counters;
-  shards_->has_routes = true;
+  shards_->system_account = context_->policy()->system_account;
+  shards_->has_routes = true; // as on any node with a configuration file
   context_->accounts = std::make_shared<routing::account_directory>(shards_);
-  context_->accounts->apply(*context_->policy()->options, {});
+  context_->accounts->apply(options(), shards_->system_account);
 }
 
 /// Each of these would stop a node.
 void simulated_server::watch_for_failures() {
   reactors.drivers.hear_failures([this](reactor_index, const char* where, const char* what) {
-    world_.fail(host_of_node(node) + ", " + where + ": " + what);
+    if (!process.is_dead) world_.fail(host_of_node(node) + ", " + where + ": " + what);
   });
   auto supervised = links_.actors();
   for (const routing::account_ptr& account : context_->accounts->all())
-    supervised.emplace_back(caf::actor_cast<caf::actor>(account->actor()), account->name());
+    if (account->actor())
+      supervised.emplace_back(caf::actor_cast<caf::actor>(account->actor()), account->name());
   for (const auto& [actor, name] : supervised)
     actor->attach_functor([this, name = name](const caf::error& why) {
       if (is_up()) world_.fail(host_of_node(node) + ", " + name + ": " + world_.system.render(why));
@@ -129,7 +153,12 @@ void simulated_server::enter_lame_duck() {
   reactors.wake();
 }
 
+void simulated_server::finish_streams() {
+  process.after(0ns, [this] { streams.finish(); });
+}
+
 void simulated_server::stop() {
+  finish_streams();
   links_.close();
   reactors.wake();
 }
@@ -144,6 +173,7 @@ void simulated_server::end() {
 simulated_server::~simulated_server() {
   hubs_.clear();
   reactors.drivers.stop();
+  streams.close();
   context_->accounts->close();
   links_ = {};
   shards_->watchers.clear();

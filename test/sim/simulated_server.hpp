@@ -1,5 +1,5 @@
-// One life of a server: its accounts, its hubs and its `link_services`, made from a configuration
-// as a node makes them.
+// One life of a server: its accounts, its hubs, its `link_services` and its `jetstream_service`,
+// made from a configuration as a node makes them.
 #pragma once
 
 #include <caf/scoped_actor.hpp>
@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/node/jetstream_setup.hpp"
 #include "actors/node/link_services.hpp"
 #include "actors/session/client_hub.hpp"
 #include "test/sim/simulated_reactors.hpp"
@@ -36,7 +37,9 @@ public:
   /// Hands the end of a new connection to the supervisor of its kind.
   void accept(simulated_end& end);
   void enter_lame_duck();
-  /// Closes its links. The shards stay, for clients that leave later.
+  /// The first stage of a clean stop.
+  void finish_streams();
+  /// Ends its streams and closes its links. The shards stay, for clients that leave later.
   void stop();
   /// Ends the remaining actors.
   void end();
@@ -55,9 +58,13 @@ public:
   observe::leaf_snapshot leafs();
 
   const size_t node;
+  simulated_process process;
   simulated_reactors reactors;
+  jetstream_service streams;
 
 private:
+  void boot();
+  void open_streams();
   node_policy_ptr make_policy() const;
   void open_accounts();
   void watch_for_failures();

@@ -1,0 +1,251 @@
+#include "test/sim/jetstream/jetstream_client.hpp"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "protocol/base64.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
+
+using namespace std::chrono_literals;
+
+namespace troupe::test {
+namespace {
+
+// As clients know them, and not taken from the product.
+constexpr uint64_t consumer_not_found = 10014, message_not_found = 10037, stream_not_found = 10059,
+                   wrong_last_sequence = 10071;
+constexpr size_t jetstream_account = 1; // of `simulated_accounts`
+constexpr nanos publish_again_after = 250ms;
+
+} // namespace
+
+jetstream_client::jetstream_client(client_commons& commons, size_t number, nanos timeout)
+    : connection(commons.world, number, jetstream_account, timeout), commons_(commons),
+      world_(commons.world) {}
+
+// -- requests -------------------------------------------------------------------------------------
+
+uint64_t jetstream_client::api_answer::number(std::string_view pointer) const {
+  uint64_t found = 0;
+  return json.at_pointer(pointer).get(found) == simdjson::SUCCESS ? found : 0;
+}
+
+std::string jetstream_client::api_answer::text(std::string_view pointer) const {
+  std::string_view found;
+  return json.at_pointer(pointer).get(found) == simdjson::SUCCESS ? std::string(found) : "";
+}
+
+jetstream_client::api_answer jetstream_client::call(const std::string& subject,
+                                                    const std::string& body,
+                                                    const std::string& headers) {
+  api_answer answer{{++commons_.clock}};
+  connection.send(subject, body, headers);
+  const std::optional<received_message> got = connection.receive();
+  if (!got || got->is_status) return answer;
+  const auto json = commons_.reader.read(got->body);
+  if (!json) {
+    world_.fail("the answer to " + subject + " is no JSON: " + got->body);
+    return answer;
+  }
+  answer.span.ended = ++commons_.clock;
+  answer.json = *json;
+  answer.error = answer.number("/error/err_code");
+  return answer;
+}
+
+jetstream_client::api_answer jetstream_client::call_on(const stream_history& stream,
+                                                       const std::string& what,
+                                                       const std::string& body,
+                                                       const std::string& suffix) {
+  const api_answer answer = call("$JS.API." + what + '.' + stream.name + suffix, body);
+  if (answer.error == stream_not_found || answer.error == consumer_not_found)
+    world_.fail("a stream or consumer was lost: " + what + " of " + stream.name + " says "
+                + answer.text("/error/description"));
+  return answer;
+}
+
+// -- streams and consumers ------------------------------------------------------------------------
+
+bool jetstream_client::create_stream(const std::string& name, unsigned replicas,
+                                     const std::string& more) {
+  return call("$JS.API.STREAM.CREATE." + name,
+              fmt::format(R"({{"name":"{0}","subjects":["{0}.*"],"num_replicas":{1}{2}}})", name,
+                          replicas, more))
+      .is_ok();
+}
+
+bool jetstream_client::delete_stream(const std::string& name) {
+  return call("$JS.API.STREAM.DELETE." + name, {}).is_ok();
+}
+
+std::optional<bool> jetstream_client::has_stream(const std::string& name) {
+  const api_answer answer = call("$JS.API.STREAM.INFO." + name, {});
+  if (!answer.is_ok() && answer.error != stream_not_found) return std::nullopt;
+  return answer.is_ok();
+}
+
+bool jetstream_client::create_consumer(const stream_history& stream) {
+  const std::string body = R"({"stream_name":")" + stream.name + R"(","config":{"durable_name":)"
+                           + R"("worker","ack_policy":"explicit","ack_wait":300000000}})";
+  return call_on(stream, "CONSUMER.CREATE", body, ".worker").is_ok();
+}
+
+// -- writes ---------------------------------------------------------------------------------------
+
+std::string jetstream_client::add_write(stream_history& stream, const std::string& subject) {
+  // Some span sectors, so that a power cut can tear them.
+  std::string body = 'w' + std::to_string(++commons_.writes);
+  body.append(world_.below(4) == 0 ? world_.below(1200) : 0, '-');
+  stream.writes[body] = {subject, ++commons_.clock};
+  return body;
+}
+
+jetstream_client::api_answer jetstream_client::send_write(stream_history& stream,
+                                                          const std::string& body,
+                                                          const std::string& header) {
+  stream_history::write& write = stream.writes.at(body);
+  const api_answer answer = call(write.subject, body, "NATS/1.0\r\n" + header + "\r\n\r\n");
+  if (!answer.is_ok()) return answer;
+  write.was_answered = true;
+  stream.sightings.push_back({answer.number("/seq"), write.subject, body, answer.span.ended});
+  if (answer.json["duplicate"].is_bool()) ++world_.paths[rare_path::duplicate];
+  return answer;
+}
+
+bool jetstream_client::publish(stream_history& stream, const std::string& subject,
+                               size_t attempts) {
+  const std::string body = add_write(stream, subject);
+  const std::string header = "Nats-Msg-Id: " + body.substr(0, body.find('-'));
+  while (!send_write(stream, body, header).is_ok()) {
+    if (--attempts == 0) return false;
+    connection.sleep(publish_again_after);
+  }
+  return true;
+}
+
+void jetstream_client::compare_and_set(stream_history& stream, const std::string& subject,
+                                       uint64_t expected) {
+  const std::string body = add_write(stream, subject);
+  stream_history::write& write = stream.writes.at(body);
+  write.expected = expected;
+  const api_answer answer =
+      send_write(stream, body, "Nats-Expected-Last-Subject-Sequence: " + std::to_string(expected));
+  if (answer.error != wrong_last_sequence) return;
+  ++world_.paths[rare_path::failed_compare];
+  write.was_answered = write.has_failed_compare = true;
+  const std::string why = answer.text("/error/description");
+  const uint64_t last = std::stoull(why.substr(why.rfind(' ')));
+  if (last == expected) world_.fail("a compare-and-set was refused for no reason: " + why);
+  stream.last_reads.push_back({subject, last, answer.span});
+}
+
+// -- reads ----------------------------------------------------------------------------------------
+
+jetstream_client::api_answer jetstream_client::get(stream_history& stream,
+                                                   const std::string& body) {
+  const api_answer answer = call_on(stream, "STREAM.MSG.GET", body);
+  if (answer.is_ok())
+    stream.sightings.push_back({answer.number("/message/seq"), answer.text("/message/subject"),
+                                base64_decode(answer.text("/message/data")).value_or(""),
+                                answer.span.ended});
+  return answer;
+}
+
+std::optional<uint64_t> jetstream_client::read_last(stream_history& stream,
+                                                    const std::string& subject) {
+  const api_answer answer = get(stream, R"({"last_by_subj":")" + subject + "\"}");
+  if (!answer.is_ok() && answer.error != message_not_found) return std::nullopt;
+  stream.last_reads.push_back({subject, answer.number("/message/seq"), answer.span});
+  return stream.last_reads.back().sequence;
+}
+
+void jetstream_client::read(stream_history& stream, uint64_t sequence) {
+  const api_answer answer = get(stream, fmt::format(R"({{"seq":{}}})", sequence));
+  if (answer.is_ok() || answer.error == message_not_found)
+    stream.sequence_reads.push_back({sequence, answer.is_ok(), answer.span});
+}
+
+bool jetstream_client::read_info(stream_history& stream) {
+  const api_answer answer = call_on(stream, "STREAM.INFO", {});
+  // Any replica answers for a group without a leader, and promises nothing.
+  if (!answer.is_ok() || answer.text("/cluster/leader").empty()) return false;
+  stream.last_reads.push_back({{}, answer.number("/state/last_seq"), answer.span});
+  return true;
+}
+
+bool jetstream_client::read_all(stream_history& stream) {
+  stream.remaining.clear();
+  for (uint64_t from = 1;; from = stream.sightings.back().sequence + 1) {
+    const api_answer answer = get(stream, fmt::format(R"({{"seq":{},"next_by_subj":">"}})", from));
+    if (!answer.is_ok()) return answer.error == message_not_found;
+    stream.remaining[stream.sightings.back().sequence] = stream.sightings.back().subject;
+  }
+}
+
+// -- removals -------------------------------------------------------------------------------------
+
+bool jetstream_client::remove(stream_history& stream, uint64_t first, uint64_t last,
+                              const std::string& what, const std::string& body) {
+  const size_t which = stream.removals.size();
+  stream.removals.push_back({first, last, {++commons_.clock}});
+  const api_answer answer = call_on(stream, what, body);
+  if (answer.is_ok()) stream.removals[which].span.ended = answer.span.ended;
+  return answer.is_ok();
+}
+
+void jetstream_client::purge(stream_history& stream, uint64_t last) {
+  if (remove(stream, 1, last, "STREAM.PURGE", fmt::format(R"({{"seq":{}}})", last + 1)))
+    ++world_.paths[rare_path::purge];
+}
+
+void jetstream_client::delete_message(stream_history& stream, uint64_t sequence) {
+  const bool erases = world_.below(2) == 0;
+  if (remove(stream, sequence, sequence, "STREAM.MSG.DELETE",
+             fmt::format(R"({{"seq":{},"no_erase":{}}})", sequence, !erases)))
+    ++world_.paths[rare_path::message_delete];
+}
+
+// -- consuming ------------------------------------------------------------------------------------
+
+void jetstream_client::consume(stream_history& stream, size_t batch, bool may_drop) {
+  const moment began = ++commons_.clock;
+  connection.send(
+      "$JS.API.CONSUMER.MSG.NEXT." + stream.name + ".worker",
+      fmt::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
+      batch);
+  std::vector<std::pair<uint64_t, std::string>> to_acknowledge;
+  for (; batch > 0; --batch) {
+    const std::optional<received_message> got = connection.receive();
+    if (!got || got->is_status) break;
+    const ack_subject about = parse_ack_subject(got->reply).value_or(ack_subject{});
+    const uint64_t sequence = about.stream_seq;
+    if (about.deliveries > 1) ++world_.paths[rare_path::redelivery];
+    stream.sightings.push_back({sequence, got->subject, got->body, ++commons_.clock});
+    stream.deliveries.push_back({sequence, {began, commons_.clock}});
+    if (!may_drop || world_.below(8) != 0) to_acknowledge.emplace_back(sequence, got->reply);
+  }
+  for (const auto& [sequence, subject] : to_acknowledge)
+    acknowledge(stream, sequence, subject);
+}
+
+void jetstream_client::acknowledge(stream_history& stream, uint64_t sequence,
+                                   const std::string& subject) {
+  for (int attempts = 2; attempts > 0; --attempts) {
+    const size_t which = stream.acks.size();
+    stream.acks.push_back({sequence, {++commons_.clock}});
+    connection.send(subject, "+ACK");
+    if (const auto got = connection.receive(); got && !got->is_status) {
+      stream.acks[which].span.ended = ++commons_.clock;
+      return;
+    }
+    connection.sleep(publish_again_after);
+  }
+}
+
+bool jetstream_client::is_consumed(const stream_history& stream) {
+  const api_answer answer = call_on(stream, "CONSUMER.INFO", {}, ".worker");
+  return answer.is_ok() && answer.number("/num_pending") + answer.number("/num_ack_pending") == 0;
+}
+
+} // namespace troupe::test

@@ -1,0 +1,86 @@
+// JetStream's API as client libraries speak it. Each call waits for its answer or a timeout, and
+// records both in the stream's history. Calls belong to the program of `connection`.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/json/reader.hpp"
+#include "test/sim/jetstream/history.hpp"
+#include "test/sim/jetstream/simulated_connection.hpp"
+
+namespace troupe::test {
+
+/// Shared by the clients of one run.
+struct client_commons {
+  cluster_simulation& world;
+  moment clock = 0;
+  uint64_t writes = 0;
+  json_reader reader{};
+};
+
+class jetstream_client {
+public:
+  jetstream_client(client_commons& commons, size_t number, nanos timeout);
+
+  /// All that return a bool: true if the server has confirmed it.
+  /// `more`: further members of the configuration, each with a comma in front.
+  bool create_stream(const std::string& name, unsigned replicas, const std::string& more);
+  bool delete_stream(const std::string& name);
+  std::optional<bool> has_stream(const std::string& name);
+  /// The stream's one durable pull consumer.
+  bool create_consumer(const stream_history& stream);
+
+  /// A new message with a Nats-Msg-Id, repeated until it is acknowledged.
+  bool publish(stream_history& stream, const std::string& subject, size_t attempts);
+  void compare_and_set(stream_history& stream, const std::string& subject, uint64_t expected);
+
+  /// The sequence; 0 if the subject has no message.
+  std::optional<uint64_t> read_last(stream_history& stream, const std::string& subject);
+  void read(stream_history& stream, uint64_t sequence);
+  bool read_info(stream_history& stream);
+  /// Fills `stream.remaining`.
+  bool read_all(stream_history& stream);
+
+  /// Removes the messages up to and including this one.
+  void purge(stream_history& stream, uint64_t last);
+  void delete_message(stream_history& stream, uint64_t sequence);
+
+  /// Pulls a batch and acknowledges it with double acks; `may_drop`: not each message.
+  void consume(stream_history& stream, size_t batch, bool may_drop);
+  /// The consumer has nothing pending and awaits no ack.
+  bool is_consumed(const stream_history& stream);
+
+  simulated_connection connection;
+
+private:
+  /// Valid until the next call of any client.
+  struct api_answer {
+    bool is_ok() const { return span.ended != not_yet && error == 0; }
+    uint64_t number(std::string_view pointer) const;
+    std::string text(std::string_view pointer) const;
+
+    call_span span;
+    uint64_t error = 0;
+    simdjson::dom::element json{};
+  };
+
+  api_answer call(const std::string& subject, const std::string& body,
+                  const std::string& headers = {});
+  /// For a stream, or its consumer, whose creation was confirmed.
+  api_answer call_on(const stream_history& stream, const std::string& what, const std::string& body,
+                     const std::string& suffix = {});
+  api_answer get(stream_history& stream, const std::string& body);
+  std::string add_write(stream_history& stream, const std::string& subject);
+  api_answer send_write(stream_history& stream, const std::string& body, const std::string& header);
+  bool remove(stream_history& stream, uint64_t first, uint64_t last, const std::string& what,
+              const std::string& body);
+  void acknowledge(stream_history& stream, uint64_t sequence, const std::string& subject);
+
+  client_commons& commons_;
+  cluster_simulation& world_;
+};
+
+} // namespace troupe::test
