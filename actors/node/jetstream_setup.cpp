@@ -12,8 +12,10 @@
 #include "actors/auth/operator_accounts.hpp"
 #include "actors/jetstream/manager/manager.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
+#include "actors/raft/raft_network.hpp"
 #include "actors/reactor/own_thread.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/feature_flags.hpp"
@@ -74,16 +76,54 @@ void apply_feature_flags(jetstream::subject_formats& formats,
   formats.scoped_replies = flags.at("js_api_reply_v2");
 }
 
+raft::node_facts configured_facts(const node_context& node) {
+  const node_policy_ptr policy = node.policy();
+  raft::node_facts facts;
+  facts.name = policy->info.server_name;
+  facts.cluster = node.cluster()->name;
+  facts.tags = policy->options->server_tags;
+  return facts;
+}
+
+/// nullptr: the node cannot join a JetStream cluster.
+std::shared_ptr<jetstream::cluster_tools>
+make_cluster_tools(const jetstream_service::environment& env, const node_storage& storage) {
+  node_context& node = *env.context;
+  const node_policy_ptr policy = node.policy();
+  raft::network_setup network;
+  network.system_account = node.accounts->find(policy->system_account);
+  if (!storage.log || !network.system_account) return nullptr;
+  const storage::store_identity identity = storage.directory->identity();
+  auto tools = std::make_shared<jetstream::cluster_tools>();
+  tools->self = identity.node != 0 ? raft::node_id{identity.node}
+                                   : raft::node_id_of(policy->info.server_name);
+  tools->set_name(tools->self, policy->info.server_name);
+  tools->system_account = policy->system_account;
+  tools->log = storage.log;
+  network.drivers = env.drivers;
+  network.id = client_id{node.next_client_id++};
+  network.self = tools->self;
+  network.jetstream_domain = policy->options->js.domain;
+  network.facts = configured_facts(node);
+  network.facts.domain = raft::domain_id{identity.domain};
+  network.facts.has_streams = !storage.directory->streams().empty();
+  network.check_log = [log = storage.log] { return log->health(); };
+  network.on_failure = env.on_failure;
+  tools->network = std::make_shared<raft::raft_network>(std::move(network));
+  return tools;
+}
+
 std::shared_ptr<const jetstream::stream_tools>
 make_stream_tools(const config::server_options& options, node_context& node,
-                  const std::shared_ptr<node_storage>& storage,
-                  const std::vector<hub_handle>& hubs) {
+                  const std::shared_ptr<node_storage>& storage, const std::vector<hub_handle>& hubs,
+                  std::shared_ptr<jetstream::cluster_tools> cluster) {
   const config::jetstream_options& js = options.js;
   // A stream that has just ended may outlive the engine; its tools keep their threads' objects.
   auto owner =
       std::make_shared<std::pair<jetstream::stream_tools, std::shared_ptr<node_storage>>>();
   owner->second = storage;
   jetstream::stream_tools& tools = owner->first;
+  tools.cluster = std::move(cluster);
   tools.commits = storage->commits.get();
   tools.readers = storage->readers.get();
   tools.compactors = storage->compactors.get();
@@ -128,17 +168,49 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   const config::jetstream_options& js = policy->options->js;
   jetstream::manager_parts parts;
   parts.system = env.system;
+  const auto cluster = make_cluster_tools(env, *storage);
   parts.front = std::make_shared<jetstream::api_front>(
       *env.drivers, client_id{node.next_client_id++},
       jetstream::api_identity{policy->info.server_name, policy->info.server_id,
                               policy->options->cluster.name, js.domain,
-                              node.accounts->find(policy->system_account)},
+                              node.accounts->find(policy->system_account),
+                              cluster ? cluster->self : raft::node_id{}},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
-  parts.tools = make_stream_tools(*policy->options, node, storage, env.hubs);
+  parts.tools = make_stream_tools(*policy->options, node, storage, env.hubs, cluster);
   parts.facts = make_stream_facts(*policy, node.cluster()->name);
   parts.storage = std::move(storage);
+  parts.fetch_account = [operators = env.operators](const std::string& name) {
+    const auto resolver = operators.lock();
+    if (resolver && is_public_nkey(name, nkey_role::account))
+      resolver->fetch_later(name, [](const auto&) {});
+  };
   return parts;
+}
+
+/// Sends without keeping the actor alive.
+template <class Handle>
+auto weak_sender(const Handle& actor) {
+  return [address = actor.address()](auto message) {
+    if (const auto to = caf::actor_cast<Handle>(address)) caf::anon_send(to, std::move(message));
+  };
+}
+
+jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
+                                     jetstream::manager_parts& parts,
+                                     std::shared_ptr<jetstream::meta_board> board) {
+  jetstream::meta_setup setup;
+  setup.tools = parts.tools->cluster;
+  setup.front = parts.front;
+  setup.local = parts.catalog;
+  setup.board = std::move(board);
+  setup.census = [node = env.context] { return node->census(); };
+  setup.configured = [node = env.context] { return configured_facts(*node); };
+  setup.domain = raft::domain_id{parts.storage->directory->identity().domain};
+  jetstream::meta_handle meta = jetstream::spawn_meta(env.drivers->at(0), std::move(setup));
+  parts.front->connect_router(weak_sender(meta));
+  parts.on_unlisted = [send = weak_sender(meta)] { send(jetstream::stream_unlisted{}); };
+  return meta;
 }
 
 template <class Order>
@@ -162,6 +234,8 @@ result<void> check_system_account(const config::server_options& options) {
 struct jetstream_service::engine {
   jetstream::manager_parts parts;
   jetstream::manager_handle manager;
+  jetstream::meta_handle meta; // null: the node cannot join a JetStream cluster
+  std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
   std::string directory; // of the files, one level below store_dir
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   std::atomic<bool> finishing{false};
@@ -207,7 +281,9 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   auto made = std::make_shared<engine>();
   made->directory = storage->directory->path();
   made->parts = make_manager_parts(env_, std::move(storage));
+  if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
+  if (made->meta) caf::anon_send(made->meta, jetstream::start_meta{weak_sender(made->manager)});
   made->parts.storage->commits->on_streams_opened();
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
   if (is_real_disk) log_store(made->parts);
@@ -238,6 +314,7 @@ void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
     const std::lock_guard lock(mutex_);
     engine_ = nullptr;
   }
+  if (now->meta) caf::anon_send(now->meta, jetstream::finish_meta{});
   order_manager(*env_.system, now->manager, jetstream::finish_all{}, caf::infinite);
   log::info("JetStream Shutdown");
 }
@@ -263,7 +340,16 @@ void jetstream_service::fetch_claims(const std::string& name) const {
 
 void jetstream_service::finish() const {
   const auto now = running();
-  if (now && !now->finishing.exchange(true)) caf::anon_send(now->manager, jetstream::finish_all{});
+  if (!now || now->finishing.exchange(true)) return;
+  if (now->meta) caf::anon_send(now->meta, jetstream::finish_meta{});
+  caf::anon_send(now->manager, jetstream::finish_all{});
+}
+
+bool jetstream_service::found_cluster() const {
+  const auto now = running();
+  if (!now || !now->meta) return false;
+  caf::anon_send(now->meta, jetstream::found_domain{});
+  return true;
 }
 
 bool jetstream_service::is_finished() const {
@@ -286,6 +372,7 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   jetstream::api_front& front = *now->parts.front;
   all->uptime = std::chrono::steady_clock::now() - now->started;
   all->directory = now->directory;
+  if (now->meta) all->meta = now->board->read();
   jetstream::store_watch& watch = *now->parts.storage->watch;
   if (query.depth == observe::jetstream_depth::consumers) all->store = watch.refreshed();
   else if (query.depth != observe::jetstream_depth::totals) all->store = watch.latest();

@@ -35,6 +35,8 @@ public:
     std::shared_ptr<node_context> context;
     std::vector<hub_handle> hubs;
     std::weak_ptr<operator_accounts> operators;
+    /// The transport of replication has failed; any thread.
+    std::function<void(std::string)> on_failure{};
   };
 
   /// Opens the directory if the options have JetStream. Its errors keep the node from starting.
@@ -50,6 +52,9 @@ public:
   /// An account that only a route has named needs its claims here, or its clients on the other
   /// nodes would find no API. Does not wait.
   void fetch_claims(const std::string& name) const;
+
+  /// Ends the wait for other nodes. False: this one cannot join a JetStream cluster.
+  bool found_cluster() const;
 
   /// Has all streams write what they have, and end. May be called repeatedly.
   void finish() const;

@@ -436,7 +436,8 @@ result<void> node::start(const std::function<void()>& before_clients,
   if (p_->system_account) p_->system_account->open(p_->hubs);
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
-  p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators});
+  p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators,
+                        [p = p_.get()](std::string why) { caf::anon_send(p->root, reactor_failed{0, std::move(why)}); }});
   p_->links.open(*p_->drivers, p_->context, p_->hubs, *p_->shards);
 
   node_parts parts;

@@ -4,9 +4,11 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "actors/observe/meta_snapshot.hpp"
 #include "config/jetstream_options.hpp"
 #include "protocol/jetstream/account_info.hpp"
 #include "protocol/jetstream/consumer_info.hpp"
@@ -24,6 +26,8 @@ struct stream_status {
   std::string name;
   std::string offline; // the reason; empty: it runs
   std::string write_error, last_error;
+  std::string replica_trouble; // why it is not current
+  bool is_replicated = false;
   std::uint64_t restarts = 0;
   std::chrono::nanoseconds uptime{};
 };
@@ -45,6 +49,7 @@ struct jetstream_snapshot {
   config::jetstream_options options; // with the limits in force, without keys
   std::string directory;
   api_statistics api;
+  std::optional<meta_snapshot> meta;           // nothing: the node cannot join a JetStream cluster
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
   std::chrono::nanoseconds uptime{};
 };

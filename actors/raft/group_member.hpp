@@ -92,6 +92,8 @@ public:
   /// that are not in memory are read from the log, and `wake` follows. Valid until the next call.
   /// An empty command has no body.
   const log_entry* next_command();
+  /// At the start: the owner's files have this entry, so it is committed.
+  void note_committed(log_position at) { core_.note_committed(at); }
   /// The owner has applied that command.
   void pop_command();
   /// The owner has lost its state behind the last checkpoint: commands follow from there again.

@@ -64,6 +64,9 @@ public:
 
   log_position applied() const { return applied_; }
   const log_entry* next_command();
+  void note_committed(log_position at) {
+    if (log().tail().holds(at)) context_.log.commit_through(at.index);
+  }
   void pop_command();
   void rewind();
   void checkpoint(log_position durable, std::string state, bool forgets);

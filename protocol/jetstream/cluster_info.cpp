@@ -34,4 +34,8 @@ struct json_record<cluster_info> {
 
 void write_json(json_writer& w, const cluster_info& info) { write_json<cluster_info>(w, info); }
 
+void write_json(json_writer& w, const std::vector<replica_info>& replicas) {
+  detail::write_value(w, replicas);
+}
+
 } // namespace troupe

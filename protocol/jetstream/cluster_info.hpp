@@ -30,8 +30,10 @@ struct cluster_info {
   bool system_account = false;
   std::string traffic_account;
   std::vector<replica_info> replicas; // without the leader
+  bool is_in_catalog = false;         // of a cluster, where all infos have the block; not written
 };
 
 void write_json(json_writer& w, const cluster_info& info);
+void write_json(json_writer& w, const std::vector<replica_info>& replicas);
 
 } // namespace troupe

@@ -259,4 +259,10 @@ void set_required_api_level(consumer_config& config) {
   set_required_level(config.metadata, level);
 }
 
+int64_t replicas_of(const consumer_config& config, const stream_config& stream) {
+  if (config.num_replicas > 0) return config.num_replicas;
+  if (config.durable_name.empty() && stream.retention == retention_policy::limits) return 1;
+  return stream.num_replicas;
+}
+
 } // namespace troupe

@@ -68,4 +68,7 @@ bool is_priority_group_name(std::string_view name);
 /// checks do that.
 void set_required_api_level(consumer_config& config);
 
+/// How many replicas infos show for the consumer.
+int64_t replicas_of(const consumer_config& config, const stream_config& stream);
+
 } // namespace troupe

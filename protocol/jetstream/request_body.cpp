@@ -8,7 +8,7 @@
 namespace troupe {
 
 std::optional<api_error> check_request_body(const api_subject& subject, std::string_view body,
-                                            unknown_fields rule) {
+                                            unknown_fields rule, bool clustered) {
   const auto read = [&](auto asked) { return read_request(body, rule, asked); };
   switch (subject.call) {
   case api_call::stream_info:
@@ -35,7 +35,7 @@ std::optional<api_error> check_request_body(const api_subject& subject, std::str
   case api_call::consumer_durable_create: {
     create_consumer_request asked;
     if (auto why = read_request(body, rule, asked)) return why;
-    return check_consumer_request(subject, asked, false);
+    return check_consumer_request(subject, asked, clustered);
   }
   default:
     return std::nullopt;

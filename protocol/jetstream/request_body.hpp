@@ -14,6 +14,6 @@ namespace troupe {
 
 /// Knows the calls that a stream serves; has nothing to say of the others.
 std::optional<api_error> check_request_body(const api_subject& subject, std::string_view body,
-                                            unknown_fields rule);
+                                            unknown_fields rule, bool clustered = false);
 
 } // namespace troupe

@@ -47,7 +47,9 @@ void write_info_members(json_writer& w, const stream_info& info,
   write_member(w, "created", info.created);
   write_member(w, "state", info.state);
   w.member_if("domain", info.domain);
-  if (info.cluster && (lone == lone_cluster::shown || !info.cluster->raft_group.empty()))
+  if (info.cluster
+      && (lone == lone_cluster::shown || info.cluster->is_in_catalog
+          || !info.cluster->raft_group.empty()))
     write_member(w, "cluster", *info.cluster);
   write_origins(w, info);
   write_member_if(w, "alternates", info.alternates);
@@ -132,6 +134,26 @@ std::string stream_list_response(std::span<const stream_info> infos, const api_p
   return write_response(api_call::stream_list, [&](json_writer& w) {
     write_page(w, page);
     write_list(w, "streams", infos);
+    write_offline(w, offline);
+  });
+}
+
+std::string to_json(const stream_info& info) {
+  std::string out;
+  json_writer w{out};
+  write_json(w, info);
+  return out;
+}
+
+std::string stream_list_response_of(std::span<const std::string> infos, const api_page& page,
+                                    const std::map<std::string, std::string>& offline) {
+  return write_response(api_call::stream_list, [&](json_writer& w) {
+    write_page(w, page);
+    w.key("streams");
+    w.begin_array();
+    for (const std::string& info : infos)
+      w.raw(info);
+    w.end_array();
     write_offline(w, offline);
   });
 }

@@ -86,6 +86,10 @@ std::string stream_names_response(std::span<const std::string> names, const api_
 /// `offline`: why streams are not served, by name; they are missing in `infos`.
 std::string stream_list_response(std::span<const stream_info> infos, const api_page& page,
                                  const std::map<std::string, std::string>& offline = {});
+std::string to_json(const stream_info& info);
+/// The same from the JSON of each info.
+std::string stream_list_response_of(std::span<const std::string> infos, const api_page& page,
+                                    const std::map<std::string, std::string>& offline);
 std::string stream_purge_response(uint64_t purged);
 
 } // namespace troupe

@@ -348,11 +348,6 @@ bool is_same_stream(const stream_config& asked, const stream_config& existing) {
   return same == existing;
 }
 
-std::string_view missing_feature(const stream_config& config) {
-  if (config.num_replicas > 1) return "replicas";
-  return {};
-}
-
 void set_required_api_level(stream_config& config) {
   int level = 0;
   if (config.allow_msg_ttl || config.subject_delete_marker_ttl > 0ns) level = 1;

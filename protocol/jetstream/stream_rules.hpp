@@ -60,10 +60,6 @@ bool is_same_stream(const stream_config& asked, const stream_config& existing);
 /// Whether a message could belong to both. One list is compared with many by an `overlap_finder`.
 bool subjects_overlap(std::span<const std::string> subjects, std::span<const std::string> others);
 
-/// The first feature that `config` (a checked one) needs and that this server does not have yet, in
-/// words for a user: "mirrors". Empty if there is none.
-std::string_view missing_feature(const stream_config& config);
-
 /// Writes the level of the API that a server needs to serve the stream into its metadata. The
 /// checks do that; responses add `add_server_metadata` of asset_metadata.hpp.
 void set_required_api_level(stream_config& config);

@@ -81,8 +81,9 @@ TEST_CASE("census: borders follow the peers and a reload") {
   CHECK_FALSE(roster.census()->hides_jetstream);
 
   roster.set_announced("D", announced_jetstream{true, {}});
-  CHECK(roster.census()->borders
-        == borders{{"B", api_border::closed}, {"D", api_border::closed}, {"E", api_border::hidden}});
+  CHECK(
+      roster.census()->borders
+      == borders{{"B", api_border::closed}, {"D", api_border::closed}, {"E", api_border::hidden}});
   CHECK(roster.census()->hides_jetstream);
   roster.set_announced("D", std::nullopt);
   CHECK(changes == 2);

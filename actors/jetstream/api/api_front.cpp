@@ -1,5 +1,6 @@
 #include "actors/jetstream/api/api_front.hpp"
 
+#include <array>
 #include <chrono>
 #include <future>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/jetstream/advisory.hpp"
+#include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
 
@@ -47,12 +49,20 @@ api_gate& api_front::gate_of(const routing::producer_ref& publisher) const {
 }
 
 api_gate& api_front::gate_of(const std::string& account, std::string_view stream) const {
-  return *gates_[std::hash<std::string>{}((account + '\n').append(stream)) % gates_.size()];
+  return *gates_[value(raft::lane_of(account, stream)) % gates_.size()];
 }
 
 bool api_front::submit(api_call call, const api_request_ptr& request) {
+  if (to_router_ && request->route.purpose == request_purpose::as_asked)
+    return route_again(call, request);
   if (!queue_.enter(call, *request)) return false;
   to_manager_(request);
+  return true;
+}
+
+bool api_front::route_again(api_call call, const api_request_ptr& request) {
+  if (!queue_.enter(call, *request)) return false;
+  to_router_(request);
   return true;
 }
 
@@ -68,6 +78,18 @@ void api_front::respond(const api_request_ptr& request, std::string response) co
 void api_front::advise(const routing::account_ptr& in, api_advisory advisory) const {
   api_gate& gate = gate_of(advisory.client.value_or(routing::producer_ref{}));
   gate.post([in, advisory = std::move(advisory)](api_gate& here) { here.publish(*in, advisory); });
+}
+
+void api_front::advise_action(const routing::account_ptr& in, const std::string& stream,
+                              stream_action action) const {
+  static constexpr std::array events{"STREAM.CREATED", "STREAM.UPDATED", "STREAM.DELETED"};
+  static constexpr std::array actions{"create", "modify", "delete"};
+  if (!in) return;
+  const auto n = static_cast<std::size_t>(action);
+  advise(in, {advisory_subject(events.at(n), stream), "stream_action", [stream, n](json_writer& w) {
+                w.member("stream", stream);
+                w.member("action", actions.at(n));
+              }});
 }
 
 void api_front::advise_out_of_space(const std::string& stream) const {

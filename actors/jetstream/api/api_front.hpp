@@ -18,11 +18,14 @@ namespace troupe::jetstream {
 struct api_identity {
   std::string server_name, server_id, cluster, domain;
   routing::account_ptr system_account; // nullptr: there is none
+  raft::node_id node{};                // none: the node cannot join a JetStream cluster
 };
 
 /// At the start of the node no driver runs yet: the caller enters the reactors instead of asking
 /// them.
 enum class node_phase : std::uint8_t { starting, running };
+
+enum class stream_action : std::uint8_t { create, modify, remove };
 
 class api_front : public std::enable_shared_from_this<api_front> {
 public:
@@ -33,18 +36,28 @@ public:
   void connect(std::function<void(const api_request_ptr&)> to_manager) {
     to_manager_ = std::move(to_manager);
   }
+  /// The same for the meta actor, if the node can join a cluster.
+  void connect_router(std::function<void(const api_request_ptr&)> to_router) {
+    to_router_ = std::move(to_router);
+  }
   /// Runs `task` at every gate and waits until the changed interest has left. Not on a reactor.
   void at_all_gates(node_phase phase, const std::function<void(api_gate&)>& task);
 
   api_gate& gate_of(const routing::producer_ref& publisher) const;
+  api_gate& gate_at(reactor_index r) const { return *gates_.at(r); }
   /// Its reactor is the home of the stream.
   api_gate& gate_of(const std::string& account, std::string_view stream) const;
 
-  /// Passes a request to the manager. False: too many wait.
+  /// Passes a request to the manager, or to the router if that has not decided on it. False: too
+  /// many wait.
   bool submit(api_call call, const api_request_ptr& request);
+  /// Back to the router, whatever its purpose.
+  bool route_again(api_call call, const api_request_ptr& request);
   /// Counts, publishes and audits the response.
   void respond(const api_request_ptr& request, std::string response) const;
   void advise(const routing::account_ptr& in, api_advisory advisory) const;
+  void advise_action(const routing::account_ptr& in, const std::string& stream,
+                     stream_action action) const;
   void advise_out_of_space(const std::string& stream) const;
 
   const api_identity& identity() const { return identity_; }
@@ -55,7 +68,7 @@ private:
   api_identity identity_;
   api_queue queue_;
   api_counters counters_;
-  std::function<void(const api_request_ptr&)> to_manager_;
+  std::function<void(const api_request_ptr&)> to_manager_, to_router_;
   std::vector<std::unique_ptr<api_gate>> gates_; // by reactor
 };
 

@@ -1,15 +1,18 @@
 #include "actors/jetstream/api/api_gate.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <utility>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/advisory.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/json/syntax.hpp"
 
 namespace troupe::jetstream {
@@ -69,16 +72,23 @@ void api_gate::post(std::function<void(api_gate&)> task) {
 void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters) {
   served_account& served = accounts_[account->name()];
   served.counters = std::move(counters);
+  routing::shard_actor& shard = account->shard(home_.index());
+  const auto keep = [&served](routing::subscription* sub) {
+    if (sub != nullptr) served.subscriptions.push_back(sub);
+  };
+  if (is_clustered() && served.counters && !std::exchange(served.takes_forwarded, true))
+    keep(shard.subscribe_private(this, forward_subject(front_.identity().node), {},
+                                 account->name()));
   if (served.account) return;
   served.account = account;
-  const auto subscribe = [&](std::string_view filter) {
-    if (auto* sub = account->shard(home_.index()).subscribe(this, filter, {}, account->name()))
-      served.subscriptions.push_back(sub);
-  };
-  if (account->is_system()) return subscribe(system_gate_filter);
+  const std::string queue = is_clustered() ? api_queue_group(front_.identity().domain) : "";
+  if (account->is_system())
+    return keep(shard.subscribe(this, system_gate_filter, queue, account->name()));
   for (const std::string_view filter : gate_filters)
-    subscribe(filter);
+    keep(shard.subscribe(this, filter, queue, account->name()));
 }
+
+bool api_gate::is_clustered() const { return front_.identity().node != raft::node_id{}; }
 
 void api_gate::forget(const std::string& account) {
   const auto gone = accounts_.extract(account);
@@ -94,6 +104,10 @@ void api_gate::close() {
 
 void api_gate::hold_until_turn_end(std::shared_ptr<void> token) {
   tokens_.push_back(std::move(token));
+  await_turn_end();
+}
+
+void api_gate::await_turn_end() {
   until_turn_end_ = front_.shared_from_this();
   home_.flush_later(*this);
 }
@@ -101,6 +115,12 @@ void api_gate::hold_until_turn_end(std::shared_ptr<void> token) {
 void api_gate::at_turn_end() {
   const auto alive = std::exchange(until_turn_end_, nullptr);
   tokens_.clear();
+  for (const api_request_ptr& request : std::exchange(entered_, {})) {
+    const api_subject what = parse_api_subject(request->subject);
+    api_gate& next = front_.gate_of(request->account->name(), what.stream);
+    if (&next == this || !is_served_by_stream(what.call)) dispatch(request);
+    else next.post([request](api_gate& gate) { gate.dispatch(request); });
+  }
 }
 
 void api_gate::attach(const std::string& account, const std::string& stream, api_target* target) {
@@ -123,14 +143,17 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // the client's account, and is the one to answer.
   if (in.is_system() && m.producer.is_remote() && find_header(m.headers(), "Nats-Request-Info"))
     return true;
+  if (m.subject.starts_with(raft::subject_prefix)) return take_forwarded(served, m);
   const api_subject what = parse_api_subject(m.subject);
-  const bool is_origin = &front_.gate_of(m.producer) == this;
+  const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
+  request_route route;
   if (is_origin
       && (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore
           || has_interest(in, audit_subject)))
-    remember_requester(in.name(), m);
-  const bool acts =
-      is_served_by_stream(what.call) ? &front_.gate_of(in.name(), what.stream) == this : is_origin;
+    route.requester = remember_requester(in.name(), m);
+  const bool acts = is_served_by_stream(what.call) && !is_clustered()
+                        ? &front_.gate_of(in.name(), what.stream) == this
+                        : is_origin;
   const routing::shard_actor& shard = in.shard(home_.index());
   // An account without JetStream may import the API of another one under the same subjects. If it
   // imports INFO, clients expect no responders for the calls that it does not import.
@@ -139,31 +162,73 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
           && (is_imported_service(shard, m.subject) || is_imported_service(shard, "$JS.API.INFO"))))
     return false;
   ++sub.delivered;
-  dispatch(std::make_shared<const api_request>(api_request{
+  auto request = std::make_shared<const api_request>(api_request{
       served.account, std::string(m.subject), std::string(m.reply), std::string(m.headers()),
-      std::string(m.payload.substr(m.headers().size())), m.producer}));
+      std::string(m.payload.substr(m.headers().size())), m.producer, std::move(route)});
+  if (is_clustered()) enter_cluster(std::move(request), what);
+  else dispatch(request);
   return true;
 }
 
-void api_gate::remember_requester(const std::string& account, const routing::message& m) {
+void api_gate::enter_cluster(api_request_ptr request, const api_subject& what) {
+  if (target_of(*request, what) != nullptr) return dispatch(request);
+  entered_.push_back(std::move(request));
+  await_turn_end();
+}
+
+bool api_gate::forward(raft::node_id to, const api_request& request) const {
+  const request_route& route = request.route;
+  const std::string subject = forward_subject(to);
+  const std::string body = encode_forwarded({request.subject, request.headers, request.body,
+                                             route.requester, route.purpose, route.version,
+                                             std::max(route.deadline - home_.now(), nanos{})});
+  return client().publish(*request.account, {subject, request.reply, {}, body, true});
+}
+
+bool api_gate::take_forwarded(const served_account& in, const routing::message& m) {
+  auto asked = decode_forwarded(m.payload);
+  if (!asked || !m.producer.is_remote()
+      || &front_.gate_of(in.account->name(), parse_api_subject(asked->subject).stream) != this)
+    return false;
+  dispatch(std::make_shared<const api_request>(
+      api_request{in.account,
+                  std::move(asked->subject),
+                  std::string(m.reply),
+                  std::move(asked->headers),
+                  std::move(asked->body),
+                  m.producer,
+                  {asked->purpose, asked->version, home_.now() + asked->time_left,
+                   std::move(asked->requester)}}));
+  return true;
+}
+
+std::string api_gate::remember_requester(const std::string& account, const routing::message& m) {
   std::string json;
   if (const auto* session = dynamic_cast<const routing::producer*>(m.origin))
     json = session->describe_requester({.detailed = true, .server = true, .service = {}}).json;
   else if (m.by_service && !m.producer.is_remote())
     json = find_header(m.headers(), "Nats-Request-Info").value_or("");
-  if (find_whole_json_value(json).what != json_extent::kind::value) return;
+  if (find_whole_json_value(json).what != json_extent::kind::value) return {};
   if (requesters_.size() >= most_requesters) requesters_.clear();
   // By account too: an exporter learns no more of a client than the import shares.
-  requesters_[{value(m.producer.id), account}] = std::move(json);
+  return requesters_[{value(m.producer.id), account}] = std::move(json);
+}
+
+api_target* api_gate::target_of(const api_request& request, const api_subject& what) const {
+  const request_route& route = request.route;
+  const bool is_routed = route.purpose == request_purpose::as_asked && route.deadline != nanos{};
+  if (route.purpose > request_purpose::alone
+      || !(is_served_by_stream(what.call) || (is_routed && is_step_down(what.call))))
+    return nullptr;
+  const auto in = accounts_.find(request.account->name());
+  if (in == accounts_.end()) return nullptr;
+  const auto at = in->second.streams.find(what.stream);
+  return at == in->second.streams.end() ? nullptr : at->second;
 }
 
 void api_gate::dispatch(const api_request_ptr& request) {
   const api_subject what = parse_api_subject(request->subject);
-  api_target* target = nullptr;
-  if (const auto in = accounts_.find(request->account->name());
-      in != accounts_.end() && is_served_by_stream(what.call))
-    if (const auto at = in->second.streams.find(what.stream); at != in->second.streams.end())
-      target = at->second;
+  api_target* target = target_of(*request, what);
   const bool taken =
       target != nullptr ? target->take_api_request(request) : front_.submit(what.call, request);
   if (!taken) refuse_overload(request, what.call);
@@ -204,8 +269,8 @@ void api_gate::record(const api_request_ptr& request, std::string_view response)
     w.member_if("request", request->body);
     w.member("response", text);
   };
-  front_.advise(request->account,
-                {std::string(audit_subject), "api_audit", members, request->producer});
+  front_.advise(request->account, {std::string(audit_subject), "api_audit", members,
+                                   request->producer, request->route.requester});
 }
 
 void api_gate::publish(routing::account& in, const api_advisory& advisory) {
@@ -216,6 +281,7 @@ void api_gate::publish(routing::account& in, const api_advisory& advisory) {
     advisory.members(w);
     if (!advisory.client) return;
     w.key("client");
+    if (!advisory.requester.empty()) return w.raw(advisory.requester);
     const auto known = requesters_.find({value(advisory.client->id), in.name()});
     if (known != requesters_.end()) return w.raw(known->second);
     w.begin_object();

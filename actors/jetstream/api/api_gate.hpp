@@ -5,6 +5,10 @@
 // the stream is attached, and the request stays behind the client's earlier publishes. For all
 // other calls it is the gate on the publisher's reactor. MSG.NEXT and DIRECT.GET bypass the gates.
 //
+// On a node that can join a cluster the gates are members of a queue group, so a request enters at
+// one gate of one node. That gate passes it to the stream's gate behind the turn's batches, and
+// from there it goes to the meta actor unless the stream is served here.
+//
 // Thread: its reactor; `post` from any.
 #pragma once
 
@@ -23,6 +27,7 @@
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/nuid.hpp"
+#include "protocol/raft/ids.hpp"
 
 namespace troupe::jetstream {
 
@@ -37,6 +42,7 @@ struct api_advisory {
   std::string_view type; // a literal
   std::function<void(json_writer&)> members;
   std::optional<routing::producer_ref> client{}; // described in the member `client`
+  std::string requester{};                       // that description, if another node has made it
 };
 
 class api_gate final : public routing::subscriber, private turn_hook {
@@ -59,6 +65,8 @@ public:
   void attach(const std::string& account, const std::string& stream, api_target* target);
   /// Hands the request to its stream if that is attached here, otherwise to the manager.
   void dispatch(const api_request_ptr& request);
+  /// Outside of matches. False: that node has no gate in the account.
+  bool forward(raft::node_id to, const api_request& request) const;
   /// Counts a response and audits it.
   void record(const api_request_ptr& request, std::string_view response);
   void publish(routing::account& in, const api_advisory& advisory);
@@ -74,12 +82,19 @@ private:
     routing::account_ptr account;
     std::shared_ptr<api_counters> counters;
     std::vector<routing::subscription*> subscriptions; // their sid is the account's name
+    bool takes_forwarded = false;
     std::map<std::string, api_target*, std::less<>> streams;
   };
 
   void at_turn_end() override;
   bool has_interest(routing::account& in, std::string_view subject) const;
-  void remember_requester(const std::string& account, const routing::message& m);
+  bool is_clustered() const;
+  bool take_forwarded(const served_account& in, const routing::message& m);
+  void enter_cluster(api_request_ptr request, const api_subject& what);
+  api_target* target_of(const api_request& request, const api_subject& what) const;
+  void await_turn_end();
+  /// Returns its description.
+  std::string remember_requester(const std::string& account, const routing::message& m);
   void refuse_overload(const api_request_ptr& request, api_call call);
 
   api_front& front_;
@@ -90,6 +105,7 @@ private:
   /// JSON by client and account, for advisories.
   std::map<std::pair<std::uint64_t, std::string>, std::string> requesters_;
   std::vector<std::shared_ptr<void>> tokens_;
+  std::vector<api_request_ptr> entered_;      // in this turn
   std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
   nuid ids_;
   std::uint64_t refused_ = 0; // since the last warning

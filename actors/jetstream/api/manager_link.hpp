@@ -6,21 +6,35 @@
 // Thread: the stream's reactor.
 #pragma once
 
+#include <caf/allowed_unsafe_message_type.hpp>
+
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/routing/message.hpp"
 
 namespace troupe::jetstream {
+
+/// How far a request has come on its way through a cluster.
+struct request_route {
+  request_purpose purpose = request_purpose::as_asked;
+  std::uint64_t version = 0;           // of the configuration that it has created or updated
+  std::chrono::nanoseconds deadline{}; // steady; zero: it has not been routed
+  std::string requester{};             // JSON, if the account audits
+};
 
 /// A request to the API, as a client has published it.
 struct api_request {
   routing::account_ptr account;
   std::string subject, reply, headers, body;
   routing::producer_ref producer;
+  request_route route{};
 };
 using api_request_ptr = std::shared_ptr<const api_request>;
 
@@ -54,6 +68,12 @@ public:
   virtual void set_write_error(std::string_view reason) = 0;
   /// A write error that is announced to the system account too, once while it lasts.
   virtual void set_disk_full() = 0;
+  /// Of a leader: its group has committed this version of the configuration.
+  virtual void set_version(std::uint64_t version) = 0;
+  /// Why the replica is not current, for /healthz; empty once it is.
+  virtual void set_replica_trouble(std::string_view reason) = 0;
 };
 
 } // namespace troupe::jetstream
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::api_request_ptr)

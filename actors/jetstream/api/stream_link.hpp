@@ -25,6 +25,7 @@ public:
 
   void attach(api_target& stream) override {
     attached_ = true;
+    ended_ = false;
     gate_.attach(account_, stream_, &stream);
   }
   void detach() override {
@@ -41,7 +42,7 @@ public:
   }
   void set_consumers(std::size_t count) override {
     const auto now = static_cast<std::int64_t>(count);
-    if (!ended_) *account_consumers_ += now - std::exchange(consumers_, now);
+    if (!ended_) *account_consumers_ += now - consumers_.exchange(now);
   }
   void set_write_error(std::string_view reason) override {
     const std::lock_guard lock(mutex_);
@@ -54,8 +55,19 @@ public:
     is_disk_full_ = true;
     front_->advise_out_of_space(stream_);
   }
+  void set_version(std::uint64_t version) override { version_ = version; }
+  void set_replica_trouble(std::string_view reason) override {
+    const std::lock_guard lock(mutex_);
+    replica_trouble_ = reason;
+  }
 
   // Any thread.
+  std::uint64_t version() const { return version_; }
+  std::int64_t consumers() const { return consumers_; }
+  std::string replica_trouble() const {
+    const std::lock_guard lock(mutex_);
+    return replica_trouble_;
+  }
   bool is_attached() const { return attached_; }
   api_gate& gate() const { return gate_; }
   std::string write_error() const {
@@ -68,11 +80,12 @@ private:
   std::string account_, stream_;
   api_gate& gate_;
   std::shared_ptr<std::atomic<std::int64_t>> account_consumers_;
-  std::int64_t consumers_ = 0;
+  std::atomic<std::int64_t> consumers_{0};
+  std::atomic<std::uint64_t> version_{0};
   bool ended_ = false, is_disk_full_ = false;
   std::atomic<bool> attached_{false};
-  mutable std::mutex mutex_; // of write_error_
-  std::string write_error_;
+  mutable std::mutex mutex_; // of what follows
+  std::string write_error_, replica_trouble_;
 };
 
 } // namespace troupe::jetstream

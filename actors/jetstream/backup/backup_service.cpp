@@ -76,7 +76,7 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   job->meta = (*stream)->meta;
   job->limits = supervisor_.limits_of(of);
   job->max_payload = catalog_.max_payload;
-  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage, job->config.storage);
+  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at(1), job->config.storage);
   const auto receive = [job, done = on_received_] {
     try {
       receive_restore(*job);

@@ -60,6 +60,7 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
     sync_at_ = std::min(sync_at_, now + std::min<nanos>(interval, longest_sync_interval));
   }
   if (unit.messages || unit.consumers) unit.number = ++taken_;
+  if (syncs && unit.number != 0) synced_ = unit.number;
 
   if (unit.messages && policy_.answers_at_once) committed_ = unit.messages->last();
   if (unit.messages && !policy_.answers_at_once) after_messages_.begin(unit.number);

@@ -12,17 +12,15 @@
 #include <optional>
 #include <utility>
 
+#include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/commit/commit_thread.hpp"
-#include "actors/jetstream/commit/held_answers.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
 
-class commit_core {
+class commit_core final : public commit_log {
 public:
-  using nanos = std::chrono::nanoseconds;
-
   struct policy {
     nanos sync_interval{};        // zero: before each answer
     bool answers_at_once = false; // persist_mode async
@@ -32,16 +30,13 @@ public:
   commit_core(storage::stream_store& store, storage::consumer_log* log, policy how)
       : store_(store), log_(log), policy_(how), committed_(store.totals().last) {}
 
-  /// Answers that wait for the staged messages and removals, and those that wait for the consumer
-  /// log too.
-  held_answers& after_messages() { return after_messages_.open(); }
-  held_answers& after_consumers() { return after_consumers_.open(); }
-  /// The consumer log may have staged changes.
-  void touch_log(nanos now);
-  /// A request may have opened files and filled buffers, which the store frees a little later.
-  void touch_readers(nanos now);
-  /// The next unit makes the consumer log as durable as its messages.
-  void tie_log() { is_log_tied_ = true; }
+  held_answers& after_messages() override { return after_messages_.open(); }
+  held_answers& after_consumers() override { return after_consumers_.open(); }
+  void touch_log(nanos now) override;
+  void touch_readers(nanos now) override;
+  void tie_log() override { is_log_tied_ = true; }
+  /// The next unit writes and syncs everything.
+  void sync() { sync_at_ = nanos::min(); }
   /// The next unit is the last: it writes and syncs everything.
   void flush();
   /// The next unit frees the space that a quiet stream does not need.
@@ -58,14 +53,16 @@ public:
   /// After a failure: the answers that waited for messages. The others are refused.
   held_answers give_up();
 
-  /// Readers see messages up to this one.
-  stream_seq committed() const { return committed_; }
+  stream_seq committed() const override { return committed_; }
+  bool holds_output() const override { return false; }
+  bool takes_deliveries() const override { return true; }
   /// The numbers of the last units.
   std::uint64_t taken() const { return taken_; }
   std::uint64_t finished() const { return finished_; }
   bool is_idle() const { return finished_ == taken_; }
-  /// The consumer log has found no room, and tries again each second.
-  bool is_log_full() const { return is_log_full_; }
+  /// The last unit that has written and synced all that was staged in both files.
+  std::uint64_t synced() const { return synced_; }
+  bool is_log_full() const override { return is_log_full_; }
   nanos next_due() const;
 
 private:
@@ -78,7 +75,7 @@ private:
   held_answers ready_, refused_;
   bool is_log_full_ = false;
   stream_seq committed_;
-  std::uint64_t taken_ = 0, finished_ = 0;
+  std::uint64_t taken_ = 0, finished_ = 0, synced_ = 0;
   bool is_log_tied_ = false;
   nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),
         retry_at_ = nanos::max();

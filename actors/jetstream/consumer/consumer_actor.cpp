@@ -27,7 +27,8 @@ ack_path path_of(const routing::producer_ref& sender, const consumer_tools& tool
 consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* tools,
                                consumer_core* core, client_id id)
     : pinned(cfg), tools_(*tools), core_(core), id_(id),
-      subscriptions_(tools->bus, [this](const routing::message& m) { on_message(m); }),
+      subscriptions_(
+          tools->bus, [this](const routing::message& m) { on_message(m); }, tools->bus.queue()),
       alarm_(home(), [this] { wake(); }) {}
 
 consumer_actor::behavior_type consumer_actor::make_behavior() {
@@ -118,6 +119,7 @@ void consumer_actor::on_message(const routing::message& m) {
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
+    tools_.bus.on_pull(m.reply);
     core_->on_pull(m.reply, body, now, worker_of(m));
   } else if (!m.reply.empty()) {
     tools_.bus.post({std::string(m.reply), status_headers(pull_statuses::required_api_level)});

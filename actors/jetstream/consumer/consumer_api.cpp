@@ -117,7 +117,8 @@ void fit_sourcing(consumer_config& config, consumer_set& consumers) {
 std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
                                      consumer_set& consumers, const consumer_core* old) {
   const stream_config& stream = consumers.stream().config();
-  consumer_rules_context context{call.limits.account, call.limits.server, false, asked.pedantic};
+  consumer_rules_context context{call.limits.account, call.limits.server, call.facts.is_clustered(),
+                                 asked.pedantic};
   if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
     context.account.max_consumers = call.limits.default_max_consumers;
   if (auto why = check_consumer_config(asked.config, stream, context)) return why;
@@ -153,7 +154,8 @@ consumer_answer confirm_change(const consumer_call& call, consumer_set& consumer
 consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
   create_consumer_request asked;
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
-  if (auto why = check_consumer_request(call.subject, asked, false)) return refused(call, *why);
+  if (auto why = check_consumer_request(call.subject, asked, call.facts.is_clustered()))
+    return refused(call, *why);
   consumer_config& config = asked.config;
   if (config.direct || config.sourcing) {
     const std::string identity = stream_identity(call.facts.created);

@@ -85,6 +85,7 @@ consumer_info consumer_core::info(std::int64_t now) {
         static_cast<std::int64_t>(ledger_.pending().redelivered() + ledger_.exhausted());
   out.num_waiting = static_cast<std::int64_t>(pulls_.size());
   out.num_pending = cursor_.remaining();
+  if (host_.settings.cluster_of) out.cluster = host_.settings.cluster_of(config_);
   out.push_bound = bound_;
   out.paused = now < paused_until_;
   if (out.paused) out.pause_remaining = std::chrono::nanoseconds(paused_until_ - now);

@@ -80,6 +80,7 @@ public:
   const std::string& name() const { return name_; }
   const consumer_config& config() const { return config_; }
   const message_cursor& cursor() const { return cursor_; }
+  const pull_queue& pulls() const { return pulls_; }
   stream_seq ack_floor() const { return ledger_.floor().stream; }
   bool is_stored() const { return log_ != nullptr; }
   bool is_bound() const { return bound_; }

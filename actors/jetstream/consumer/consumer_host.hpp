@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
+#include "protocol/jetstream/cluster_info.hpp"
+#include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/nuid.hpp"
 #include "storage/stream_store.hpp"
 
@@ -17,6 +20,10 @@ struct consumer_settings {
   std::string stream, domain, account_hash;
   subject_formats_ptr formats = std::make_shared<subject_formats>();
   std::int64_t max_payload = 1 << 20;
+  /// Consumers in memory are in the log too, so that they outlive a leader.
+  bool logs_all = false;
+  /// For infos; may be empty.
+  std::function<std::optional<cluster_info>(const consumer_config&)> cluster_of{};
 };
 
 struct consumer_host {

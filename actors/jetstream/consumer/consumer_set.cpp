@@ -106,7 +106,7 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
   from.name = name;
   from.created = now_;
   from.state.delivered.stream = from.state.ack_floor.stream = first - 1;
-  if (log_ != nullptr && !config.mem_storage && !config.direct) {
+  if (log_ != nullptr && (host_.settings.logs_all || (!config.mem_storage && !config.direct))) {
     from.number = log_->create(name, to_json(config), now_);
     log_->reset(from.number, from.state);
   }

@@ -18,16 +18,20 @@ constexpr std::size_t consumer_restarts = 5;
 consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus& bus,
                                          stream_turns& turns,
                                          std::function<void(std::string_view)> confirm)
-    : stream_(stream), turns_(turns), tools_{bus,
-                                             *stream.tools->hubs.at(turns.home().index()),
-                                             {stream.config.name, stream.facts.domain,
-                                              account_hash(stream.account->name()),
-                                              stream.tools->formats, stream.tools->max_payload},
-                                             [this](consumer_actor& actor) {
-                                               schedule(actor);
-                                               turns_.soon();
-                                             },
-                                             std::move(confirm)},
+    : stream_(stream),
+      turns_(turns), tools_{bus,
+                            *stream.tools->hubs.at(turns.home().index()),
+                            {stream.config.name, stream.facts.domain,
+                             account_hash(stream.account->name()), stream.tools->formats,
+                             stream.tools->max_payload, stream.group.has_value(),
+                             [&stream](const consumer_config& of) {
+                               return cluster_of_consumer(stream, of);
+                             }},
+                            [this](consumer_actor& actor) {
+                              schedule(actor);
+                              turns_.soon();
+                            },
+                            std::move(confirm)},
       restarts_(consumer_restarts, std::chrono::minutes(1)) {}
 
 std::string consumer_supervisor::label(const consumer_core& consumer) const {

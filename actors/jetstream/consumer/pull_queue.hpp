@@ -39,6 +39,7 @@ public:
 
   std::size_t size() const { return waiting_.size(); }
   bool empty() const { return waiting_.empty(); }
+  const std::list<waiting_pull>& all() const { return waiting_; }
   /// How many messages all requests still want, up to `at_most`.
   std::uint64_t demand(std::uint64_t at_most) const;
   /// Not later than the next timeout or heartbeat.

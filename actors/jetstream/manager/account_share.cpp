@@ -80,9 +80,13 @@ account_share share_of(const config::account_options& account,
   return alone ? account_share{{"", jetstream_limits{}}} : account_share{};
 }
 
+std::string tier_of(std::int64_t replicas) {
+  return 'R' + std::to_string(std::max<std::int64_t>(replicas, 1));
+}
+
 const jetstream_limits* limits_for(const account_share& share, std::int64_t replicas) {
   auto at = share.find("");
-  if (at == share.end()) at = share.find('R' + std::to_string(std::max<std::int64_t>(replicas, 1)));
+  if (at == share.end()) at = share.find(tier_of(replicas));
   return at == share.end() ? nullptr : &at->second;
 }
 

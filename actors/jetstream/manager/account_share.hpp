@@ -15,6 +15,7 @@ using account_share = std::map<std::string, jetstream_limits>;
 
 account_share share_of(const config::account_options& account,
                        const config::server_options& options);
+std::string tier_of(std::int64_t replicas);
 /// The limits for streams with so many replicas; nullptr: the account may have no such stream.
 const jetstream_limits* limits_for(const account_share& share, std::int64_t replicas);
 

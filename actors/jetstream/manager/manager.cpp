@@ -11,8 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/manager/assigned_streams.hpp"
 #include "actors/jetstream/manager/manager_requests.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/raft/raft_network.hpp"
 #include "actors/reactor/own_thread.hpp"
 
 namespace troupe::jetstream {
@@ -49,13 +51,14 @@ public:
       : parts_(std::move(parts)), node_(std::move(node)), catalog_(*parts_.catalog),
         supervisor_(parts_, sender_to<stream_failed>(self)),
         backups_(parts_, supervisor_, sender_to<restore_job_ptr>(self)),
-        requests_(parts_, supervisor_, backups_) {
+        requests_(parts_, supervisor_, backups_), assigned_(parts_, supervisor_) {
     parts_.front->connect(sender_to<api_request_ptr>(self));
   }
 
   stream_supervisor& supervisor() { return supervisor_; }
   backup_service& backups() { return backups_; }
   manager_requests& requests() { return requests_; }
+  assigned_streams& assigned() { return assigned_; }
 
   void apply_policy(node_phase phase) {
     std::vector<std::string> names;
@@ -97,6 +100,8 @@ public:
     for (auto& [name, entry] : catalog_.accounts)
       all.push_back(&entry);
     supervisor_.close_all(all);
+    const std::shared_ptr<cluster_tools>& cluster = parts_.tools->cluster;
+    if (cluster) cluster->network->stop();
     parts_.front->at_all_gates(node_phase::running, [](api_gate& gate) { gate.close(); });
     parts_.storage->close();
   }
@@ -157,6 +162,7 @@ private:
   stream_supervisor supervisor_;
   backup_service backups_;
   manager_requests requests_;
+  assigned_streams assigned_;
 };
 
 /// The manager outlives an exception: without it nobody would end the streams.
@@ -183,6 +189,9 @@ manager_handle::behavior_type manager_actor(manager_handle::pointer self,
       },
       [state](const restore_job_ptr& job) {
         contain_failure([&] { state->backups().complete(*job); });
+      },
+      [state](const local_order_ptr& order) {
+        contain_failure([&] { state->assigned().carry_out(*order); });
       },
       [state](const policy_changed&) {
         contain_failure([&] { state->apply_policy(node_phase::running); });

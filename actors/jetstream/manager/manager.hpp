@@ -13,6 +13,7 @@
 
 #include "actors/jetstream/backup/restore_receiver.hpp"
 #include "actors/jetstream/manager/stream_supervisor.hpp"
+#include "actors/jetstream/meta/local_orders.hpp"
 #include "actors/session/node_context.hpp"
 
 namespace troupe::jetstream {
@@ -30,6 +31,8 @@ using manager_handle =
     caf::typed_actor<caf::reacts_to<api_request_ptr>, caf::reacts_to<stream_failed>,
                      // An archive has arrived, or its transfer has failed.
                      caf::reacts_to<restore_job_ptr>,
+                     // From the meta actor.
+                     caf::reacts_to<local_order_ptr>,
                      // These three are answered once clients on all reactors see the effect.
                      caf::reacts_to<policy_changed>, caf::reacts_to<account_changed>,
                      caf::reacts_to<finish_all>>;
@@ -42,7 +45,7 @@ manager_handle start_manager(manager_parts parts, std::shared_ptr<node_context> 
 } // namespace troupe::jetstream
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::restore_job_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::api_request_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::local_order_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::policy_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_changed)

@@ -6,11 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/api/common_answers.hpp"
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
-#include "config/version.hpp"
-#include "protocol/jetstream/advisory.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
@@ -22,16 +21,6 @@ bool needs_cluster(api_call call) {
   return call == stream_peer_remove || call == stream_peer_evacuate || call == stream_cancel_move
          || call == stream_leader_stepdown || call == consumer_leader_stepdown
          || call == consumer_peer_remove || call == consumer_peer_evacuate;
-}
-
-bool is_system_call(api_call call) { return call >= api_call::meta_leader_stepdown; }
-
-std::vector<std::string> stream_names_of(const account_entry& of) {
-  std::vector<std::string> names;
-  names.reserve(of.streams.size());
-  for (const auto& [name, stream] : of.streams)
-    names.push_back(name);
-  return names;
 }
 
 } // namespace
@@ -53,16 +42,14 @@ void manager_requests::serve(const api_request_ptr& request) {
 std::optional<std::string> manager_requests::answer(call& c) {
   const api_call asked = c.what.call;
   if (c.request->account->is_system()) return answer_system(c);
-  if (asked == api_call::unknown || is_system_call(asked))
-    return error_response(api_call::unknown, make_api_error(api_errc::bad_request));
-  if (needs_cluster(asked)) return c.refuse(api_errc::cluster_required);
-  if (const auto why = check_required_api_level(c.request->headers, config::jetstream_api_level))
-    return c.refuse(*why);
+  if (needs_cluster(asked) && c.request->route.purpose <= request_purpose::alone)
+    return c.refuse(api_errc::cluster_required);
   const auto at = catalog_.accounts.find(c.request->account->name());
-  if (at == catalog_.accounts.end() || at->second.it != c.request->account
-      || at->second.share.empty())
-    return c.refuse(api_errc::not_enabled_for_account);
+  const bool has_jetstream = at != catalog_.accounts.end() && at->second.it == c.request->account
+                             && !at->second.share.empty();
+  if (auto response = refuse_caller(asked, c.request->headers, has_jetstream)) return response;
   c.of = &at->second;
+  if (c.request->route.purpose > request_purpose::alone) return answer_routed(c);
   if (is_served_by_stream(asked)) return pass_to_stream(c);
   switch (asked) {
   case api_call::account_info:
@@ -90,8 +77,35 @@ std::optional<std::string> manager_requests::answer(call& c) {
 std::string manager_requests::answer_system(const call& c) {
   if (c.what.call == api_call::account_purge) return purge_account(c);
   if (is_system_call(c.what.call)) return c.refuse(api_errc::cluster_required);
-  return error_response(c.what.call == api_call::account_info ? c.what.call : api_call::unknown,
-                        make_api_error(api_errc::not_enabled_for_account));
+  return refuse_system_account(c.what.call);
+}
+
+std::optional<std::string> manager_requests::answer_routed(const call& c) const {
+  const request_route& route = c.request->route;
+  const stream_entry* stream = c.of->find(c.what.stream);
+  if (stream != nullptr && !stream->actor) return c.refuse(stream->offline_error());
+  if (route.purpose == request_purpose::last_resort) {
+    if (stream == nullptr || c.what.call != api_call::stream_info)
+      return c.refuse(api_errc::cluster_not_avail);
+    return describe(c, *stream, [](const stream_info& info) { return stream_info_response(info); });
+  }
+  if (stream != nullptr && stream->link->is_attached()
+      && (stream->meta.group != 0 ? stream->link->version() : stream->meta.version)
+             >= route.version)
+    return describe(c, *stream,
+                    route.purpose == request_purpose::created ? stream_create_response
+                                                              : stream_update_response);
+  if (parts_.front->route_again(c.what.call, c.request)) return std::nullopt;
+  return c.refuse(api_errc::cluster_not_avail);
+}
+
+std::string manager_requests::describe(const call& c, const stream_entry& stream,
+                                       std::string (*response_of)(const stream_info&)) const {
+  std::string response = c.refuse(stream.offline_error());
+  report_streams(
+      *parts_.system, {&stream.actor, 1}, false,
+      [&](std::size_t, const observe::stream_snapshot& s) { response = response_of(s.info); });
+  return response;
 }
 
 std::optional<std::string> manager_requests::pass_to_stream(const call& c) const {
@@ -106,16 +120,6 @@ std::optional<std::string> manager_requests::pass_to_stream(const call& c) const
   return c.refuse(api_errc::stream_not_found);
 }
 
-void manager_requests::advise(const account_entry& of, const std::string& stream,
-                              std::string_view event, const char* action) const {
-  if (!of.it) return;
-  parts_.front->advise(
-      of.it, {advisory_subject(event, stream), "stream_action", [stream, action](json_writer& w) {
-                w.member("stream", stream);
-                w.member("action", action);
-              }});
-}
-
 std::string manager_requests::create(const call& c) {
   stream_config_request asked;
   if (auto why = read_request(c.request->body, catalog_.strictness(), asked)) return c.refuse(*why);
@@ -127,39 +131,14 @@ std::string manager_requests::create(const call& c) {
   if (const auto why = c.of->registry.check_create(c.what.stream, asked.config, asked.pedantic,
                                                    catalog_.rules_for(*limits), exists))
     return c.refuse(*why);
-  if (there != nullptr) {
-    std::string response = c.refuse(there->offline_error());
-    report_streams(*parts_.system, {&there->actor, 1}, false,
-                   [&](std::size_t, const observe::stream_snapshot& s) {
-                     response = stream_create_response(s.info);
-                   });
-    return response;
-  }
+  if (there != nullptr) return describe(c, *there, stream_create_response);
   const auto stream = supervisor_.reserve(*c.of, asked.config, false);
   const auto info = stream ? supervisor_.launch(*c.of, **stream) : stream.error();
   if (!info && info.error().code == errc::limit_exceeded)
     return c.refuse(api_errc::insufficient_resources);
   if (!info) return c.refuse(api_errc::stream_create, info.error().context);
-  advise(*c.of, asked.config.name, "STREAM.CREATED", "create");
+  parts_.front->advise_action(c.of->it, asked.config.name, stream_action::create);
   return stream_create_response(**info);
-}
-
-std::string manager_requests::consumers_beyond(const account_entry& of,
-                                               const stream_config& next) const {
-  const auto& limits = next.consumer_limits;
-  std::string names;
-  if (limits == of.registry.find(next.name)->consumer_limits) return names;
-  const auto exceeds = [](auto value, auto limit) {
-    return limit > decltype(limit){} && value > limit;
-  };
-  const auto check = [&](std::size_t, const observe::stream_snapshot& stream) {
-    for (const consumer_info& one : stream.consumers)
-      if (exceeds(one.config.inactive_threshold, limits.inactive_threshold)
-          || exceeds(one.config.max_ack_pending, limits.max_ack_pending))
-        names.append(names.empty() ? "" : ", ").append(one.name);
-  };
-  report_streams(*parts_.system, {&of.streams.at(next.name).actor, 1}, true, check);
-  return names;
 }
 
 std::string manager_requests::update(const call& c) {
@@ -172,13 +151,16 @@ std::string manager_requests::update(const call& c) {
   if (const auto why = c.of->registry.check_update(c.what.stream, asked.config, asked.pedantic,
                                                    catalog_.rules_for(*limits)))
     return c.refuse(*why);
-  if (const std::string names = consumers_beyond(*c.of, asked.config); !names.empty())
-    return c.refuse(api_errc::stream_update, "change to limits violates consumers: " + names);
-  const auto info = supervisor_.update(*c.of, c.of->streams.at(asked.config.name), asked.config);
+  stream = &c.of->streams.at(asked.config.name);
+  if (asked.config.consumer_limits != c.of->registry.find(asked.config.name)->consumer_limits)
+    if (const auto names = supervisor_.consumers_beyond(stream->actor, asked.config);
+        !names.empty())
+      return c.refuse(consumers_beyond_error(names));
+  const auto info = supervisor_.update(*c.of, *stream, stream->meta, asked.config);
   if (!info && info.error().code == errc::limit_exceeded)
     return c.refuse(api_errc::insufficient_resources);
   if (!info) return c.refuse(api_errc::stream_update, info.error().context);
-  advise(*c.of, asked.config.name, "STREAM.UPDATED", "modify");
+  parts_.front->advise_action(c.of->it, asked.config.name, stream_action::modify);
   return stream_update_response(**info);
 }
 
@@ -188,29 +170,19 @@ std::string manager_requests::remove(const call& c) {
   if (c.of->find(name) == nullptr) return c.refuse(api_errc::stream_not_found);
   if (auto ok = supervisor_.remove(*c.of, {name}); !ok)
     return c.refuse(api_errc::stream_delete, ok.error().context);
-  advise(*c.of, name, "STREAM.DELETED", "delete");
+  parts_.front->advise_action(c.of->it, name, stream_action::remove);
   return success_response(c.what.call);
 }
 
 std::string manager_requests::list(const call& c) const {
-  const bool only_names = c.what.call == api_call::stream_names;
   stream_list_request asked;
-  stream_names_request asked_names;
-  if (const auto why = only_names
-                           ? read_request(c.request->body, catalog_.strictness(), asked_names)
-                           : read_request(c.request->body, catalog_.strictness(), asked))
+  if (auto why = read_list_request(c.what.call, c.request->body, catalog_.strictness(), asked))
     return c.refuse(*why);
-  if (only_names) asked = {asked_names.page, asked_names.subject};
   const std::vector<std::string> all =
-      asked.subject.empty() ? stream_names_of(*c.of) : c.of->registry.names(asked.subject);
+      asked.subject.empty() ? names_of(c.of->streams) : c.of->registry.names(asked.subject);
   api_page page;
-  page.total = static_cast<std::int64_t>(all.size());
-  page.offset = std::min(asked.page.offset, page.total);
-  page.limit = only_names ? names_per_page : infos_per_page;
-  const auto names = std::span(all).subspan(
-      static_cast<std::size_t>(page.offset),
-      static_cast<std::size_t>(std::min(page.limit, page.total - page.offset)));
-  if (only_names) return stream_names_response(names, page);
+  const auto names = page_of(all, c.what.call, asked, page);
+  if (c.what.call == api_call::stream_names) return stream_names_response(names, page);
   std::vector<stream_handle> actors;
   std::map<std::string, std::string> offline; // until they answer
   for (const std::string& name : names) {
@@ -228,18 +200,17 @@ std::string manager_requests::list(const call& c) const {
 }
 
 std::string manager_requests::purge_account(const call& c) {
-  if (c.what.account.find_first_of("\\/") != std::string_view::npos)
-    return c.refuse(api_errc::stream_general_error, "account name can not contain path separators");
+  if (const auto why = check_account_purge(c.what)) return c.refuse(*why);
   if (const auto at = catalog_.accounts.find(c.what.account); at != catalog_.accounts.end()) {
-    const std::vector<std::string> names = stream_names_of(at->second);
+    const std::vector<std::string> names = names_of(at->second.streams);
     log::info("Purge request for account {} (streams: {}, hasAccount: {})", at->first, names.size(),
               at->second.it != nullptr);
     if (auto ok = supervisor_.remove(at->second, names); !ok)
       return c.refuse(api_errc::stream_delete, ok.error().context);
     for (const std::string& name : names)
-      advise(at->second, name, "STREAM.DELETED", "delete");
+      parts_.front->advise_action(at->second.it, name, stream_action::remove);
   }
-  return R"({"type":")" + response_type(c.what.call) + R"(","initiated":true})";
+  return account_purge_response();
 }
 
 } // namespace troupe::jetstream

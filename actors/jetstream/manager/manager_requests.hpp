@@ -36,16 +36,16 @@ private:
   /// Nothing: a stream or a backup has taken the request over.
   std::optional<std::string> answer(call& c);
   std::optional<std::string> pass_to_stream(const call& c) const;
+  /// For the router of a cluster. Nothing: the request is back with a router.
+  std::optional<std::string> answer_routed(const call& c) const;
+  std::string describe(const call& c, const stream_entry& stream,
+                       std::string (*response_of)(const stream_info&)) const;
   std::string answer_system(const call& c);
   std::string create(const call& c);
   std::string update(const call& c);
-  /// The names of the consumers that exceed the `consumer_limits` of an update.
-  std::string consumers_beyond(const account_entry& of, const stream_config& next) const;
   std::string remove(const call& c);
   std::string list(const call& c) const;
   std::string purge_account(const call& c);
-  void advise(const account_entry& of, const std::string& stream, std::string_view event,
-              const char* action) const;
 
   const manager_parts& parts_;
   stream_catalog& catalog_;

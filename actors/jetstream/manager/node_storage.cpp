@@ -6,6 +6,8 @@
 
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "actors/session/link_census.hpp"
 #include "storage/files/posix_file_system.hpp"
 
 namespace troupe::jetstream {
@@ -33,6 +35,25 @@ result<void> check_directories(const std::string& store_dir) {
   return {};
 }
 
+/// The log keeps eight parts; together they take at most a quarter of a small `max_file`.
+result<void> open_log(node_storage& node, std::int64_t max_storage) {
+  constexpr std::int64_t smallest_part = 1 << 20, parts_in_limit = 32;
+  const std::string& path = node.directory->path();
+  storage::log_options options{path + "/log", path + "/quarantine", node.keys,
+                               node.directory->identity().domain != 0};
+  if (max_storage >= 0)
+    options.part_bytes =
+        std::min(options.part_bytes,
+                 static_cast<std::size_t>(std::max(max_storage / parts_in_limit, smallest_part)));
+  if (node.setup.log_part_bytes != 0) options.part_bytes = node.setup.log_part_bytes;
+  auto opened = storage::node_log::open(*node.disk, std::move(options));
+  if (!opened) return opened.error();
+  for (const std::string& note : (*opened)->notes())
+    log::warn("JetStream: {}", note);
+  node.log = std::make_shared<raft::log_writer>(std::move(*opened));
+  return {};
+}
+
 } // namespace
 
 storage::store_keys store_keys_of(const config::jetstream_options& options) {
@@ -46,6 +67,7 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   auto out = std::make_shared<node_storage>();
   out->path = store_path_of(options);
   out->setup = setup;
+  out->keys = store_keys_of(options.js);
   out->disk = setup.disk;
   std::size_t descriptors = storage::ample_descriptors;
   std::shared_ptr<storage::posix_file_system> posix;
@@ -55,11 +77,14 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
     descriptors = out->descriptors.emplace(descriptors).size();
     posix->set_descriptors(descriptors);
   }
-  auto directory = storage::store_directory::open(*out->disk, out->path, store_keys_of(options.js));
+  auto directory = storage::store_directory::open(*out->disk, out->path, out->keys);
   if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
+  if (can_replicate(options))
+    if (auto ok = open_log(*out, options.js.max_storage); !ok)
+      return error{ok.error().code, "JetStream: " + ok.error().context};
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   out->journal =
       std::make_unique<storage::journal>(*out->disk, out->directory->path(), setup.journal_bytes);
@@ -83,6 +108,7 @@ void node_storage::close() {
   compactors->stop();
   memory_compactors->stop();
   commits->stop();
+  if (log) log->stop();
   watch->close();
   descriptors.reset();
   directory.reset();

@@ -13,6 +13,10 @@
 #include "protocol/result.hpp"
 #include "storage/store_directory.hpp"
 
+namespace troupe::raft {
+class log_writer;
+}
+
 namespace troupe::jetstream {
 
 storage::store_keys store_keys_of(const config::jetstream_options& options);
@@ -28,6 +32,7 @@ struct node_storage {
 
   storage_setup setup;
   std::string path; // store_dir
+  storage::store_keys keys;
   std::optional<descriptor_reserve> descriptors;
   space_meter disk_space, memory_space;
   std::shared_ptr<storage::file_system> disk;
@@ -37,6 +42,7 @@ struct node_storage {
   std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;
   std::unique_ptr<wait_pool> readers, compactors, memory_compactors;
+  std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
 };
 
 } // namespace troupe::jetstream

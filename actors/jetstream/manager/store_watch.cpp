@@ -71,6 +71,11 @@ void store_watch::add_stored_twice(const storage::stream_meta& unserved,
   schedule_refresh();
 }
 
+void store_watch::on_quarantined() {
+  const std::lock_guard lock(mutex_);
+  schedule_refresh();
+}
+
 void store_watch::set_unimported(observe::unimported_streams streams) {
   const std::lock_guard lock(mutex_);
   unimported_ = std::move(streams);

@@ -33,6 +33,8 @@ public:
                                                         const std::string& directory);
   /// Holds until that folder is gone.
   void add_stored_twice(const storage::stream_meta& unserved, const std::string& directory);
+  /// A stream has moved there.
+  void on_quarantined();
   /// Holds until nats-server's folder is gone.
   void set_unimported(observe::unimported_streams streams);
 

@@ -21,31 +21,81 @@ observe::stream_status status_of(const stream_entry& stream) {
   out.offline = stream.offline;
   out.last_error = stream.last_error;
   out.restarts = stream.restarts.total();
+  out.is_replicated = stream.meta.group != 0;
   if (!stream.actor) return out;
   out.write_error = stream.link->write_error();
+  out.replica_trouble = stream.link->replica_trouble();
   out.uptime = std::chrono::steady_clock::now() - stream.started;
   return out;
 }
 
 } // namespace
 
-jetstream_account_info stream_catalog::info_of(const account_entry& account) const {
-  jetstream_account_info info;
-  account_usage& used = info.usage;
-  used.memory = as_bytes(account.usage->memory.used);
-  used.storage = as_bytes(account.usage->disk.used);
-  used.reserved_memory = as_bytes(account.registry.reserved(storage_type::memory));
-  used.reserved_storage = as_bytes(account.registry.reserved(storage_type::file));
-  used.streams = static_cast<std::int64_t>(account.streams.size());
-  used.consumers = *account.consumers;
-  used.limits = {0, 0, 0, 0, 0, 0, 0, false};
-  for (const auto& [tier, limits] : account.share) {
-    if (tier == "R1") info.tiers[tier] = used; // every stream has one replica
-    (tier.empty() ? used : info.tiers[tier]).limits = limits;
+std::vector<usage_row> account_entry::usage_rows() const {
+  std::map<std::int64_t, std::int64_t> replicated_consumers;
+  if (usage.size() > 1)
+    for (const auto& [name, stream] : streams)
+      if (stream.link && stream.replicas() > 1)
+        replicated_consumers[stream.replicas()] += stream.link->consumers();
+  std::vector<usage_row> rows;
+  std::int64_t others = *consumers;
+  for (const auto& [replicas, meter] : usage) {
+    rows.push_back({replicas, as_bytes(meter->memory.used), as_bytes(meter->disk.used),
+                    replicated_consumers[replicas]});
+    others -= rows.back().consumers;
   }
+  rows.front().consumers = others;
+  return rows;
+}
+
+jetstream_account_info stream_catalog::limits_of(const account_entry& account) const {
+  jetstream_account_info info;
+  info.usage.limits = {0, 0, 0, 0, 0, 0, 0, false};
+  for (const auto& [tier, limits] : account.share)
+    (tier.empty() ? info.usage : info.tiers[tier]).limits = limits;
   info.domain = options.domain;
+  info.api.level = config::jetstream_api_level;
+  return info;
+}
+
+jetstream_account_info stream_catalog::info_of(const account_entry& account) const {
+  jetstream_account_info info = limits_of(account);
+  for (const usage_row& row : account.usage_rows())
+    add_usage(info, row);
+  for (const auto& [name, stream] : account.streams)
+    add_stream(info, account.registry.find(name), 1);
   info.api = {config::jetstream_api_level, account.api->total, account.api->errors, 0};
   return info;
+}
+
+bool stream_catalog::has_streams_of(raft::domain_id domain) const {
+  const std::lock_guard lock(mutex);
+  for (const auto& [account, of] : accounts)
+    for (const auto& [name, stream] : of.streams)
+      if (domain == raft::domain_id{} || stream.meta.domain == value(domain)) return true;
+  return false;
+}
+
+void add_usage(jetstream_account_info& info, const usage_row& row) {
+  const auto tier = info.tiers.find(tier_of(row.replicas));
+  for (account_usage* sum : {&info.usage, tier == info.tiers.end() ? nullptr : &tier->second}) {
+    if (sum == nullptr) continue;
+    sum->memory += row.memory;
+    sum->storage += row.storage;
+    sum->consumers += row.consumers;
+  }
+}
+
+void add_stream(jetstream_account_info& info, const stream_config* config, std::uint64_t copies) {
+  const auto add = [config](account_usage& sum, std::uint64_t times) {
+    ++sum.streams;
+    if (config == nullptr) return;
+    (config->storage == storage_type::memory ? sum.reserved_memory : sum.reserved_storage) +=
+        as_bytes(config->max_bytes) * times;
+  };
+  add(info.usage, copies);
+  const auto tier = info.tiers.find(tier_of(config != nullptr ? config->num_replicas : 1));
+  if (tier != info.tiers.end()) add(tier->second, 1);
 }
 
 jetstream_server_limits stream_catalog::server_limits() const {

@@ -4,6 +4,7 @@
 // under `mutex`, so a page never waits for a manager that waits for the disk.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -11,10 +12,12 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "actors/jetstream/api/api_queue.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/jetstream/manager/stream_registry.hpp"
+#include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
@@ -36,7 +39,13 @@ struct stream_entry {
   std::string last_error;
   restart_budget restarts{restarts_per_minute, std::chrono::minutes(1)};
   std::chrono::steady_clock::time_point started;
+  std::uint64_t memory_id = 0; // in place of meta.id
+  bool is_listed = false;      // the catalog of the cluster has named it since the start
+  bool is_sound = false;       // see group_setup; only for its first start
+  std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
 
+  std::uint64_t id() const { return meta.id != 0 ? meta.id : memory_id; }
+  std::int64_t replicas() const { return std::max<std::int64_t>(std::ssize(meta.peers), 1); }
   /// For a stream that gives no answer.
   std::string offline_reason() const {
     if (restoring) return "it is being restored";
@@ -50,13 +59,15 @@ struct stream_entry {
 struct account_entry {
   routing::account_ptr it; // nullptr: it has stored streams, and the node does not know it
   account_share share;
-  std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
+  /// By the number of replicas, since each tier has its own limits.
+  std::map<std::int64_t, std::shared_ptr<usage_meter>> usage{{1, std::make_shared<usage_meter>()}};
   std::shared_ptr<api_counters> api = std::make_shared<api_counters>();
   std::shared_ptr<std::atomic<std::int64_t>> consumers =
       std::make_shared<std::atomic<std::int64_t>>(0);
   stream_registry registry; // empty without a share
   std::map<std::string, stream_entry, std::less<>> streams;
 
+  std::vector<usage_row> usage_rows() const;
   stream_entry* find(std::string_view stream) {
     const auto at = streams.find(stream);
     return at == streams.end() ? nullptr : &at->second;
@@ -70,6 +81,10 @@ struct stream_catalog {
   std::int64_t max_payload = 0;
   const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
 
+  /// Without any usage.
+  jetstream_account_info limits_of(const account_entry& account) const;
+  /// Takes `mutex`. Of any domain if that is none.
+  bool has_streams_of(raft::domain_id domain) const;
   jetstream_account_info info_of(const account_entry& account) const;
   jetstream_server_limits server_limits() const;
   stream_registry::rules rules_for(const jetstream_limits& account) const;
@@ -80,5 +95,9 @@ struct stream_catalog {
   result<observe::jetstream_snapshot> report(caf::actor_system& system,
                                              const observe::jetstream_query& query) const;
 };
+
+/// Both add to the account's sums and to those of the tier. `config` may be nullptr.
+void add_usage(jetstream_account_info& info, const usage_row& row);
+void add_stream(jetstream_account_info& info, const stream_config* config, std::uint64_t copies);
 
 } // namespace troupe::jetstream

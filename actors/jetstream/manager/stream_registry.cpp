@@ -89,15 +89,18 @@ stream_rules_context stream_registry::context_for(const stream_config& config, b
   context.other_streams = static_cast<std::int64_t>(configs_.size() - configs_.count(config.name));
   context.memory = room(storage_type::memory, by.server_reserved_memory, by.server_memory);
   context.file = room(storage_type::file, by.server_reserved_storage, by.server_storage);
+  if (by.in_cluster) {
+    context.clustered = true;
+    context.other_streams = by.in_cluster->streams;
+    context.memory = {by.in_cluster->reserved_memory};
+    context.file = {by.in_cluster->reserved_storage};
+  }
   context.pedantic = pedantic;
   context.find_stream = [this](std::string_view name) { return find(name); };
   return context;
 }
 
 std::optional<api_error> stream_registry::check_others(const stream_config& config) const {
-  if (const std::string_view missing = missing_feature(config); !missing.empty())
-    return make_api_error(api_errc::stream_invalid_config,
-                          std::string(missing) + " are not built in this server yet");
   for (const std::string& subject : config.subjects)
     for (const std::string& other : names(subject))
       if (other != config.name) return make_api_error(api_errc::stream_subject_overlap);

@@ -27,6 +27,11 @@ public:
     jetstream_server_limits server;
     std::int64_t server_reserved_memory = 0, server_reserved_storage = 0; // by all accounts
     std::int64_t server_memory = -1, server_storage = -1;                 // what there is
+    /// Counted by the meta leader, which knows tiers and replicas.
+    struct others {
+      std::int64_t streams = 0, reserved_memory = 0, reserved_storage = 0;
+    };
+    std::optional<others> in_cluster;
   };
 
   /// `config` gets its defaults. Nothing: it may be created, or `exists` if it is there as wanted.

@@ -10,6 +10,8 @@
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "actors/reactor/processors.hpp"
 #include "storage/files/memory_file_system.hpp"
 
@@ -37,6 +39,23 @@ result<void> with_reserve(node_storage& node,
   if (!storage::is_no_space(done)) return done;
   node.commits->on_no_space();
   return change(*node.directory);
+}
+
+catalog_place place_in_catalog(const stream_entry& stream, const stream_tools& tools) {
+  if (!tools.cluster || stream.meta.domain == 0) return {};
+  return {stream.id(), stream.meta.version};
+}
+
+/// Empty if the stream can run on this node.
+std::string obstacle_to(const stream_entry& stream, const stream_config& config,
+                        const stream_tools& tools) {
+  if (stream.meta.group == 0)
+    return config.num_replicas > 1 ? "unsupported configuration: replicas" : "";
+  if (!tools.cluster)
+    return "it is replicated, and this server has no cluster, server_name or system account";
+  if (std::ranges::count(stream.meta.peers, value(tools.cluster->self)) == 0)
+    return "it is the replica of another server";
+  return {};
 }
 
 std::size_t opening_threads() {
@@ -109,10 +128,15 @@ result<void> stream_supervisor::spawn(opening& what) const {
   p.files = place->files;
   p.store = place->store;
   p.config = config;
-  p.limits = limits_of(*what.of);
-  p.usage = std::make_unique<stream_usage>(catalog_.usage, what.of->usage, config.storage);
+  const std::int64_t replicas = what.stream->replicas();
+  p.limits = limits_of(*what.of, replicas);
+  p.usage =
+      std::make_unique<stream_usage>(catalog_.usage, what.of->usage.at(replicas), config.storage);
   p.facts = parts_.facts;
   p.facts.created = api_time::at(meta.created);
+  p.place = place_in_catalog(*what.stream, *parts_.tools);
+  p.facts.cluster->is_in_catalog = p.place.id != 0;
+  if (meta.group != 0) join_group(*what.stream, p);
   auto spawned = spawn_stream(link->gate().home(), std::move(p));
   if (!spawned) return spawned.error();
   what.open_now = std::move(spawned->open_now);
@@ -127,6 +151,16 @@ result<void> stream_supervisor::spawn(opening& what) const {
   what.stream->offline.clear();
   what.stream->started = std::chrono::steady_clock::now();
   return {};
+}
+
+void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) const {
+  group_setup& group = setup.group.emplace();
+  group.id = raft::group_id{stream.meta.group};
+  for (const std::uint64_t peer : stream.meta.peers)
+    group.peers.push_back(raft::node_id{peer});
+  group.is_sound = std::exchange(stream.is_sound, false);
+  group.has_hole = stream.has_hole;
+  if (stream.meta.id != 0) group.stored = parts_.tools->cluster->log->load(group.id);
 }
 
 void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
@@ -154,24 +188,33 @@ void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
 }
 
 void stream_supervisor::open_all(std::span<account_entry* const> accounts, node_phase phase) {
-  std::vector<opening> streams;
+  std::vector<stream_ref> streams;
   for (account_entry* of : accounts)
-    for (auto& [name, stream] : of->streams) {
-      const auto config = read_stream_config(stream.meta.config);
-      if (!config || config->name != name) {
-        set_offline(stream, "unsupported configuration: "
-                                + (config ? "it names another stream" : config.error().context));
-        continue;
-      }
-      {
-        const std::lock_guard lock(catalog_.mutex);
-        of->registry.put(*config);
-      }
-      if (const std::string_view missing = missing_feature(*config); !missing.empty())
-        set_offline(stream, "unsupported configuration: " + std::string(missing));
-      else streams.push_back({of, &stream});
+    for (auto& [name, stream] : of->streams)
+      streams.push_back({of, &stream});
+  open_entries(streams, phase);
+}
+
+void stream_supervisor::open_entries(std::span<const stream_ref> streams, node_phase phase) {
+  std::vector<opening> able;
+  for (const auto& [of, stream] : streams) {
+    const auto config = read_stream_config(stream->meta.config);
+    if (!config || config->name != stream->meta.name) {
+      set_offline(*stream, "unsupported configuration: "
+                               + (config ? "it names another stream" : config.error().context));
+      continue;
     }
-  open(streams, phase);
+    std::unique_lock lock(catalog_.mutex);
+    of->registry.put(*config);
+    const bool is_new_tier =
+        of->usage.try_emplace(stream->replicas(), std::make_shared<usage_meter>()).second;
+    lock.unlock();
+    if (is_new_tier) update_limits(*of);
+    if (const std::string why = obstacle_to(*stream, *config, *parts_.tools); !why.empty())
+      set_offline(*stream, why);
+    else able.push_back({of, stream});
+  }
+  open(able, phase);
 }
 
 void stream_supervisor::finish(std::span<const stream_handle> streams, bool deleted) const {
@@ -184,8 +227,9 @@ void stream_supervisor::close_all(std::span<account_entry* const> accounts) {
     const std::lock_guard lock(catalog_.mutex);
     for (auto& [name, stream] : of->streams)
       if (stream.actor) actors.push_back(std::exchange(stream.actor, nullptr));
-    std::erase_if(of->streams,
-                  [](const auto& one) { return one.second.meta.id == 0 || one.second.restoring; });
+    std::erase_if(of->streams, [](const auto& one) {
+      return (one.second.meta.id == 0 && !one.second.is_listed) || one.second.restoring;
+    });
     of->registry = {};
     of->share.clear();
   }
@@ -193,18 +237,40 @@ void stream_supervisor::close_all(std::span<account_entry* const> accounts) {
 }
 
 void stream_supervisor::update_limits(const account_entry& of) const {
-  // Without a tier for one replica, stored streams can be read and take no more.
-  const jetstream_limits* limits = limits_for(of.share, 1);
-  of.usage->memory.limit = limits != nullptr ? limits->max_memory : 0;
-  of.usage->disk.limit = limits != nullptr ? limits->max_storage : 0;
+  for (const auto& [replicas, meter] : of.usage) {
+    // Without a tier, stored streams can be read and take no more. A plain limit counts each
+    // replica.
+    const jetstream_limits* limits = limits_for(of.share, replicas);
+    const std::int64_t copies = of.share.contains("") ? replicas : 1;
+    const auto part = [copies](std::int64_t limit) { return limit < 0 ? limit : limit / copies; };
+    meter->memory.limit = limits != nullptr ? part(limits->max_memory) : 0;
+    meter->disk.limit = limits != nullptr ? part(limits->max_storage) : 0;
+  }
   for (const auto& [name, stream] : of.streams)
-    if (stream.actor) caf::anon_send(stream.actor, limits_of(of));
+    if (stream.actor) caf::anon_send(stream.actor, limits_of(of, stream.replicas()));
 }
 
-consumer_limits stream_supervisor::limits_of(const account_entry& of) const {
-  const jetstream_limits* limits = limits_for(of.share, 1);
+consumer_limits stream_supervisor::limits_of(const account_entry& of, std::int64_t replicas) const {
+  const jetstream_limits* limits = limits_for(of.share, replicas);
   return {limits != nullptr ? *limits : jetstream_limits{}, catalog_.server_limits(),
           catalog_.options.default_max_consumers};
+}
+
+std::string stream_supervisor::consumers_beyond(const stream_handle& stream,
+                                                const stream_config& next) const {
+  const auto& limits = next.consumer_limits;
+  std::string names;
+  const auto exceeds = [](auto value, auto limit) {
+    return limit > decltype(limit){} && value > limit;
+  };
+  const auto check = [&](std::size_t, const observe::stream_snapshot& report) {
+    for (const consumer_info& one : report.consumers)
+      if (exceeds(one.config.inactive_threshold, limits.inactive_threshold)
+          || exceeds(one.config.max_ack_pending, limits.max_ack_pending))
+        names.append(names.empty() ? "" : ", ").append(one.name);
+  };
+  report_streams(*parts_.system, {&stream, 1}, true, check);
+  return names;
 }
 
 result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream_config& config,
@@ -225,6 +291,7 @@ result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream
   stream_entry& stream = of.streams[config.name];
   stream.meta = std::move(meta);
   stream.restoring = restoring;
+  stream.memory_id = random_seed() | std::uint64_t{1} << 63;
   of.registry.put(config);
   return &stream;
 }
@@ -239,6 +306,7 @@ result<stream_info_ptr> stream_supervisor::launch(account_entry& of, stream_entr
   }
   opening one{&of, &stream, std::move(files)};
   if (stored) open({&one, 1}, node_phase::running);
+  if (one.info && parts_.on_unlisted) parts_.on_unlisted();
   if (one.info) return one.info;
   error why = stored ? error{errc::unavailable, stream.offline} : stored.error();
   if (why.context.empty()) why.context = "the stream failed at its start";
@@ -247,8 +315,8 @@ result<stream_info_ptr> stream_supervisor::launch(account_entry& of, stream_entr
 }
 
 result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entry& stream,
+                                                  storage::stream_meta changed,
                                                   const stream_config& config) {
-  storage::stream_meta changed = stream.meta;
   changed.config = to_json(config);
   if (changed.id != 0)
     if (auto ok = with_reserve(*parts_.storage, [&](auto& store) { return store.update(changed); });
@@ -257,12 +325,14 @@ result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entr
   {
     const std::lock_guard lock(catalog_.mutex);
     stream.meta = std::move(changed);
-    of.registry.put(config);
+    if (!of.share.empty()) of.registry.put(config);
   }
+  if (!stream.actor) return stream_info_ptr{};
   result<stream_info_ptr> out =
       error{errc::unavailable, "the stream failed and is being restarted"};
   ask_streams<stream_info_ptr>(*parts_.system, {&stream.actor, 1},
-                               std::make_shared<const change_stream>(change_stream{config}),
+                               std::make_shared<const change_stream>(
+                                   change_stream{config, place_in_catalog(stream, *parts_.tools)}),
                                caf::infinite,
                                [&](std::size_t, const stream_info_ptr& info) { out = info; });
   return out;
@@ -291,6 +361,27 @@ result<void> stream_supervisor::remove(account_entry& of, const std::vector<std:
   return outcome;
 }
 
+result<void> stream_supervisor::put_aside(account_entry& of, const std::string& name) {
+  constexpr std::string_view reason = "the cluster has another stream of that name";
+  stream_entry& stream = of.streams.at(name);
+  if (stream.meta.id == 0 || stream.restoring) {
+    log::error("Stream '{} > {}' is dropped here: {}", stream.meta.account, name, reason);
+    return remove(of, {name});
+  }
+  if (stream.actor) finish({&stream.actor, 1}, false);
+  storage::store_directory& directory = *parts_.storage->directory;
+  if (auto ok = directory.quarantine(stream.meta.id, reason); !ok) {
+    set_offline(stream, std::string(reason));
+    return ok;
+  }
+  log::error("Stream '{} > {}': {}", stream.meta.account, name, directory.notes().back());
+  parts_.storage->watch->on_quarantined();
+  const std::lock_guard lock(catalog_.mutex);
+  of.registry.erase(name);
+  of.streams.erase(name);
+  return {};
+}
+
 void stream_supervisor::restart(const stream_failed& failure) {
   const auto of = catalog_.accounts.find(failure.account);
   stream_entry* stream = of == catalog_.accounts.end() ? nullptr : of->second.find(failure.stream);
@@ -304,7 +395,9 @@ void stream_supervisor::restart(const stream_failed& failure) {
   failed = nullptr;
   if (!allowed) return set_offline(*stream, "it failed too often, last with: " + failure.reason);
   log::error("Stream '{} > {}' failed and is restarted {}: {}", failure.account, failure.stream,
-             stream->meta.id == 0 ? "without its messages" : "from storage", failure.reason);
+             stream->meta.id == 0 && stream->meta.group == 0 ? "without its messages"
+                                                             : "from storage",
+             failure.reason);
   opening again{&of->second, stream};
   open({&again, 1}, node_phase::running);
 }

@@ -34,11 +34,20 @@ struct manager_parts {
   std::shared_ptr<stream_catalog> catalog;
   std::shared_ptr<const stream_tools> tools;
   stream_facts facts; // common to all streams
+  /// Has an account of operator mode loaded, without waiting.
+  std::function<void(const std::string&)> fetch_account;
+  /// A stream was started that the catalog of a cluster may not have. May be empty.
+  std::function<void()> on_unlisted;
 };
 
 struct stream_place {
   std::shared_ptr<storage::file_system> files;
   storage::store_options store;
+};
+
+struct stream_ref {
+  account_entry* of = nullptr;
+  stream_entry* stream = nullptr;
 };
 
 class stream_supervisor {
@@ -48,11 +57,14 @@ public:
 
   /// Opens the stored streams of these accounts in parallel; those that fail are offline.
   void open_all(std::span<account_entry* const> accounts, node_phase phase);
-  /// Ends their streams. File streams stay stored; memory streams are lost.
+  void open_entries(std::span<const stream_ref> streams, node_phase phase);
+  /// Ends their streams. File streams stay stored; memory streams lose their messages.
   void close_all(std::span<account_entry* const> accounts);
   /// Tells the account's streams the limits that are in force now.
   void update_limits(const account_entry& of) const;
-  consumer_limits limits_of(const account_entry& of) const;
+  consumer_limits limits_of(const account_entry& of, std::int64_t replicas = 1) const;
+  /// The names of the consumers that exceed the `consumer_limits` of an update.
+  std::string consumers_beyond(const stream_handle& stream, const stream_config& next) const;
 
   /// Takes the name, the subjects and a directory for a new stream; `launch` or `remove` follows.
   /// A crash removes a stream that is still `restoring`.
@@ -60,10 +72,13 @@ public:
   /// Removes the stream if it fails. `files`: the content of a restored memory stream.
   result<stream_info_ptr> launch(account_entry& of, stream_entry& stream,
                                  std::shared_ptr<storage::file_system> files = nullptr);
+  /// `changed`: its meta, but for the configuration. The info is nullptr if it does not run.
   result<stream_info_ptr> update(account_entry& of, stream_entry& stream,
-                                 const stream_config& config);
+                                 storage::stream_meta changed, const stream_config& config);
   /// The directory of a stream that is `restoring` is left to its restore.
   result<void> remove(account_entry& of, const std::vector<std::string>& names);
+  /// The cluster has another stream of that name: ends this one, and moves it to the quarantine.
+  result<void> put_aside(account_entry& of, const std::string& name);
   void restart(const stream_failed& failure);
   /// A memory stream gets new, empty files unless `memory` has some.
   result<stream_place> place_of(const storage::stream_meta& meta, const stream_config& config,
@@ -81,6 +96,7 @@ private:
   void open(std::span<opening> streams, node_phase phase);
   /// Any thread, several at a time.
   result<void> spawn(opening& what) const;
+  void join_group(stream_entry& stream, stream_setup& setup) const;
   void set_offline(stream_entry& stream, const std::string& reason) const;
   void finish(std::span<const stream_handle> streams, bool deleted) const;
 

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/consumer_rules.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -75,7 +78,7 @@ void request_server::pop(lane& from) {
 }
 
 request_step request_server::serve_some(stream_core& core, consumer_set& consumers,
-                                        commit_core& commits, std::int64_t now) {
+                                        commit_log& commits, std::int64_t now) {
   commits_ = &commits;
   if (!gets_.requests.empty() || !calls_.requests.empty())
     commits.touch_readers(turns_.home().now());
@@ -117,6 +120,10 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
                                          std::int64_t now) {
   stream_request& request = serving_->requests.front();
   setup_.facts.consumers = static_cast<std::int64_t>(consumers.public_count());
+  if (is_step_down(request.call)) {
+    answer({}, step_down(request, consumers), {});
+    return {};
+  }
   if (!is_consumer_call(request.call)) {
     consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);
@@ -151,14 +158,33 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
   return {};
 }
 
+std::string request_server::step_down(const stream_request& request,
+                                      consumer_set& consumers) const {
+  step_down_request asked;
+  if (auto why = read_request(request.body, setup_.facts.strict, asked))
+    return error_response(request.call, *why);
+  if (request.call == api_call::consumer_leader_stepdown) {
+    const consumer_core* one =
+        consumers.find(parse_api_subject(origins_.front()->subject).consumer);
+    if (one == nullptr)
+      return error_response(request.call, make_api_error(api_errc::consumer_not_found));
+    if (replicas_of(one->config(), setup_.config) == 1) return success_response(request.call);
+  }
+  if (setup_.facts.step_down)
+    if (auto why = setup_.facts.step_down(asked.placement.value_or(stream_placement{})))
+      return error_response(request.call, *why);
+  return success_response(request.call);
+}
+
 void request_server::answer(std::string_view headers, std::string_view body,
                             stream_seq depends_on) {
   stream_request& request = serving_->requests.front();
   if (serving_ == &calls_) setup_.manager->answered(origins_.front(), body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
-  request.is_held =
-      request.is_held || depends_on > commits_->committed() || is_removal(request.call);
+  // A leader confirms each call with its group; its bus holds the answers to gets.
+  if (commits_->holds_output()) request.is_held = serving_ == &calls_;
+  else if (depends_on > commits_->committed() || is_removal(request.call)) request.is_held = true;
   if (request.is_held)
     commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body,
                                    serving_ == &calls_ ? request.call : api_call::unknown);

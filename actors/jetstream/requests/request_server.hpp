@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-#include "actors/jetstream/commit/commit_core.hpp"
+#include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/consumer/consumer_api.hpp"
 #include "actors/jetstream/requests/request_queue.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
@@ -25,7 +25,7 @@ public:
   bool take_api_request(const api_request_ptr& request) override;
   void take_direct_get(const routing::message& m);
 
-  request_step serve_some(stream_core& core, consumer_set& consumers, commit_core& commits,
+  request_step serve_some(stream_core& core, consumer_set& consumers, commit_log& commits,
                           std::int64_t now);
   /// The stream cannot work.
   void refuse_all(const api_error& why);
@@ -46,6 +46,8 @@ private:
   bool serve_lane(lane& from, stream_core& core, consumer_set& consumers, std::int64_t now);
   bool is_held_up(const lane& one);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
+  /// The response to STREAM.LEADER.STEPDOWN or CONSUMER.LEADER.STEPDOWN.
+  std::string step_down(const stream_request& request, consumer_set& consumers) const;
   void answer(std::string_view headers, std::string_view body, stream_seq depends_on) override;
   /// Later gets need not wait for this request any more.
   void end_removal(const stream_request& request);
@@ -61,7 +63,7 @@ private:
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   // During serve_some().
-  commit_core* commits_ = nullptr;
+  commit_log* commits_ = nullptr;
   lane* serving_ = nullptr;
   std::int64_t left_ = 0; // of the slice
 };

@@ -227,7 +227,7 @@ stream_info make_stream_info(const stream_core& core, const stream_facts& facts,
   if (!lost.msgs.empty()) info.state.lost = std::move(lost);
   info.state.consumer_count = facts.consumers;
   info.domain = facts.domain;
-  info.cluster = facts.cluster;
+  if (facts.cluster) info.cluster = facts.describe_cluster();
   info.ts = api_time::at(now);
   if (facts.complete) facts.complete(info);
   return info;

@@ -43,6 +43,14 @@ struct stream_facts {
   unknown_fields strict = unknown_fields::refused;
   std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
   std::function<void(stream_info&)> complete; // adds the mirror and the sources
+  // These two are set by a replica.
+  std::function<cluster_info()> describe_group;
+  std::function<std::optional<api_error>(const stream_placement&)> step_down;
+
+  bool is_clustered() const { return cluster && cluster->is_in_catalog; }
+  cluster_info describe_cluster() const {
+    return describe_group ? describe_group() : cluster.value_or(cluster_info{});
+  }
 };
 
 struct info_progress {

@@ -28,6 +28,11 @@ void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
   }
 }
 
+void dedupe_table::forget_after(stream_seq last) {
+  for (; !by_time_.empty() && by_time_.back().seq > last; by_time_.pop_back())
+    by_id_.erase(by_time_.back().id);
+}
+
 std::int64_t dedupe_table::next_due() const {
   if (by_time_.empty()) return never;
   return later_by(later_by(by_time_.front().time, window_), std::chrono::seconds(1));

@@ -25,6 +25,14 @@ public:
   void add(std::string_view id, stream_seq seq, std::int64_t now);
   /// Frees up to `at_most` ids that are older than the window.
   void forget_old(std::int64_t now, std::size_t at_most);
+  /// Forgets the newest ids, as long as their messages are behind `last`.
+  void forget_after(stream_seq last);
+  /// f(id, sequence, time) for up to `count` ids, the oldest of them first.
+  template <class F>
+  void for_newest(std::size_t count, F f) const {
+    for (std::size_t i = size() > count ? size() - count : 0; i < size(); ++i)
+      f(by_time_[i].id, by_time_[i].seq, by_time_[i].time);
+  }
   /// When forget_old() is worth a call.
   std::int64_t next_due() const;
   std::size_t size() const { return by_time_.size(); }

@@ -9,6 +9,7 @@ namespace {
 /// at once, before anybody can purge.
 constexpr std::chrono::seconds look_for_room_after{1};
 constexpr std::chrono::seconds reopen_after{1};
+constexpr std::chrono::milliseconds look_for_writes_after{5};
 
 } // namespace
 
@@ -29,10 +30,21 @@ void lifecycle_core::on_failure(errc cause, nanos now) {
   due_ = phase_ == stream_phase::failed ? now + reopen_after : nanos::max();
 }
 
-bool lifecycle_core::begin_reopen(nanos now) {
+void lifecycle_core::on_deposed(nanos now) {
+  invariant(is_sound() && !is_ending());
+  lacks_space_ = false;
+  phase_ = stream_phase::failed;
+  due_ = now;
+}
+
+bool lifecycle_core::begin_reopen(nanos now, bool has_open_writes) {
   if (phase_ != stream_phase::failed || now < due_) return false;
   if (is_compacting_) {
     due_ = now + reopen_after;
+    return false;
+  }
+  if (has_open_writes) {
+    due_ = now + look_for_writes_after;
     return false;
   }
   phase_ = stream_phase::reopening;

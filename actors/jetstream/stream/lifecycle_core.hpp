@@ -3,6 +3,7 @@
 //
 //   serving <-> full          no space: removals and reads go on
 //   both     -> failed        a write has failed, so memory and files may differ
+//                             the same for a leader that was deposed with staged changes
 //   failed  <-> reopening     each second; success leads to `serving`, or to `full`
 //   both     -> stopped       the device has failed: until the server starts again
 //   any      -> finishing     writes what it has; `abandoning` if it has no files to write to
@@ -74,8 +75,10 @@ public:
   // Failures.
 
   void on_failure(errc cause, nanos now);
+  /// The staged changes may never be committed: the files are opened again at once.
+  void on_deposed(nanos now);
   /// True: open the files on another thread, then call on_reopened().
-  bool begin_reopen(nanos now);
+  bool begin_reopen(nanos now, bool has_open_writes = false);
   /// True: go on with the new files.
   bool on_reopened(bool has_succeeded, nanos now);
 

@@ -34,15 +34,27 @@ routing::message stream_bus::compose(std::string_view to, std::string_view heade
 
 void stream_bus::flush_notices() {
   if (notices_.empty()) return;
-  for (notice& one : std::exchange(notices_, {})) {
-    // The API of a domain is a mapping.
-    if (auto mapped = one.to.starts_with("$JS.") ? shard().map(one.to) : std::nullopt)
-      one.to = std::move(*mapped);
-    routing::message m = compose(one.to, one.headers, one.body);
-    m.reply = one.reply;
-    if (!shard().publish(m, nullptr) && one.wants_no_responders)
-      post({std::move(one.reply), "NATS/1.0 503\r\n\r\n"});
+  for (const notice& one : std::exchange(notices_, {})) {
+    const output_kind kind = one.wants_no_responders ? output_kind::request : output_kind::notice;
+    const held_message m{kind, one.to, one.reply, {}, one.headers, one.body};
+    if (held_ != nullptr) held_->add(m);
+    else send_notice(m);
   }
+}
+
+void stream_bus::send_notice(const held_message& what) {
+  // The API of a domain is a mapping.
+  const auto mapped = what.to.starts_with("$JS.") ? shard().map(what.to) : std::nullopt;
+  routing::message m = compose(mapped ? *mapped : what.to, what.headers, what.body);
+  m.reply = what.reply;
+  if (!shard().publish(m, nullptr) && what.kind == output_kind::request)
+    post({std::string(what.reply), "NATS/1.0 503\r\n\r\n"});
+}
+
+void stream_bus::release(const held_message& m, routing::producer* held_back) {
+  if (m.kind == output_kind::delivery) send_delivery(m, held_back);
+  else if (m.kind == output_kind::answer) send(compose(m.to, m.headers, m.body), nullptr);
+  else send_notice(m);
 }
 
 bool stream_bus::send(const routing::message& m, routing::producer* held_back) {
@@ -52,17 +64,26 @@ bool stream_bus::send(const routing::message& m, routing::producer* held_back) {
 }
 
 void stream_bus::answer(std::string_view to, std::string_view headers, std::string_view body) {
-  send(compose(to, headers, body), nullptr);
+  if (held_ != nullptr) held_->add({output_kind::answer, to, {}, {}, headers, body});
+  else send(compose(to, headers, body), nullptr);
 }
 
 bool stream_bus::deliver(const delivery& what, client_id consumer, haste hurry,
                          routing::producer& held_back) {
+  const held_message m{output_kind::delivery, what.to,   what.reply, what.subject,
+                       what.headers,          what.body, consumer,   hurry};
+  if (held_ == nullptr) return send_delivery(m, &held_back);
+  held_->add(m); // the consumer has checked the interest
+  return true;
+}
+
+bool stream_bus::send_delivery(const held_message& what, routing::producer* held_back) {
   routing::message m = compose(what.to, what.headers, what.body);
   m.reply = what.reply;
   m.stream_subject = what.subject;
-  m.producer.id = consumer;
-  m.hurry = hurry;
-  return send(m, &held_back);
+  m.producer.id = what.sender;
+  m.hurry = what.hurry;
+  return send(m, held_back);
 }
 
 void bus_subscriptions::set(const std::set<std::string>& filters) {
@@ -76,14 +97,23 @@ void bus_subscriptions::set(const std::set<std::string>& filters) {
   });
   for (const std::string& filter : filters) {
     if (subscriptions_.contains(filter)) continue;
-    if (routing::subscription* sub = shard.subscribe(this, filter, queue_, "js"))
-      follow_imports(filter, *(subscriptions_[filter] = sub));
+    routing::subscription* sub = is_private_ ? shard.subscribe_private(this, filter, queue_, "js")
+                                             : shard.subscribe(this, filter, queue_, "js");
+    if (sub == nullptr) continue;
+    subscriptions_[filter] = sub;
+    if (!is_private_) follow_imports(filter, *sub);
   }
+  if (is_private_) return;
   if (subscriptions_.empty()) return shard.forget_links_watcher(this);
   shard.watch_links(this, [this] {
     for (const auto& [filter, sub] : subscriptions_)
       follow_imports(filter, *sub);
   });
+}
+
+void bus_subscriptions::set_private(const std::set<std::string>& filters) {
+  is_private_ = true;
+  set(filters);
 }
 
 void bus_subscriptions::follow_imports(const std::string& filter, routing::subscription& sub) {

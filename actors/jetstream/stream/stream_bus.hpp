@@ -7,8 +7,10 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "actors/jetstream/commit/held_messages.hpp"
 #include "actors/jetstream/consumer/consumer_core.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
@@ -19,20 +21,34 @@ namespace troupe::jetstream {
 
 class stream_bus final : public stream_port {
 public:
-  stream_bus(routing::account& account, stream_turns& turns, client_id id)
-      : account_(account), turns_(turns), id_(id) {}
+  /// `queue`: the group in which the stream and its consumers subscribe; may be empty.
+  stream_bus(routing::account& account, stream_turns& turns, client_id id, std::string queue = {})
+      : account_(account), turns_(turns), id_(id), queue_(std::move(queue)) {}
 
   const std::string& account_name() const { return account_.name(); }
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }
+  std::string_view queue() const { return queue_; }
   bool has_leaf_connections() const { return account_.leafs() + account_.leafs_elsewhere() > 0; }
 
   bool has_interest(std::string_view subject) const override;
   void post(notice what) override;
 
+  /// A pull request may wait for its answer here.
+  void on_pull(std::string_view reply) const {
+    if (on_pull_) on_pull_(reply);
+  }
+  void watch_pulls(std::function<void(std::string_view)> call) { on_pull_ = std::move(call); }
+
   // Outside of matches only.
 
+  /// Notices, answers and deliveries go there from now on; nullptr: they leave at once again.
+  void hold_in(held_messages* held) { held_ = held; }
+  /// Publishes a message that was held.
+  void release(const held_message& m, routing::producer* held_back);
+  /// Forgets the notices that have not left.
+  void drop_notices() { notices_.clear(); }
   void flush_notices();
   void answer(std::string_view to, std::string_view headers, std::string_view body);
   /// False if nobody took it.
@@ -44,10 +60,15 @@ public:
 private:
   routing::message compose(std::string_view to, std::string_view headers, std::string_view body);
   bool send(const routing::message& m, routing::producer* held_back);
+  void send_notice(const held_message& what);
+  bool send_delivery(const held_message& what, routing::producer* held_back);
 
   routing::account& account_;
   stream_turns& turns_;
   client_id id_;
+  std::string queue_;
+  held_messages* held_ = nullptr;
+  std::function<void(std::string_view)> on_pull_;
   std::vector<notice> notices_;
   std::string joined_; // headers and body, unless they lie side by side
   bool sending_ = false;
@@ -66,6 +87,8 @@ public:
 
   /// Outside of matches. The owner sets none before it ends.
   void set(const std::set<std::string>& filters);
+  /// As `set`, for filters that no client has chosen.
+  void set_private(const std::set<std::string>& filters);
   /// Called first for each traced message, also if it is not to be delivered.
   void trace_by(handler on_traced) { on_traced_ = std::move(on_traced); }
 
@@ -79,6 +102,7 @@ private:
   stream_bus& bus_;
   handler on_message_, on_traced_;
   std::string_view queue_;
+  bool is_private_ = false;
   std::map<std::string, routing::subscription*> subscriptions_;
   shadow_subscriptions shadows_;
 };

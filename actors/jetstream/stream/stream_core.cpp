@@ -23,12 +23,16 @@ stream_core::stream_core(stream_config config, opened_store store,
   replace(std::move(store));
 }
 
-void stream_core::replace(opened_store store) {
+void stream_core::replace(opened_store store, bool keeps_ids) {
   store_ = std::move(store.store);
   ++generation_;
-  ids_ = dedupe_table(config_.duplicate_window);
-  for (const known_id& one : store.ids)
-    ids_.add(one.id, one.seq, clock_.steady(one.time));
+  if (keeps_ids) {
+    ids_.forget_after(store_->totals().last);
+  } else {
+    ids_ = dedupe_table(config_.duplicate_window);
+    for (const known_id& one : store.ids)
+      ids_.add(one.id, one.seq, clock_.steady(one.time));
+  }
   rollup_.reset();
   last_id_ = std::move(store.last_id);
   begin_scan();
@@ -37,10 +41,8 @@ void stream_core::replace(opened_store store) {
 }
 
 void stream_core::change(stream_config config, std::int64_t now) {
-  const stream_config old = std::exchange(config_, std::move(config));
-  transforms_ = stream_transforms(config_);
-  store_->set_compression(config_.compression == store_compression::s2);
-  ids_.set_window(config_.duplicate_window);
+  const stream_config old = config_;
+  follow(std::move(config));
   if (old.allow_msg_ttl != config_.allow_msg_ttl
       || old.allow_msg_schedules != config_.allow_msg_schedules)
     begin_scan();
@@ -54,6 +56,52 @@ void stream_core::change(stream_config config, std::int64_t now) {
 void stream_core::note_removals() {
   update_usage();
   if (settle_due_ == never) settle_due_ = 0;
+}
+
+// Following.
+
+void stream_core::follow(stream_config config) {
+  config_ = std::move(config);
+  transforms_ = stream_transforms(config_);
+  store_->set_compression(config_.compression == store_compression::s2);
+  ids_.set_window(config_.duplicate_window);
+}
+
+void stream_core::on_followed(const storage::message_view& m) {
+  last_id_.clear();
+  if (m.headers.empty()) return;
+  const std::string_view id = read_publish_headers(m.headers).msg_id;
+  if (!id.empty()) add_id(id, m.sequence, m.time);
+}
+
+void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time) {
+  if (seq >= store_->totals().last) last_id_ = id;
+  ids_.add(id, seq, clock_.steady(time));
+}
+
+std::int64_t stream_core::tidy(std::int64_t now) {
+  const std::int64_t steady = clock_.steady(now);
+  ids_.forget_old(steady, items_per_step);
+  if (settle_due_ <= steady)
+    settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
+  return clock_.wall(std::min(settle_due_, ids_.next_due()));
+}
+
+void stream_core::lead(
+    std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id) {
+  on_skipped_id_ = std::move(on_skipped_id);
+  rollup_.reset();
+  begin_scan();
+  begin_trimming();
+  note_removals();
+}
+
+std::vector<known_id> stream_core::ids_without_message(std::size_t newest) const {
+  std::vector<known_id> out;
+  ids_.for_newest(newest, [&](const std::string& id, stream_seq seq, std::int64_t time) {
+    if (!store_->contains(seq)) out.push_back({id, seq, clock_.wall(time)});
+  });
+  return out;
 }
 
 // Messages.
@@ -107,6 +155,7 @@ publish_result stream_core::append(const incoming_message& m, std::int64_t now, 
   if (!m.said.msg_id.empty()) {
     last_id_ = m.said.msg_id;
     ids_.add(last_id_, seq, clock_.steady(now));
+    if (!m.is_wanted && on_skipped_id_) on_skipped_id_(last_id_, seq, now);
   }
   if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge) roll_up(m, seq);
   update_usage();
@@ -265,7 +314,6 @@ std::int64_t stream_core::expiry_due() const {
 std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& out) {
   const std::int64_t steady = clock_.steady(now);
   trim();
-  ids_.forget_old(steady, items_per_step);
   std::optional<stream_seq> missing = scan();
   if (!missing && expiry_due() <= now) {
     missing = expiry_.expire(config_, *store_, now,
@@ -277,8 +325,7 @@ std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& o
   if (!missing && !scan_ && schedules_.next_due() <= now)
     missing = schedules_.fire(*store_, zones_, now,
                               [&](incoming_message& m) { return !accept(m, now, out).why; });
-  if (settle_due_ <= steady)
-    settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
+  tidy(now);
   return missing;
 }
 

@@ -70,6 +70,19 @@ public:
   /// The disk has no space for more than removals: messages are refused until it has.
   void set_disk_full(bool full) { disk_is_full_ = full; }
 
+  // A replica that follows: its leader has decided all, and its store is changed from outside.
+
+  /// The configuration for deduplication and compression; limits are not applied.
+  void follow(stream_config config);
+  void on_followed(const storage::message_view& m);
+  void add_id(std::string_view id, stream_seq seq, std::int64_t time);
+  /// A step of the work that removals and old ids leave. Returns when the next is due.
+  std::int64_t tidy(std::int64_t now);
+  /// Takes up limits, TTLs and schedules. `on_skipped_id` hears of the ids that no message keeps.
+  void lead(std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id);
+  /// Of the newest ids, those whose messages are gone.
+  std::vector<known_id> ids_without_message(std::size_t newest) const;
+
   // The log. Each text follows the stream's name in a line.
 
   void warn(std::string text) { warnings_.push_back(std::move(text)); }
@@ -93,8 +106,9 @@ public:
   void note_removals();
   /// Bytes that are staged and not committed.
   std::uint64_t unwritten() const { return store_->totals().unwritten; }
-  /// After a failure of the disk: goes on with what is stored there.
-  void replace(opened_store store);
+  /// After a failure of the disk: goes on with what is stored there. `keeps_ids`: also with the ids
+  /// of the messages that it had skipped or removed.
+  void replace(opened_store store, bool keeps_ids = false);
   /// Counts the calls of replace(), each of which may have dropped staged messages.
   std::uint64_t generation() const { return generation_; }
 
@@ -133,6 +147,7 @@ private:
   std::unique_ptr<storage::stream_store> store_;
   std::unique_ptr<stream_usage> usage_;
   std::function<bool(std::string_view)> is_wanted_;
+  std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id_;
   stream_transforms transforms_;
   stream_clock clock_;
   dedupe_table ids_;

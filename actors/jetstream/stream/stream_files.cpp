@@ -11,7 +11,8 @@ namespace troupe::jetstream {
 
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
-                                       const stream_config& config, std::string_view label) {
+                                       const stream_config& config, std::string_view label,
+                                       bool is_replica) {
   auto messages = open_store(files, options, config.duplicate_window, observe::wall_nanoseconds());
   if (!messages) return messages.error();
   if (const auto why = check_stream_lines(config))
@@ -23,7 +24,9 @@ result<stream_files> open_stream_files(storage::file_system& files,
   if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
     log::info("{}: cut off {} bytes of an interrupted write", label, cut);
   messages->store->set_compression(config.compression == store_compression::s2);
-  auto consumers = storage::consumer_log::open(files, options.directory,
+  auto consumers =
+      is_replica ? storage::consumer_log::open_replicated(files, options.directory, options.key)
+                 : storage::consumer_log::open(files, options.directory,
                                                messages->store->state().last, options.key);
   if (!consumers) return consumers.error();
   for (const std::string& note : (*consumers)->notes())

@@ -19,6 +19,7 @@ struct stream_files {
 /// Logs the damage that it finds, under `label`. Waits for the disk.
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
-                                       const stream_config& config, std::string_view label);
+                                       const stream_config& config, std::string_view label,
+                                       bool is_replica = false);
 
 } // namespace troupe::jetstream

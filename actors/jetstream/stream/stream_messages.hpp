@@ -4,6 +4,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -20,8 +21,14 @@ class stream_store;
 namespace troupe::jetstream {
 
 struct open_stream {};
+/// A stream's entry in the catalog of a cluster.
+struct catalog_place {
+  std::uint64_t id = 0;      // 0: it has none
+  std::uint64_t version = 0; // of its configuration; grows
+};
 struct change_stream {
   stream_config config;
+  catalog_place place{};
 };
 struct report_stream {
   bool with_consumers = false;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
@@ -31,6 +32,7 @@ public:
     next_ = at->first;
     return false;
   }
+  void add(std::vector<consumer_info> consumers) { out_->consumers = std::move(consumers); }
   std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }
 
 private:

@@ -1,14 +1,49 @@
 #include "actors/jetstream/stream/stream_spawn.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/jetstream/stream/stream_actor.hpp"
+#include "protocol/jetstream/consumer_rules.hpp"
 
 namespace troupe::jetstream {
 
+std::string label_of(const stream_setup& stream) {
+  return "Stream '" + stream.account->name() + " > " + stream.config.name + "'";
+}
+
+std::string hole_text(const stream_setup& stream) {
+  return "this replica has damaged messages. If the others are sound, stop this server, move \""
+         + stream.store.directory + "\" away and start it again: it copies the stream anew";
+}
+
+std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
+                                                const consumer_config& config) {
+  if (stream.place.id == 0) return std::nullopt;
+  cluster_info out = stream.facts.describe_cluster();
+  const auto replicas = static_cast<std::size_t>(replicas_of(config, stream.config));
+  if (replicas > 1) {
+    if (!out.leader.empty()) out.replicas.resize(std::min(out.replicas.size(), replicas - 1));
+    return out;
+  }
+  cluster_info lone;
+  lone.name = std::move(out.name);
+  lone.leader = std::move(out.leader);
+  lone.is_in_catalog = true;
+  return lone;
+}
+
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
-  auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup));
+  if (setup.group)
+    setup.store.on_lost = [tell = std::move(setup.store.on_lost),
+                           hole = setup.group->has_hole](storage::sequence_range lost) {
+      if (lost.count > 0) *hole = true;
+      else if (tell) tell(lost);
+    };
+  auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
+                                 setup.group.has_value());
   if (!files) return files.error();
+  if (setup.group && *setup.group->has_hole) return error{errc::io_failed, hole_text(setup)};
   // Lazy: it is not resumed before its first message.
   auto handle =
       spawn_pinned<stream_actor, caf::lazy_init>(home, std::move(setup), std::move(*files));

@@ -6,9 +6,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/replica/cluster_tools.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
@@ -16,6 +19,7 @@
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/routing/account.hpp"
 #include "storage/disk_reserve.hpp"
+#include "storage/log/log_records.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe {
@@ -42,6 +46,17 @@ struct stream_tools {
   std::uint64_t most_waiting_bytes = 128 << 20;
   std::int64_t max_payload = 1 << 20;
   std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
+  std::shared_ptr<cluster_tools> cluster; // nullptr: the node cannot join a JetStream cluster
+};
+
+/// Of a replicated stream.
+struct group_setup {
+  raft::group_id id{};
+  std::vector<raft::node_id> peers; // the first one is to lead at first
+  bool is_sound = false;            // this node has never had a replica of it
+  storage::stored_group stored{};
+  /// Set by any thread that finds a damaged message.
+  std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
 };
 
 struct stream_setup {
@@ -54,7 +69,17 @@ struct stream_setup {
   stream_facts facts;
   consumer_limits limits;
   std::unique_ptr<stream_usage> usage;
+  catalog_place place;
+  std::optional<group_setup> group;
 };
+
+/// "Stream 'account > name'", for the log.
+std::string label_of(const stream_setup& stream);
+/// Why a replica with damaged messages is offline.
+std::string hole_text(const stream_setup& stream);
+/// The stream's cluster block, cut to the consumer's replicas. Nothing outside of a cluster.
+std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
+                                                const consumer_config& config);
 
 struct spawned_stream {
   stream_handle handle;

@@ -117,13 +117,6 @@ TEST_CASE("stream rules: overlapping subjects") {
   CHECK(!overlap("d.*"));
 }
 
-TEST_CASE("stream rules: features to come are named") {
-  stream_config config = named_stream();
-  CHECK(missing_feature(config).empty());
-  config.num_replicas = 3;
-  CHECK(missing_feature(config) == "replicas");
-}
-
 TEST_CASE("consumer rules: limits of the account and the server") {
   consumer_rules_context context;
   consumer_config config;

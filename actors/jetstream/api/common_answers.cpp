@@ -1,0 +1,59 @@
+#include "actors/jetstream/api/common_answers.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "config/version.hpp"
+
+namespace troupe::jetstream {
+
+std::optional<std::string> refuse_caller(api_call call, std::string_view headers,
+                                         bool has_jetstream) {
+  if (call == api_call::unknown || is_system_call(call))
+    return error_response(api_call::unknown, make_api_error(api_errc::bad_request));
+  if (const auto why = check_required_api_level(headers, config::jetstream_api_level))
+    return error_response(call, *why);
+  if (!has_jetstream)
+    return error_response(call, make_api_error(api_errc::not_enabled_for_account));
+  return std::nullopt;
+}
+
+std::string refuse_system_account(api_call call) {
+  return error_response(call == api_call::account_info ? call : api_call::unknown,
+                        make_api_error(api_errc::not_enabled_for_account));
+}
+
+std::optional<api_error> check_account_purge(const api_subject& what) {
+  if (what.account.find_first_of("\\/") == std::string_view::npos) return std::nullopt;
+  return make_api_error(api_errc::stream_general_error,
+                        "account name can not contain path separators");
+}
+
+std::string account_purge_response() {
+  return R"({"type":")" + response_type(api_call::account_purge) + R"(","initiated":true})";
+}
+
+api_error consumers_beyond_error(const std::string& names) {
+  return make_api_error(api_errc::stream_update, "change to limits violates consumers: " + names);
+}
+
+std::optional<api_error> read_list_request(api_call call, std::string_view body,
+                                           unknown_fields rule, stream_list_request& out) {
+  if (call == api_call::stream_list) return read_request(body, rule, out);
+  stream_names_request asked;
+  auto why = read_request(body, rule, asked);
+  out = {asked.page, asked.subject};
+  return why;
+}
+
+std::span<const std::string> page_of(std::span<const std::string> all, api_call call,
+                                     const stream_list_request& asked, api_page& page) {
+  page.total = static_cast<std::int64_t>(all.size());
+  page.offset = std::min(asked.page.offset, page.total);
+  page.limit = call == api_call::stream_names ? names_per_page : infos_per_page;
+  return all.subspan(static_cast<std::size_t>(page.offset),
+                     static_cast<std::size_t>(std::min(page.limit, page.total - page.offset)));
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,34 @@
+// A request to the API as one node passes it to another. Its reply subject is that of the message.
+//
+// Pure. The decoder is safe on any bytes.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::jetstream {
+
+/// What the node that gets a request is to do with it.
+enum class request_purpose : std::uint8_t {
+  as_asked,
+  alone,       // its manager serves it, as on a node without a cluster
+  created,     // the catalog has the change: the stream's leader gives the answer
+  updated,     // the same
+  last_resort, // no leader was found in time
+};
+
+struct forwarded_request {
+  std::string subject, headers, body;
+  std::string requester; // JSON, for advisories; may be empty
+  request_purpose purpose = request_purpose::as_asked;
+  std::uint64_t version = 0;
+  std::chrono::nanoseconds time_left{};
+};
+
+std::string encode_forwarded(const forwarded_request& request);
+std::optional<forwarded_request> decode_forwarded(std::string_view bytes);
+
+} // namespace troupe::jetstream

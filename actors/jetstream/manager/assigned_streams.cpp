@@ -1,0 +1,247 @@
+#include "actors/jetstream/manager/assigned_streams.hpp"
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <utility>
+
+#include "actors/jetstream/api/stream_link.hpp"
+#include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "storage/sealed_file.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::string_view catalog_magic = "TRPcat\r\n";
+
+} // namespace
+
+void assigned_streams::carry_out(const local_order& order) {
+  if (const auto* domain = std::get_if<open_domain>(&order)) return domain->done(open(*domain));
+  if (const auto* plan = std::get_if<apply_plan>(&order)) return plan->done(apply(*plan));
+  if (const auto* asked = std::get_if<report_node>(&order))
+    return asked->done(report(asked->wanted));
+  const auto& save = std::get<save_catalog>(order);
+  node_storage& store = *parts_.storage;
+  save.done(storage::replace_file(
+      *store.disk, catalog_path(),
+      storage::encode_sealed_file(catalog_magic, encode_snapshot(save.snapshot), store.keys)));
+}
+
+// The domain.
+
+std::string assigned_streams::catalog_path() const {
+  return parts_.storage->directory->path() + "/catalog";
+}
+
+result<stored_meta> assigned_streams::open(const open_domain& order) {
+  if (parts_.storage->directory->identity().domain != value(order.domain))
+    if (auto ok = begin_domain(order); !ok) return ok.error();
+  auto snapshot = read_catalog(order.domain);
+  if (!snapshot) return snapshot.error();
+  return stored_meta{parts_.tools->cluster->log->load(raft::meta_group), std::move(*snapshot)};
+}
+
+/// The identity comes last: a founder that has it always finds itself as the only voter.
+result<void> assigned_streams::begin_domain(const open_domain& order) {
+  const cluster_tools& cluster = *parts_.tools->cluster;
+  if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
+  forget_group(raft::meta_group);
+  if (order.founds) {
+    storage::log_write first{.group = raft::meta_group};
+    first.newest_members = first.checkpoint.emplace().members = {{cluster.self}, {}};
+    cluster.log->write(std::move(first), nullptr);
+  }
+  const bool is_written =
+      cluster.log->load(raft::meta_group).checkpoint.has_value() == order.founds;
+  if (const std::string why = cluster.log->health().failure; !why.empty() || !is_written)
+    return error{errc::io_failed, "the log cannot be written: " + (why.empty() ? "no space" : why)};
+  return parts_.storage->directory->set_identity({value(cluster.self), value(order.domain)});
+}
+
+result<std::optional<catalog_snapshot>>
+assigned_streams::read_catalog(raft::domain_id domain) const {
+  using found = std::optional<catalog_snapshot>;
+  node_storage& store = *parts_.storage;
+  const auto bytes = storage::read_file(*store.disk, catalog_path());
+  if (!bytes && bytes.error().code == errc::not_found) return found{};
+  if (!bytes) return bytes.error();
+  const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
+  if (!content && content.error().code != errc::malformed)
+    return error{content.error().code, catalog_path() + ": " + content.error().context};
+  found snapshot = content ? decode_snapshot(*content) : std::nullopt;
+  if (!snapshot || snapshot->domain != domain) return found{};
+  // Written anew, so that a new `key` takes effect before `prev_key` is gone.
+  if (!store.keys.key.empty())
+    if (auto ok =
+            storage::replace_file(*store.disk, catalog_path(),
+                                  storage::encode_sealed_file(catalog_magic, *content, store.keys));
+        !ok)
+      log::warn("JetStream cannot store its catalog: {}", ok.error().context);
+  return snapshot;
+}
+
+void assigned_streams::forget_group(raft::group_id group) const {
+  raft::log_writer& log = *parts_.tools->cluster->log;
+  if (log.load(group).checkpoint) log.write({.group = group, .drops_group = true}, nullptr);
+}
+
+// Streams.
+
+plan_outcome assigned_streams::apply(const apply_plan& plan) {
+  plan_outcome out;
+  const auto check = [&out](const auto& of, const result<void>& how) {
+    if (how) return true;
+    log::error("Stream '{} > {}' is not as the cluster's catalog has it, and is tried again: {}",
+               of.account, of.name, how.error().context);
+    out.has_failed = true;
+    return false;
+  };
+  for (const stream_tombstone& tombstone : plan.tombstones)
+    if (check(tombstone, remove(tombstone))) out.removed.push_back(tombstone.id);
+  std::vector<stream_ref> created;
+  for (const assignment_ptr& stream : plan.streams)
+    check(*stream, place(*stream, plan, created));
+  supervisor_.open_entries(created, node_phase::running);
+  if (plan.wants_unlisted) out.unlisted = unlisted(plan.domain);
+  return out;
+}
+
+result<void> assigned_streams::remove(const stream_tombstone& tombstone) {
+  if (const auto of = catalog_.accounts.find(tombstone.account); of != catalog_.accounts.end())
+    if (const stream_entry* stream = of->second.find(tombstone.name);
+        stream != nullptr && stream->id() == tombstone.id)
+      if (auto ok = supervisor_.remove(of->second, {tombstone.name}); !ok) return ok;
+  forget_group(raft::group_id{tombstone.id});
+  return {};
+}
+
+result<void> assigned_streams::place(const stream_assignment& stream, const apply_plan& plan,
+                                     std::vector<stream_ref>& created) {
+  const bool is_here = std::ranges::count(stream.peers, parts_.tools->cluster->self) > 0;
+  if (!is_here && !catalog_.accounts.contains(stream.account)) return {};
+  std::unique_lock lock(catalog_.mutex);
+  account_entry& of = catalog_.accounts[stream.account];
+  lock.unlock();
+  stream_entry* local = of.find(stream.name);
+  if (local != nullptr && (local->id() != stream.id || !is_here)) {
+    const raft::group_id group{local->meta.group};
+    if (auto ok = supervisor_.put_aside(of, stream.name); !ok) return ok;
+    if (group != raft::group_id{}) forget_group(group);
+    local = nullptr;
+  }
+  if (!is_here) return {};
+  if (!of.it || of.share.empty()) parts_.fetch_account(stream.account);
+  if (local == nullptr) {
+    auto made = create(of, stream, plan);
+    if (made && !of.share.empty()) created.push_back({&of, of.find(stream.name)});
+    return made;
+  }
+  local->is_listed = true;
+  if (local->meta.domain == value(plan.domain) && local->meta.version == value(stream.version))
+    return {};
+  const auto config = read_stream_config(stream.config);
+  if (!config) return config.error();
+  storage::stream_meta changed = local->meta;
+  changed.domain = value(plan.domain);
+  changed.version = value(stream.version);
+  const auto info = supervisor_.update(of, *local, std::move(changed), *config);
+  if (info) return {};
+  return info.error();
+}
+
+result<void> assigned_streams::create(account_entry& of, const stream_assignment& stream,
+                                      const apply_plan& plan) {
+  const auto config = read_stream_config(stream.config);
+  if (!config) return config.error();
+  const bool is_in_memory = config->storage == storage_type::memory;
+  stream_entry entry;
+  storage::stream_meta& meta = entry.meta;
+  meta.account = stream.account;
+  meta.name = stream.name;
+  meta.config = stream.config;
+  meta.created = stream.created;
+  meta.domain = value(plan.domain);
+  meta.version = value(stream.version);
+  if (stream.peers.size() > 1) {
+    meta.group = stream.id;
+    for (const raft::node_id peer : stream.peers)
+      meta.peers.push_back(value(peer));
+  }
+  entry.is_listed = true;
+  entry.is_sound =
+      stream.assigned > (is_in_memory ? plan.memory_sound_after : plan.files_sound_after);
+  if (is_in_memory) {
+    entry.memory_id = stream.id;
+  } else {
+    meta.id = stream.id;
+    auto made = parts_.storage->directory->create(meta);
+    if (!made) return made.error();
+    meta = std::move(*made);
+  }
+  if (!is_in_memory && !entry.is_sound && stream.peers.size() == 1) {
+    entry.last_error = "its only replica was on this server, whose store has lost it";
+    log::error("Stream '{} > {}' starts empty: {}", stream.account, stream.name, entry.last_error);
+  }
+  const std::lock_guard lock(catalog_.mutex);
+  of.streams.emplace(stream.name, std::move(entry));
+  return {};
+}
+
+offer_call assigned_streams::unlisted(raft::domain_id domain) {
+  offer_call out;
+  for (auto& [account, of] : catalog_.accounts)
+    for (auto& [name, stream] : of.streams) {
+      const storage::stream_meta& meta = stream.meta;
+      if (stream.restoring || stream.is_listed) continue;
+      if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
+      const auto config = read_stream_config(meta.config);
+      if (!config || config->name != name || config->num_replicas > stream.replicas()) continue;
+      offered_stream& one = out.streams.emplace_back();
+      one.stream = {stream.id(), account, name, meta.config, meta.created, {}, {}, {}};
+      for (const std::uint64_t peer : meta.peers)
+        one.stream.peers.push_back(raft::node_id{peer});
+      if (meta.peers.empty()) one.stream.peers.push_back(parts_.tools->cluster->self);
+      if (stream.actor)
+        report_streams(*parts_.system, {&stream.actor, 1}, false,
+                       [&](std::size_t, const observe::stream_snapshot& s) {
+                         one.last = s.info.state.last_seq;
+                       });
+    }
+  return out;
+}
+
+node_report assigned_streams::report(const report_call& wanted) const {
+  node_report out;
+  const auto at = catalog_.accounts.find(wanted.account);
+  if (at == catalog_.accounts.end()) return out;
+  const account_entry& of = at->second;
+  if (wanted.wants_usage) {
+    out.usage = of.usage_rows();
+    out.api_total = of.api->total;
+    out.api_errors = of.api->errors;
+  }
+  std::vector<stream_handle> actors;
+  std::vector<std::size_t> places; // of each actor, in out.streams
+  for (const std::string& name : wanted.streams) {
+    const auto stream = of.streams.find(name);
+    if (stream == of.streams.end()) continue;
+    out.streams.push_back({name, {}, stream->second.offline_reason()});
+    if (!stream->second.actor) continue;
+    actors.push_back(stream->second.actor);
+    places.push_back(out.streams.size() - 1);
+  }
+  stream_config_request update;
+  if (!wanted.update.empty() && !actors.empty()
+      && !read_request(wanted.update, unknown_fields::ignored, update))
+    out.consumers_beyond = supervisor_.consumers_beyond(actors[0], update.config);
+  report_streams(*parts_.system, actors, false,
+                 [&](std::size_t i, const observe::stream_snapshot& s) {
+                   out.streams[places[i]].info = to_json(s.info);
+                 });
+  return out;
+}
+
+} // namespace troupe::jetstream

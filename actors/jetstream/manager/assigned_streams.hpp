@@ -1,0 +1,47 @@
+// Carries out the meta actor's orders: opens, changes and removes this node's streams as the
+// catalog of its cluster has them, and keeps the store's identity and the catalog's file.
+//
+// Files are deleted on a tombstone only. A stream whose name the catalog has given to another one
+// moves to the quarantine.
+//
+// Thread: the manager's. Waits for the disk and for reactors.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/manager/stream_supervisor.hpp"
+#include "actors/jetstream/meta/local_orders.hpp"
+
+namespace troupe::jetstream {
+
+class assigned_streams {
+public:
+  assigned_streams(const manager_parts& parts, stream_supervisor& supervisor)
+      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor) {}
+
+  void carry_out(const local_order& order);
+
+private:
+  result<stored_meta> open(const open_domain& order);
+  result<void> begin_domain(const open_domain& order);
+  result<std::optional<catalog_snapshot>> read_catalog(raft::domain_id domain) const;
+  std::string catalog_path() const;
+
+  plan_outcome apply(const apply_plan& plan);
+  result<void> remove(const stream_tombstone& tombstone);
+  /// Adds the stream to `created` if it is new here.
+  result<void> place(const stream_assignment& stream, const apply_plan& plan,
+                     std::vector<stream_ref>& created);
+  result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
+  void forget_group(raft::group_id group) const;
+  offer_call unlisted(raft::domain_id domain);
+  node_report report(const report_call& wanted) const;
+
+  const manager_parts& parts_;
+  stream_catalog& catalog_;
+  stream_supervisor& supervisor_;
+};
+
+} // namespace troupe::jetstream

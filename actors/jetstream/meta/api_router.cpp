@@ -1,0 +1,167 @@
+#include "actors/jetstream/meta/api_router.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "protocol/jetstream/request_body.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// Longer than a failover after silence, shorter than the 5 s that clients wait.
+constexpr std::chrono::seconds wait_for_leader{3};
+constexpr nanos shortest_pause = std::chrono::milliseconds(1);
+constexpr nanos longest_pause = std::chrono::milliseconds(25);
+
+} // namespace
+
+routed_request::routed_request(api_front& to, api_request_ptr taken, nanos now)
+    : front(to), request(std::move(taken)), what(parse_api_subject(request->subject)), began(now),
+      route(request->route) {
+  if (route.deadline == nanos{}) route.deadline = now + wait_for_leader;
+}
+
+// Waiting.
+
+void api_router::await(const routed_ptr& r, std::function<bool()> attempt,
+                       std::function<void()> give_up) {
+  if (!attempt()) later({r, std::move(attempt), std::move(give_up)});
+}
+
+void api_router::later(waiting what) {
+  const nanos now = context_.now();
+  const nanos waited = wait_for_leader - (what.request->route.deadline - now);
+  const nanos pause =
+      std::clamp(std::max(waited, now - what.request->began) / 8, shortest_pause, longest_pause);
+  waits_.emplace(now + pause, std::move(what));
+}
+
+void api_router::advance() {
+  const nanos now = context_.now();
+  while (next_due() <= now) {
+    waiting one = std::move(waits_.extract(waits_.begin()).mapped());
+    if (now >= one.request->route.deadline) one.give_up();
+    else if (!one.attempt()) later(std::move(one));
+  }
+}
+
+void api_router::refuse_all() {
+  for (const auto& [due, one] : std::exchange(waits_, {}))
+    one.request->refuse(api_errc::cluster_not_avail);
+}
+
+// The meta leader.
+
+void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
+                            call_port::on_reply then) {
+  const auto shared = std::make_shared<const call_body>(std::move(call));
+  if (meta_leader() != raft::node_id{}) return call_leader(r, shared, may_repeat, then);
+  later({r,
+         [=, this] {
+           if (meta_leader() == raft::node_id{}) return false;
+           call_leader(r, shared, may_repeat, then);
+           return true;
+         },
+         [r] { r->refuse(api_errc::cluster_not_avail); }});
+}
+
+void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
+                             bool may_repeat, const call_port::on_reply& then) {
+  const auto give_up = [r] { r->refuse(api_errc::cluster_not_avail); };
+  calls_.call(meta_leader(), *call, r->route.deadline, [=, this](call_reply reply) {
+    if (reply.outcome == call_outcome::done) {
+      const auto has_entry = [this, then, reply = std::move(reply)] {
+        if (!meta_ || meta_->applied() < reply.index) return false;
+        then(reply);
+        return true;
+      };
+      return await(r, has_entry, give_up);
+    }
+    if (reply.outcome != call_outcome::again && !may_repeat) return give_up();
+    const auto repeat = [=, this] {
+      ask_leader(r, *call, may_repeat, then);
+      return true;
+    };
+    later({r, repeat, give_up});
+  });
+}
+
+// Streams.
+
+raft::node_id api_router::leader_of(routing::account& in, const stream_assignment& stream) const {
+  const routing::shard_actor& shard = in.shard(context_.port.home().index());
+  for (const raft::node_id peer : stream.peers)
+    if (context_.port.is_up(peer) && shard.core().has_interest(leader_subject(stream.id, peer)))
+      return peer;
+  return {};
+}
+
+raft::node_id api_router::replica_of(const stream_assignment& stream) const {
+  if (std::ranges::count(stream.peers, context_.port.self()) > 0) return context_.port.self();
+  for (const raft::node_id peer : stream.peers)
+    if (context_.port.is_up(peer)) return peer;
+  return {};
+}
+
+void api_router::to_stream(const routed_ptr& r) {
+  const auto search = std::make_shared<stream_search>();
+  waiting what{r, [this, r, search] { return try_stream(r, search); },
+               [this, r] { give_up_stream(r); }};
+  // A request that comes back has met a node whose view differs from this one's.
+  if (r->request->route.deadline != nanos{} || !what.attempt()) later(std::move(what));
+}
+
+bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_search>& search) {
+  if (!meta_) return false;
+  const assignment_ptr stream = meta_->catalog().find(r->account(), r->what.stream);
+  if (const raft::node_id leader =
+          stream ? leader_of(*r->request->account, *stream) : raft::node_id{};
+      leader != raft::node_id{}) {
+    pass(r, leader, r->route.purpose);
+    return true;
+  }
+  if (search->current_at && meta_->applied() >= *search->current_at) {
+    if (stream && replica_of(*stream) != raft::node_id{}) return false;
+    const auto why = check_request_body(r->what, r->request->body, r->strictness, true);
+    r->refuse(why.value_or(
+        make_api_error(stream ? api_errc::stream_offline : api_errc::stream_not_found)));
+    return true;
+  }
+  if (search->current_at || search->is_asking || meta_leader() == raft::node_id{}) return false;
+  search->is_asking = true;
+  calls_.call(meta_leader(), barrier_call{}, r->route.deadline, [search](const call_reply& reply) {
+    search->is_asking = false;
+    if (reply.outcome == call_outcome::done) search->current_at = reply.index;
+  });
+  return false;
+}
+
+/// A replica answers an info with its own state, and other calls with the reason if it is offline.
+void api_router::give_up_stream(const routed_ptr& r) {
+  const assignment_ptr stream =
+      meta_ ? meta_->catalog().find(r->account(), r->what.stream) : nullptr;
+  const raft::node_id replica = stream ? replica_of(*stream) : raft::node_id{};
+  if (replica == raft::node_id{}) return r->refuse(api_errc::cluster_not_avail);
+  pass(r, replica, request_purpose::last_resort);
+}
+
+void api_router::pass(const routed_ptr& r, raft::node_id to, request_purpose purpose) {
+  auto next = std::make_shared<api_request>(*r->request);
+  next->route = r->route;
+  next->route.purpose = purpose;
+  if (to == context_.port.self())
+    return r->front.gate_of(r->account(), r->what.stream).post([next](api_gate& gate) {
+      gate.dispatch(next);
+    });
+  if (!r->front.gate_at(context_.port.home().index()).forward(to, *next))
+    later({r,
+           [this, r] {
+             to_stream(r);
+             return true;
+           },
+           [r] { r->refuse(api_errc::cluster_not_avail); }});
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,92 @@
+// Finds the node that can answer a request to the API, and waits for one for a bounded time.
+//
+// A stream's calls go to its leader, in the client's account and so behind its publishes. A node
+// that does not lead after all routes the request again; none is repeated that may have had an
+// effect. "Stream not found" is answered from a catalog that the meta leader has confirmed.
+//
+// Part of the meta actor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/meta/meta_replica.hpp"
+
+namespace troupe::jetstream {
+
+/// A request on its way. It holds its place in the API's queue.
+struct routed_request {
+  routed_request(api_front& front, api_request_ptr taken, nanos now);
+  ~routed_request() { front.queue().leave(what.call, *request); }
+  routed_request(const routed_request&) = delete;
+  routed_request& operator=(const routed_request&) = delete;
+
+  const std::string& account() const { return request->account->name(); }
+  void respond(std::string response) const { front.respond(request, std::move(response)); }
+  void refuse(const api_error& why) const { respond(error_response(what.call, why)); }
+  void refuse(api_errc why) const { refuse(make_api_error(why)); }
+
+  api_front& front;
+  const api_request_ptr request;
+  const api_subject what;
+  const nanos began;
+  request_route route;
+  unknown_fields strictness = unknown_fields::refused;
+};
+using routed_ptr = std::shared_ptr<routed_request>;
+
+class api_router {
+public:
+  /// `meta` is empty while the node has no domain.
+  api_router(const meta_context& context, const std::optional<meta_replica>& meta, call_port& calls)
+      : context_(context), meta_(meta), calls_(calls) {}
+
+  void to_stream(const routed_ptr& r);
+  /// Calls `then` with the leader's reply once this node's catalog has its entry; else answers
+  /// 10008. `may_repeat`: the call does no harm if the leader has carried it out before.
+  void ask_leader(const routed_ptr& r, call_body call, bool may_repeat, call_port::on_reply then);
+  /// Tries `attempt` now and again and again, until it is true or the request's time is up.
+  void await(const routed_ptr& r, std::function<bool()> attempt, std::function<void()> give_up);
+  void pass(const routed_ptr& r, raft::node_id to, request_purpose purpose);
+
+  /// Only in a `then` of `ask_leader`.
+  const meta_catalog& catalog() const { return meta_->catalog(); }
+  /// A node that is up and serves the stream, or none.
+  raft::node_id leader_of(routing::account& in, const stream_assignment& stream) const;
+  /// This node if it has a replica, else one of them that is up, or none.
+  raft::node_id replica_of(const stream_assignment& stream) const;
+
+  void advance();
+  nanos next_due() const { return waits_.empty() ? nanos::max() : waits_.begin()->first; }
+  /// The node stops.
+  void refuse_all();
+
+private:
+  struct waiting {
+    routed_ptr request;
+    std::function<bool()> attempt;
+    std::function<void()> give_up;
+  };
+  struct stream_search {
+    bool is_asking = false;
+    std::optional<raft::log_index> current_at; // the catalog is current once it has this entry
+  };
+
+  void later(waiting what);
+  bool try_stream(const routed_ptr& r, const std::shared_ptr<stream_search>& search);
+  void give_up_stream(const routed_ptr& r);
+  void call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
+                   bool may_repeat, const call_port::on_reply& then);
+  raft::node_id meta_leader() const { return meta_ ? meta_->member().leader() : raft::node_id{}; }
+
+  const meta_context& context_;
+  const std::optional<meta_replica>& meta_;
+  call_port& calls_;
+  std::multimap<nanos, waiting> waits_;
+};
+
+} // namespace troupe::jetstream

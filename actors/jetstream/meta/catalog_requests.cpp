@@ -1,0 +1,271 @@
+#include "actors/jetstream/meta/catalog_requests.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/api/common_answers.hpp"
+#include "actors/observe/logger.hpp"
+#include "config/version.hpp"
+#include "protocol/jetstream/backup_requests.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::seconds report_patience{2};
+
+bool changes_members(api_call call) {
+  using enum api_call;
+  return call == stream_peer_remove || call == stream_peer_evacuate || call == stream_cancel_move
+         || call == consumer_peer_remove || call == consumer_peer_evacuate;
+}
+
+} // namespace
+
+catalog_requests::caller catalog_requests::caller_of(routed_request& r) const {
+  const std::lock_guard lock(local_.mutex);
+  r.strictness = local_.strictness();
+  const auto at = local_.accounts.find(r.account());
+  if (at == local_.accounts.end() || at->second.it != r.request->account) return {};
+  caller out{at->second.share, local_.server_limits(), {}};
+  if (r.what.call == api_call::account_info) out.info = local_.limits_of(at->second);
+  return out;
+}
+
+void catalog_requests::serve(const routed_ptr& r) {
+  using enum api_call;
+  const api_call asked = r->what.call;
+  const caller of = caller_of(*r);
+  if (r->route.deadline == r->request->route.deadline) return router_.to_stream(r); // it is back
+  if (r->request->account->is_system()) return serve_system(r);
+  if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
+    return r->respond(*response);
+  if (changes_members(asked)) return r->refuse(not_built_error("changing the peers of a stream"));
+  switch (asked) {
+  case api_call::account_info:
+    return router_.ask_leader(
+        r, barrier_call{}, true,
+        [this, r, info = of.info](const call_reply&) { this->account_info(r, info); });
+  case stream_create:
+  case stream_update:
+    return configure(r, of);
+  case stream_delete:
+    if (const auto why = check_empty_request(r->request->body)) return r->refuse(*why);
+    return remove(r, {asked, r->account(), std::string(r->what.stream), {}, {}, {}, {}, {}},
+                  success_response(asked));
+  case stream_names:
+  case stream_list:
+    return list(r);
+  case stream_restore:
+    return restore(r, of);
+  case stream_snapshot:
+    r->route.purpose = request_purpose::alone;
+    return router_.to_stream(r);
+  default:
+    if (!is_served_by_stream(asked) && !is_step_down(asked))
+      return r->refuse(api_errc::bad_request);
+    return router_.to_stream(r);
+  }
+}
+
+void catalog_requests::serve_system(const routed_ptr& r) {
+  const api_call asked = r->what.call;
+  if (asked == api_call::account_purge) {
+    if (const auto why = check_account_purge(r->what)) return r->refuse(*why);
+    return remove(r, {asked, std::string(r->what.account), {}, {}, {}, {}, {}, {}},
+                  account_purge_response());
+  }
+  if (asked == api_call::meta_leader_stepdown)
+    return router_.ask_leader(r, step_down_call{r->request->body}, false,
+                              [r](const call_reply& reply) { r->respond(reply.response); });
+  if (is_system_call(asked))
+    return r->refuse(not_built_error("removing servers and moving streams"));
+  r->respond(refuse_system_account(asked));
+}
+
+// Changes.
+
+void catalog_requests::configure(const routed_ptr& r, const caller& of) {
+  stream_config_request asked;
+  if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  const jetstream_limits* limits = limits_for(of.share, asked.config.num_replicas);
+  if (limits == nullptr) return r->refuse(api_errc::no_limits);
+  const change_call call{r->what.call,
+                         r->account(),
+                         std::string(r->what.stream),
+                         r->request->body,
+                         of.share.contains("") ? "" : tier_of(asked.config.num_replicas),
+                         *limits,
+                         of.server,
+                         context_.cluster()};
+  if (call.what == api_call::stream_create
+      || asked.config.consumer_limits == decltype(asked.config.consumer_limits){})
+    return propose(r, call);
+  router_.ask_leader(r, barrier_call{}, true,
+                     [this, r, call, next = std::move(asked.config)](const call_reply&) {
+                       check_consumers(r, call, next);
+                     });
+}
+
+void catalog_requests::check_consumers(const routed_ptr& r, const change_call& call,
+                                       const stream_config& next) {
+  const assignment_ptr stream = router_.catalog().find(call.account, call.stream);
+  const stream_config* old = router_.catalog().account(call.account).registry.find(call.stream);
+  if (!stream || old->consumer_limits == next.consumer_limits) return propose(r, call);
+  raft::node_id node = router_.leader_of(*r->request->account, *stream);
+  if (node == raft::node_id{}) node = router_.replica_of(*stream);
+  if (node == raft::node_id{}) return r->refuse(api_errc::stream_offline);
+  gather(r, {{node, report_call{call.account, {call.stream}, false, call.body}}},
+         [this, r, call](const std::vector<node_report>& all) {
+           if (all.empty()) return r->refuse(api_errc::cluster_not_avail);
+           if (all[0].consumers_beyond.empty()) return propose(r, call);
+           r->refuse(consumers_beyond_error(all[0].consumers_beyond));
+         });
+}
+
+/// The stream's leader gives the answer, behind its interest in the stream's subjects.
+void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
+  const bool creates = call.what == api_call::stream_create;
+  router_.ask_leader(r, call, creates, [this, r, creates](const call_reply& reply) {
+    if (reply.streams.size() != 1) return r->respond(reply.response);
+    if (reply.has_changed)
+      r->front.advise_action(r->request->account, reply.streams[0].name,
+                             creates ? stream_action::create : stream_action::modify);
+    r->route.purpose = creates ? request_purpose::created : request_purpose::updated;
+    r->route.version = value(reply.streams[0].version);
+    router_.to_stream(r);
+  });
+}
+
+/// The answer waits until the stream takes no more messages.
+void catalog_requests::remove(const routed_ptr& r, const change_call& call, std::string response) {
+  routing::account_ptr in;
+  {
+    const std::lock_guard lock(local_.mutex);
+    if (const auto at = local_.accounts.find(call.account); at != local_.accounts.end())
+      in = at->second.it;
+  }
+  router_.ask_leader(r, call, false, [=, this](const call_reply& reply) {
+    if (!reply.response.empty()) return r->respond(reply.response);
+    const auto answer = [r, in, response, streams = reply.streams] {
+      for (const stream_assignment& stream : streams)
+        r->front.advise_action(in, stream.name, stream_action::remove);
+      r->respond(response);
+    };
+    const auto has_ended = [this, in, answer, streams = reply.streams] {
+      for (const stream_assignment& stream : streams)
+        if (in && router_.leader_of(*in, stream) != raft::node_id{}) return false;
+      answer();
+      return true;
+    };
+    router_.await(r, has_ended, answer);
+  });
+}
+
+/// This node restores the stream, and the catalog adopts it.
+void catalog_requests::restore(const routed_ptr& r, const caller& of) {
+  restore_request asked;
+  if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  if (asked.config.num_replicas > 1)
+    return r->refuse(not_built_error("restoring with replicas; restore with one replica"));
+  const jetstream_limits* limits = limits_for(of.share, 1);
+  if (limits == nullptr) return r->refuse(api_errc::no_limits);
+  stream_registry::rules by;
+  by.account = *limits;
+  by.server = of.server;
+  router_.ask_leader(r, barrier_call{}, true, [this, r, by, asked](const call_reply&) {
+    stream_config config = asked.config;
+    if (const auto why = router_.catalog()
+                             .account(r->account())
+                             .registry.check_restore(r->what.stream, config, by))
+      return r->refuse(*why);
+    router_.pass(r, context_.port.self(), request_purpose::alone);
+  });
+}
+
+// Questions.
+
+void catalog_requests::list(const routed_ptr& r) {
+  stream_list_request asked;
+  if (auto why = read_list_request(r->what.call, r->request->body, r->strictness, asked))
+    return r->refuse(*why);
+  router_.ask_leader(r, barrier_call{}, true, [this, r, asked](const call_reply&) {
+    const catalog_account& in = router_.catalog().account(r->account());
+    const std::vector<std::string> all =
+        asked.subject.empty() ? names_of(in.streams) : in.registry.names(asked.subject);
+    api_page page;
+    const auto names = page_of(all, r->what.call, asked, page);
+    if (r->what.call == api_call::stream_names) r->respond(stream_names_response(names, page));
+    else list_infos(r, names, page);
+  });
+}
+
+void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::string> names,
+                                  const api_page& page) {
+  std::map<raft::node_id, report_call> wanted;
+  std::map<std::string, std::string> missing;
+  for (const std::string& name : names) {
+    const assignment_ptr stream = router_.catalog().find(r->account(), name);
+    raft::node_id node = router_.leader_of(*r->request->account, *stream);
+    if (node == raft::node_id{}) node = router_.replica_of(*stream);
+    missing[name] = node == raft::node_id{} ? "its servers are down" : "it does not answer";
+    if (node == raft::node_id{}) continue;
+    wanted[node].account = r->account();
+    wanted[node].streams.push_back(name);
+  }
+  gather(r, wanted, [r, page, missing](const std::vector<node_report>& all) {
+    std::map<std::string, std::string> offline = missing, by_name;
+    for (const node_report& report : all)
+      for (const stream_text& one : report.streams) {
+        if (!missing.contains(one.name)) continue;
+        if (one.info.empty()) offline[one.name] = one.offline;
+        else if (offline.erase(one.name) > 0) by_name[one.name] = one.info;
+      }
+    std::vector<std::string> infos;
+    for (auto& [name, info] : by_name)
+      infos.push_back(std::move(info));
+    r->respond(stream_list_response_of(infos, page, offline));
+  });
+}
+
+void catalog_requests::account_info(const routed_ptr& r, jetstream_account_info info) {
+  const catalog_account& in = router_.catalog().account(r->account());
+  for (const auto& [name, stream] : in.streams)
+    add_stream(info, in.registry.find(name), stream->peers.size());
+  std::map<raft::node_id, report_call> wanted;
+  for (const auto& [id, node] : router_.catalog().nodes())
+    if (context_.port.is_up(id)) wanted[id] = {r->account(), {}, true, {}};
+  gather(r, wanted, [r, known = std::move(info)](const std::vector<node_report>& all) {
+    jetstream_account_info sum = known;
+    for (const node_report& report : all) {
+      sum.api.total += report.api_total;
+      sum.api.errors += report.api_errors;
+      for (const usage_row& row : report.usage)
+        add_usage(sum, row);
+    }
+    r->respond(account_info_response(sum));
+  });
+}
+
+void catalog_requests::gather(const routed_ptr& r,
+                              const std::map<raft::node_id, report_call>& wanted, reports then) {
+  if (wanted.empty()) return then({});
+  struct gathering {
+    std::size_t left;
+    reports then;
+    std::vector<node_report> all{};
+  };
+  const auto state = std::make_shared<gathering>(gathering{wanted.size(), std::move(then)});
+  const nanos deadline = std::max(r->route.deadline, context_.now() + report_patience);
+  for (const auto& [node, call] : wanted)
+    calls_.call(node, call, deadline, [state](call_reply reply) {
+      if (reply.outcome == call_outcome::done) state->all.push_back(std::move(reply.report));
+      if (--state->left == 0) state->then(state->all);
+    });
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,55 @@
+// Answers the requests to the API of a cluster at the node where they have entered: changes of the
+// catalog by a call to the meta leader, lists and account infos by asking the nodes concerned. The
+// rest goes on to its stream.
+//
+// Part of the meta actor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/meta/api_router.hpp"
+
+namespace troupe::jetstream {
+
+class catalog_requests {
+public:
+  catalog_requests(const meta_context& context, api_router& router, call_port& calls,
+                   const stream_catalog& local)
+      : context_(context), router_(router), calls_(calls), local_(local) {}
+
+  void serve(const routed_ptr& r);
+
+private:
+  /// What the node's configuration and the claims say of the caller's account.
+  struct caller {
+    account_share share;
+    jetstream_server_limits server;
+    jetstream_account_info info;
+  };
+  using reports = std::function<void(const std::vector<node_report>&)>;
+
+  caller caller_of(routed_request& r) const;
+  void serve_system(const routed_ptr& r);
+  void configure(const routed_ptr& r, const caller& of);
+  void check_consumers(const routed_ptr& r, const change_call& call, const stream_config& next);
+  void propose(const routed_ptr& r, const change_call& call);
+  void remove(const routed_ptr& r, const change_call& call, std::string response);
+  void restore(const routed_ptr& r, const caller& of);
+  void list(const routed_ptr& r);
+  void list_infos(const routed_ptr& r, std::span<const std::string> names, const api_page& page);
+  void account_info(const routed_ptr& r, jetstream_account_info info);
+  /// Calls `then` with the reports of the nodes that answer in time.
+  void gather(const routed_ptr& r, const std::map<raft::node_id, report_call>& wanted,
+              reports then);
+
+  const meta_context& context_;
+  api_router& router_;
+  call_port& calls_;
+  const stream_catalog& local_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,32 @@
+// The subjects by which the nodes of a domain find each other in an account. No client can use
+// them. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "protocol/raft/names.hpp"
+
+namespace troupe::jetstream {
+
+/// Takes the requests that other nodes pass on to this one.
+inline std::string forward_subject(raft::node_id to) {
+  return std::string(raft::subject_prefix) + raft::to_text(to) + ".API";
+}
+
+/// Nothing is published here. A node subscribes while it serves the stream, so other nodes learn of
+/// a leader on the account's route, together with the interest in the stream's subjects.
+inline std::string leader_subject(std::uint64_t stream, raft::node_id node) {
+  return std::string(raft::subject_prefix) + "L." + std::to_string(stream) + '.'
+         + raft::to_text(node);
+}
+
+/// Exactly one node takes each message, even while two believe that they lead.
+inline std::string stream_queue(std::uint64_t stream) { return "_sys_." + std::to_string(stream); }
+
+inline std::string api_queue_group(std::string_view domain) {
+  return domain.empty() ? "_sys_.api" : "_sys_.api." + std::string(domain);
+}
+
+} // namespace troupe::jetstream

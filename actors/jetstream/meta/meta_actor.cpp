@@ -1,0 +1,319 @@
+#include "actors/jetstream/meta/meta_actor.hpp"
+
+#include <caf/send.hpp>
+#include <caf/typed_event_based_actor.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/meta/catalog_requests.hpp"
+#include "actors/jetstream/meta/founding_core.hpp"
+#include "actors/jetstream/meta/reconciler.hpp"
+#include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/stream/stream_turns.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/raft/raft_network.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/pinned_actor.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds survey_interval{250}, survey_interval_while_forming{25};
+constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5};
+constexpr std::size_t meta_restarts = 5;
+
+class meta_actor final : public pinned<meta_handle::base> {
+public:
+  meta_actor(caf::actor_config& cfg, meta_setup setup);
+  const char* name() const override { return "meta"; }
+
+protected:
+  behavior_type make_behavior() override;
+  void on_exit() override;
+
+private:
+  /// Runs `first`, then all parts.
+  void work(const std::function<void()>& first);
+  void advance();
+  void wake();
+  void on_failure(const std::string& reason);
+  void take(const api_request_ptr& request);
+  void serve(raft::node_id from, call_body call, call_port::on_reply reply);
+
+  void survey();
+  raft::node_facts own_facts() const;
+  founding_input founding_of(const link_census& links, const raft::node_facts& own) const;
+  domain_view view_of(const raft::node_facts& own) const;
+  void follow(founding_step step);
+  void open(raft::domain_id domain, bool founds);
+  void report();
+
+  const meta_setup setup_;
+  const meta_context context_;
+  alarm_timer alarm_;
+  std::function<void(local_order_ptr)> to_manager_; // empty until the manager runs
+  std::vector<local_order_ptr> orders_;
+  std::optional<founding_core> founding_;
+  founding_step standing_;
+  raft::domain_id domain_;
+  std::optional<call_port> calls_;
+  std::optional<meta_replica> meta_;
+  std::optional<reconciler> reconciler_;
+  std::optional<api_router> router_;
+  std::optional<catalog_requests> requests_;
+
+  restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
+  std::string failure_;
+  std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
+  nanos survey_at_{}, open_at_{}, warn_at_{};
+  bool is_awake_ = false, is_opening_ = false, is_forced_ = false;
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
+};
+
+meta_actor::meta_actor(caf::actor_config& cfg, meta_setup setup)
+    : pinned(cfg),
+      setup_(std::move(setup)), context_{*setup_.tools,
+                                         setup_.tools->network->port(home().index()),
+                                         [this](local_order order) {
+                                           orders_.push_back(std::make_shared<const local_order>(
+                                               std::move(order)));
+                                         },
+                                         [this] { wake(); },
+                                         [to = address()](meta_context::call then) {
+                                           if (const auto meta = caf::actor_cast<meta_handle>(to))
+                                             caf::anon_send(meta, work_done{std::move(then)});
+                                         },
+                                         [this] { return setup_.configured().cluster; }},
+      alarm_(home(), [this] { wake(); }), domain_(setup_.domain) {}
+
+meta_actor::behavior_type meta_actor::make_behavior() {
+  founding_.emplace(context_.port.self(), home().now());
+  calls_.emplace(
+      context_,
+      [this](raft::node_id from, call_body call, call_port::on_reply reply) {
+        serve(from, std::move(call), std::move(reply));
+      },
+      [this] { survey(); });
+  router_.emplace(context_, meta_, *calls_);
+  requests_.emplace(context_, *router_, *calls_, *setup_.local);
+  warn_at_ = home().now() + warn_of_wait_after;
+  return {
+      [this](const start_meta& how) { work([&] { to_manager_ = how.to_manager; }); },
+      [this](const api_request_ptr& request) { work([&] { take(request); }); },
+      [this](const work_done& what) { work(what.then); },
+      [this](const stream_unlisted&) {
+        work([this] {
+          if (reconciler_) reconciler_->on_unlisted();
+        });
+      },
+      [this](const found_domain&) {
+        is_forced_ = true;
+        work([this] { survey(); });
+      },
+      [this](const finish_meta&) { quit(caf::exit_reason::user_shutdown); },
+  };
+}
+
+void meta_actor::on_exit() {
+  alive_.reset();
+  alarm_.cancel();
+  if (router_) router_->refuse_all();
+  requests_.reset();
+  reconciler_.reset();
+  meta_.reset();
+  router_.reset();
+  calls_.reset();
+}
+
+// Turns.
+
+void meta_actor::wake() {
+  if (!alive_ || std::exchange(is_awake_, true)) return;
+  context_.courier([this] { is_awake_ = false; });
+}
+
+void meta_actor::work(const std::function<void()>& first) {
+  try {
+    first();
+    advance();
+  } catch (const std::exception& e) {
+    on_failure(e.what());
+  }
+  if (to_manager_) std::ranges::for_each(std::exchange(orders_, {}), to_manager_);
+  alarm_.not_after(std::min({survey_at_, calls_->next_due(), router_->next_due()}));
+  if (meta_) alarm_.not_after(std::min(meta_->next_due(), reconciler_->next_due()));
+}
+
+void meta_actor::advance() {
+  if (home().now() >= survey_at_) survey();
+  calls_->advance();
+  if (meta_) {
+    const auto state = [this] {
+      const raft::group_member& member = meta_->member();
+      return std::tuple{member.leader(), member.is_current(), member.members().voters.size(),
+                        reconciler_->has_applied_catalog()};
+    };
+    meta_->advance();
+    reconciler_->advance();
+    if (const auto now = state(); std::exchange(reported_, now) != now) report();
+  }
+  router_->advance();
+}
+
+void meta_actor::on_failure(const std::string& reason) {
+  const bool restarts = restarts_.spend(home().now());
+  log::error("JetStream meta group: this node's member has failed and is {}: {}",
+             restarts ? "restarted" : "offline until the server restarts", reason);
+  failure_ = reason;
+  reconciler_.reset();
+  meta_.reset();
+  open_at_ = restarts ? home().now() + open_again_after : nanos::max();
+  report();
+}
+
+void meta_actor::take(const api_request_ptr& request) {
+  if (domain_ == raft::domain_id{}) survey();
+  const auto r = std::make_shared<routed_request>(*setup_.front, request, home().now());
+  if (!standing_.is_single) return requests_->serve(r);
+  auto alone = std::make_shared<api_request>(*request);
+  alone->route.purpose = request_purpose::alone;
+  if (!setup_.front->submit(r->what.call, alone)) r->refuse(api_errc::cluster_not_avail);
+}
+
+void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply reply) {
+  call_reply out;
+  if (auto* wanted = std::get_if<report_call>(&call)) {
+    const auto then = [reply = std::move(reply), out](node_report report) mutable {
+      out.report = std::move(report);
+      reply(std::move(out));
+    };
+    return context_.order(
+        report_node{std::move(*wanted), context_.back_to<node_report>(alive_, then)});
+  }
+  if (meta_) return meta_->serve(from, std::move(call), std::move(reply));
+  out.outcome = call_outcome::again;
+  reply(std::move(out));
+}
+
+// The domain.
+
+void meta_actor::survey() {
+  const link_census_ptr links = setup_.census();
+  const raft::node_facts own = own_facts();
+  context_.tools.network->set_facts(own);
+  context_.tools.log->tick();
+  if (meta_) meta_->set_view(view_of(own));
+  if (!is_opening_) follow(founding_->step(founding_of(*links, own), home().now()));
+  const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
+  survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
+  report();
+}
+
+raft::node_facts meta_actor::own_facts() const {
+  raft::node_facts own = setup_.configured();
+  const stream_catalog& local = *setup_.local;
+  own.domain = domain_;
+  own.memory_room = local.usage->memory.limit;
+  own.disk_room = local.usage->disk.limit;
+  own.has_streams =
+      (meta_ && !meta_->catalog().accounts().empty()) || local.has_streams_of(domain_);
+  return own;
+}
+
+founding_input meta_actor::founding_of(const link_census& links,
+                                       const raft::node_facts& own) const {
+  founding_input in{domain_, own.has_streams, links, {}, is_forced_};
+  for (const raft::peer_state& peer : context_.port.peers())
+    if (peer.is_up)
+      in.peers.push_back({peer.id, peer.facts.name, peer.facts.domain, peer.facts.has_streams});
+  return in;
+}
+
+domain_view meta_actor::view_of(const raft::node_facts& own) const {
+  domain_view view;
+  const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up) {
+    view.nodes.push_back(
+        {id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room, facts.disk_room});
+    context_.tools.set_name(id, facts.name);
+  };
+  add(context_.port.self(), own, true);
+  for (const raft::peer_state& peer : context_.port.peers()) {
+    if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up);
+    else if (peer.is_up && peer.facts.domain == raft::domain_id{}) view.has_joining_node = true;
+  }
+  const std::lock_guard lock(setup_.local->mutex);
+  view.unique_tag = setup_.local->options.unique_tag;
+  return view;
+}
+
+void meta_actor::follow(founding_step step) {
+  if (step.conflict != standing_.conflict && !step.conflict.empty())
+    log::error("JetStream: these servers have streams of another JetStream cluster: {}. The two "
+               "do not merge; separate them, or start the servers of one with empty stores",
+               step.conflict);
+  if (!step.awaited.empty() && home().now() >= warn_at_) {
+    log::warn("JetStream is waiting for {} before it forms its cluster", step.awaited);
+    warn_at_ = home().now() + 6 * warn_of_wait_after;
+  }
+  standing_ = std::move(step);
+  if (home().now() < open_at_) return;
+  if (standing_.what == founding_step::action::found)
+    open(raft::domain_id{random_seed() | 1}, true);
+  else if (standing_.what == founding_step::action::join) open(standing_.domain, false);
+  else if (!meta_ && domain_ != raft::domain_id{}) open(domain_, false);
+}
+
+void meta_actor::open(raft::domain_id domain, bool founds) {
+  if (domain != domain_)
+    log::info("JetStream {} its cluster, as peer {}", founds ? "founds" : "joins",
+              raft::to_text(context_.port.self()));
+  reconciler_.reset();
+  meta_.reset();
+  is_opening_ = true;
+  const auto then = [this, domain](result<stored_meta> stored) {
+    is_opening_ = is_forced_ = false;
+    if (!stored) return on_failure(stored.error().context);
+    domain_ = domain;
+    meta_.emplace(context_, domain, std::move(*stored));
+    reconciler_.emplace(context_, domain, *meta_, *calls_);
+    failure_.clear();
+    survey();
+  };
+  context_.order(open_domain{domain, founds, context_.back_to<result<stored_meta>>(alive_, then)});
+}
+
+void meta_actor::report() {
+  observe::meta_snapshot out;
+  out.is_single = standing_.is_single;
+  out.has_domain = domain_ != raft::domain_id{};
+  out.awaited = standing_.awaited;
+  out.conflict = standing_.conflict;
+  out.failure = failure_;
+  out.group.name = setup_.configured().cluster;
+  if (meta_) {
+    const raft::group_member& member = meta_->member();
+    describe_members({member, context_.port, context_.tools}, out.group);
+    if (member.leader() != raft::node_id{}) out.leader_id = raft::to_text(member.leader());
+    out.is_leader = member.is_leader();
+    out.voters = member.members().voters.size();
+    out.is_voter = member.members().is_voter(member.self());
+    out.is_current = member.is_current();
+    out.has_applied_catalog = reconciler_->has_applied_catalog();
+    out.pending = member.last().index - std::min(member.last().index, meta_->applied());
+  }
+  setup_.board->write(std::move(out));
+}
+
+} // namespace
+
+meta_handle spawn_meta(reactor& home, meta_setup setup) {
+  return spawn_pinned<meta_actor, caf::lazy_init>(home, std::move(setup));
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,74 @@
+// The node's part in its JetStream domain: founds or joins it, runs its member of the meta group,
+// and routes the API's requests. Streams run without it.
+//
+// Pinned to reactor 0. A failure of the meta group's member is contained: it is made anew from the
+// store, five times a minute.
+#pragma once
+
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_actor.hpp>
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/meta/local_orders.hpp"
+#include "actors/observe/meta_snapshot.hpp"
+#include "actors/raft/raft_port.hpp"
+#include "actors/session/link_census.hpp"
+
+namespace troupe::jetstream {
+
+/// The manager runs.
+struct start_meta {
+  std::function<void(local_order_ptr)> to_manager;
+};
+/// The manager has started a stream by itself.
+struct stream_unlisted {};
+/// The operator ends the wait for other nodes.
+struct found_domain {};
+struct finish_meta {};
+
+using meta_handle = caf::typed_actor<caf::reacts_to<start_meta>, caf::reacts_to<api_request_ptr>,
+                                     caf::reacts_to<work_done>, caf::reacts_to<stream_unlisted>,
+                                     caf::reacts_to<found_domain>, caf::reacts_to<finish_meta>>;
+
+/// The actor's latest word for monitoring. Any thread.
+class meta_board {
+public:
+  observe::meta_snapshot read() const {
+    const std::lock_guard lock(mutex_);
+    return latest_;
+  }
+  void write(observe::meta_snapshot now) {
+    const std::lock_guard lock(mutex_);
+    latest_ = std::move(now);
+  }
+
+private:
+  mutable std::mutex mutex_;
+  observe::meta_snapshot latest_;
+};
+
+struct meta_setup {
+  std::shared_ptr<cluster_tools> tools;
+  std::shared_ptr<api_front> front;
+  std::shared_ptr<const stream_catalog> local;
+  std::shared_ptr<meta_board> board;
+  std::function<link_census_ptr()> census;
+  /// Name, cluster and tags as they are configured now.
+  std::function<raft::node_facts()> configured;
+  raft::domain_id domain{}; // of the store
+};
+
+meta_handle spawn_meta(reactor& home, meta_setup setup);
+
+} // namespace troupe::jetstream
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::start_meta)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_unlisted)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::found_domain)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_meta)

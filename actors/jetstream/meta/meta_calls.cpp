@@ -1,0 +1,41 @@
+#include "actors/jetstream/meta/meta_calls.hpp"
+
+#include "actors/jetstream/replica/field_codec.hpp"
+
+namespace troupe::jetstream {
+
+void fields(auto& /*io*/, barrier_call& /*x*/) {}
+void fields(auto& io, change_call& x) {
+  jetstream_limits& a = x.limits;
+  io(x.what, x.account, x.stream, x.body, x.tier, x.cluster);
+  io(a.max_memory, a.max_storage, a.max_streams, a.max_consumers, a.max_ack_pending,
+     a.memory_max_stream_bytes, a.storage_max_stream_bytes, a.max_bytes_required);
+  io(x.server.max_ack_pending, x.server.max_request_batch, x.server.duplicate_window);
+}
+void fields(auto& io, offered_stream& x) { io(x.stream, x.last); }
+void fields(auto& io, offer_call& x) { io(x.streams); }
+void fields(auto& io, step_down_call& x) { io(x.body); }
+void fields(auto& io, report_call& x) { io(x.account, x.streams, x.wants_usage, x.update); }
+void fields(auto& io, stream_text& x) { io(x.name, x.info, x.offline); }
+void fields(auto& io, usage_row& x) { io(x.replicas, x.memory, x.storage, x.consumers); }
+void fields(auto& io, node_report& x) {
+  io(x.streams, x.usage, x.api_total, x.api_errors, x.consumers_beyond);
+}
+void fields(auto& io, call_reply& x) {
+  io(x.outcome, x.index, x.response, x.streams, x.has_changed, x.report);
+}
+void fields(auto& io, call_message& x) { io(x.id, x.body); }
+
+std::string encode_call(const call_message& message) { return encode_fields(message); }
+
+std::optional<call_message> decode_call(std::string_view bytes) {
+  auto message = decode_fields<call_message>(bytes);
+  const change_call* change = message ? std::get_if<change_call>(&message->body) : nullptr;
+  using enum api_call;
+  if (change != nullptr && change->what != stream_create && change->what != stream_update
+      && change->what != stream_delete && change->what != account_purge)
+    return std::nullopt;
+  return message;
+}
+
+} // namespace troupe::jetstream

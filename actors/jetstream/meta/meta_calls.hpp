@@ -1,0 +1,101 @@
+// The calls between the nodes of a domain, and their replies.
+//
+// Pure. The decoder is safe on any bytes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "actors/jetstream/meta/meta_catalog.hpp"
+#include "protocol/jetstream/api_subject.hpp"
+
+namespace troupe::jetstream {
+
+// To the meta leader.
+
+/// The reply names an entry: a catalog that has it shows all changes confirmed before the call.
+struct barrier_call {};
+
+/// A create, update or delete of a stream, or the purge of an account. The caller knows the
+/// account, which the leader may not have loaded.
+struct change_call {
+  api_call what = api_call::unknown;
+  std::string account, stream, body;
+  std::string tier; // of `limits`; empty: they are those of all streams
+  jetstream_limits limits;
+  jetstream_server_limits server;
+  std::string cluster; // of the caller
+};
+
+/// A stream that a node has, and the catalog does not.
+struct offered_stream {
+  stream_assignment stream;
+  std::uint64_t last = 0; // its last sequence
+};
+/// All such streams of the caller.
+struct offer_call {
+  std::vector<offered_stream> streams;
+};
+
+struct step_down_call {
+  std::string body;
+};
+
+// To any node.
+
+struct report_call {
+  std::string account;
+  std::vector<std::string> streams; // their infos are wanted
+  bool wants_usage = false;
+  std::string update; // of the one stream: the consumers beyond its limits are wanted instead
+};
+
+struct stream_text {
+  std::string name;
+  std::string info;    // JSON; empty: it is offline
+  std::string offline; // the reason
+};
+/// Of the streams with so many replicas.
+struct usage_row {
+  std::int64_t replicas = 0;
+  std::uint64_t memory = 0, storage = 0;
+  std::int64_t consumers = 0;
+};
+struct node_report {
+  std::vector<stream_text> streams;
+  std::vector<usage_row> usage;
+  std::uint64_t api_total = 0, api_errors = 0;
+  std::string consumers_beyond;
+};
+
+enum class call_outcome : std::uint8_t {
+  done,
+  again,   // nothing has happened: the node does not lead, or waits for other nodes
+  unknown, // the node has ceased to lead, or has not answered
+};
+
+struct call_reply {
+  call_outcome outcome = call_outcome::done;
+  raft::log_index index{};
+  std::string response;                   // for the client; empty after a change that has succeeded
+  std::vector<stream_assignment> streams; // that the change concerns, without their configurations
+  bool has_changed = false;
+  node_report report;
+};
+
+using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
+                               step_down_call, report_call>;
+
+struct call_message {
+  std::uint64_t id = 0; // the caller's
+  call_body body;
+};
+
+std::string encode_call(const call_message& message);
+std::optional<call_message> decode_call(std::string_view bytes);
+
+} // namespace troupe::jetstream

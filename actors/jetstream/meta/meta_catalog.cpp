@@ -1,0 +1,147 @@
+#include "actors/jetstream/meta/meta_catalog.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/jetstream/replica/field_codec.hpp"
+
+namespace troupe::jetstream {
+
+struct catalog_lists {
+  std::vector<catalog_node> nodes;
+  std::vector<stream_assignment> streams;
+  std::vector<stream_tombstone> tombstones;
+};
+
+void fields(auto& io, catalog_node& x) { io(x.id, x.name, x.cluster, x.tags, x.has_offered); }
+void fields(auto& io, stream_tombstone& x) { io(x.id, x.account, x.name, x.nodes); }
+void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
+void fields(auto& io, catalog_lists& x) { io(x.nodes, x.streams, x.tombstones); }
+void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
+
+result<void> meta_catalog::apply(raft::log_index at, const catalog_command& command) {
+  if (const auto* node = std::get_if<catalog_node>(&command)) {
+    nodes_[node->id] = *node;
+  } else if (const auto* removal = std::get_if<stream_removal>(&command)) {
+    remove(*removal);
+  } else if (const auto* done = std::get_if<removals_done>(&command)) {
+    confirm(*done);
+  } else {
+    stream_assignment stream = std::get<stream_assignment>(command);
+    const assignment_ptr before = find(stream.account, stream.name);
+    stream.assigned = before ? before->assigned : at;
+    stream.version = at;
+    return put(std::move(stream));
+  }
+  return {};
+}
+
+result<void> meta_catalog::put(stream_assignment stream) {
+  const auto config = read_stream_config(stream.config);
+  if (!config) return config.error();
+  if (stream.peers.empty() || config->name != stream.name)
+    return error{errc::malformed, "a stream has no peers, or two names"};
+  catalog_account& in = accounts_[stream.account];
+  assignment_ptr& slot = in.streams[stream.name];
+  if (slot) count(*slot, *in.registry.find(stream.name), -1);
+  count(stream, *config, 1);
+  in.registry.put(*config);
+  slot = std::make_shared<const stream_assignment>(std::move(stream));
+  return {};
+}
+
+void meta_catalog::remove(const stream_removal& which) {
+  const assignment_ptr stream = find(which.account, which.name);
+  if (!stream) return;
+  catalog_account& in = accounts_.at(which.account);
+  count(*stream, *in.registry.find(which.name), -1);
+  tombstones_[stream->id] = {stream->id, which.account, which.name, stream->peers};
+  in.registry.erase(which.name);
+  in.streams.erase(which.name);
+  if (in.streams.empty()) accounts_.erase(which.account);
+}
+
+void meta_catalog::confirm(const removals_done& done) {
+  for (const std::uint64_t id : done.ids) {
+    const auto at = tombstones_.find(id);
+    if (at == tombstones_.end()) continue;
+    std::erase(at->second.nodes, done.node);
+    if (at->second.nodes.empty()) tombstones_.erase(at);
+  }
+}
+
+void meta_catalog::count(const stream_assignment& stream, const stream_config& config,
+                         std::int64_t sign) {
+  // Wraps instead of overflowing, so that a removal undoes any addition.
+  const auto reserved = static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0))
+                        * static_cast<std::uint64_t>(sign);
+  for (const raft::node_id peer : stream.peers) {
+    node_load& load = loads_[peer];
+    load.streams += sign;
+    if (stream.peers.size() > 1) load.groups += sign;
+    if (peer == stream.peers.front()) load.first_peer_of += sign;
+    std::int64_t& sum =
+        config.storage == storage_type::memory ? load.reserved_memory : load.reserved_storage;
+    sum = static_cast<std::int64_t>(static_cast<std::uint64_t>(sum) + reserved);
+  }
+}
+
+const catalog_account& meta_catalog::account(std::string_view name) const {
+  static const catalog_account none;
+  const auto at = accounts_.find(name);
+  return at == accounts_.end() ? none : at->second;
+}
+
+assignment_ptr meta_catalog::find(std::string_view account_name, std::string_view stream) const {
+  const auto& streams = account(account_name).streams;
+  const auto at = streams.find(stream);
+  return at == streams.end() ? nullptr : at->second;
+}
+
+node_load meta_catalog::load_of(raft::node_id node) const {
+  const auto at = loads_.find(node);
+  return at == loads_.end() ? node_load{} : at->second;
+}
+
+// Bytes.
+
+std::string meta_catalog::encode() const {
+  catalog_lists lists;
+  for (const auto& [id, node] : nodes_)
+    lists.nodes.push_back(node);
+  for (const auto& [name, in] : accounts_)
+    for (const auto& [stream_name, stream] : in.streams)
+      lists.streams.push_back(*stream);
+  for (const auto& [id, tombstone] : tombstones_)
+    lists.tombstones.push_back(tombstone);
+  return encode_fields(lists);
+}
+
+result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
+  auto lists = decode_fields<catalog_lists>(bytes);
+  if (!lists) return error{errc::malformed, "the catalog is malformed"};
+  meta_catalog out;
+  for (const catalog_node& node : lists->nodes)
+    out.nodes_[node.id] = node;
+  for (stream_assignment& stream : lists->streams)
+    if (auto ok = out.put(std::move(stream)); !ok) return ok.error();
+  for (const stream_tombstone& tombstone : lists->tombstones)
+    out.tombstones_[tombstone.id] = tombstone;
+  return out;
+}
+
+std::string encode_command(const catalog_command& command) { return encode_fields(command); }
+
+std::optional<catalog_command> decode_command(std::string_view bytes) {
+  return decode_fields<catalog_command>(bytes);
+}
+
+std::string encode_snapshot(const catalog_snapshot& snapshot) { return encode_fields(snapshot); }
+
+std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes) {
+  auto snapshot = decode_fields<catalog_snapshot>(bytes);
+  if (snapshot && !is_sorted(snapshot->members)) return std::nullopt;
+  return snapshot;
+}
+
+} // namespace troupe::jetstream

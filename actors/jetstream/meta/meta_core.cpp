@@ -1,0 +1,232 @@
+#include "actors/jetstream/meta/meta_core.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+#include "protocol/invariant.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// Nodes without replication created their copies of a stream on the same request.
+constexpr std::uint64_t same_creation_ns = 60'000'000'000;
+
+call_reply refusal_of(const change_call& call, const api_error& why) {
+  call_reply out;
+  out.response = error_response(call.what, why);
+  return out;
+}
+
+/// The latest creation wins; among copies of that one, the highest last sequence.
+const offered_stream& best_copy(const std::vector<const offered_stream*>& copies) {
+  const auto created = [](const offered_stream* one) { return one->stream.created; };
+  const auto latest = static_cast<std::uint64_t>(created(std::ranges::max(copies, {}, created)));
+  return *std::ranges::max(copies, {}, [&](const offered_stream* one) {
+    return std::tuple{latest - static_cast<std::uint64_t>(created(one)) <= same_creation_ns,
+                      one->last, created(one)};
+  });
+}
+
+bool can_adopt(const stream_assignment& stream, raft::node_id from) {
+  const auto config = read_stream_config(stream.config);
+  return config && config->name == stream.name && stream.id > value(raft::calls_group)
+         && std::ranges::count(stream.peers, from) == 1;
+}
+
+std::int64_t saturated_sum(std::int64_t sum, std::int64_t bytes, std::int64_t times) {
+  for (; times > 0; --times)
+    sum +=
+        std::min(std::max<std::int64_t>(bytes, 0), std::numeric_limits<std::int64_t>::max() - sum);
+  return sum;
+}
+
+} // namespace
+
+void meta_core::propose(const catalog_command& command) {
+  const result<void> applied = catalog_.apply(propose_(command), command);
+  invariant(static_cast<bool>(applied));
+}
+
+// Nodes.
+
+void meta_core::on_view(domain_view view) {
+  view_ = std::move(view);
+  for (const heard_node& heard : view_.nodes) {
+    if (!heard.is_up) continue;
+    const auto known = catalog_.nodes().find(heard.id);
+    const bool is_known = known != catalog_.nodes().end();
+    const catalog_node node{heard.id, heard.name, heard.cluster, heard.tags,
+                            is_known && known->second.has_offered};
+    if (!is_known || known->second != node) propose(node);
+  }
+  adopt();
+}
+
+std::vector<raft::node_id> meta_core::voters() const {
+  std::vector<raft::node_id> out;
+  for (const auto& [id, node] : catalog_.nodes())
+    out.push_back(id);
+  return out;
+}
+
+void meta_core::on_removals_done(const removals_done& done) {
+  const auto is_open = [&](std::uint64_t id) {
+    const auto at = catalog_.tombstones().find(id);
+    return at != catalog_.tombstones().end() && std::ranges::count(at->second.nodes, done.node) > 0;
+  };
+  if (std::ranges::any_of(done.ids, is_open)) propose(done);
+}
+
+// Adoption.
+
+void meta_core::on_offer(raft::node_id from, offer_call offer) {
+  if (!catalog_.nodes().contains(from)) return;
+  offers_[from] = std::move(offer);
+  adopt();
+}
+
+bool meta_core::is_complete() const {
+  return !view_.has_joining_node && std::ranges::all_of(view_.nodes, [&](const heard_node& heard) {
+    return !heard.is_up || catalog_.nodes().at(heard.id).has_offered;
+  });
+}
+
+void meta_core::adopt() {
+  if (view_.has_joining_node) return;
+  for (const heard_node& heard : view_.nodes)
+    if (heard.is_up && !catalog_.nodes().at(heard.id).has_offered && !offers_.contains(heard.id))
+      return;
+  const std::map<raft::node_id, offer_call> offers = std::exchange(offers_, {});
+  std::map<std::pair<std::string, std::string>, std::vector<const offered_stream*>> copies;
+  for (const auto& [from, offer] : offers)
+    for (const offered_stream& one : offer.streams)
+      if (!catalog_.find(one.stream.account, one.stream.name)
+          && !catalog_.tombstones().contains(one.stream.id) && can_adopt(one.stream, from))
+        copies[{one.stream.account, one.stream.name}].push_back(&one);
+  for (const auto& [name, of_name] : copies)
+    propose(best_copy(of_name).stream);
+  for (const auto& [from, offer] : offers) {
+    catalog_node node = catalog_.nodes().at(from);
+    if (!std::exchange(node.has_offered, true)) propose(node);
+  }
+}
+
+// Streams.
+
+call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
+  if (call.what == api_call::stream_create) return create(call, now, new_id);
+  return call.what == api_call::stream_update ? update(call) : remove(call);
+}
+
+/// A tier counts its own streams, and each byte once. A plain limit counts every replica.
+stream_registry::rules meta_core::rules_for(const change_call& call,
+                                            const stream_config& config) const {
+  stream_registry::rules by;
+  by.account = call.limits;
+  by.server = call.server;
+  by.in_cluster.emplace();
+  const jetstream_limits& limits = call.limits;
+  if (limits.max_streams <= 0 && limits.max_memory < 0 && limits.max_storage < 0) return by;
+  const std::int64_t replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
+  const bool is_tiered = !call.tier.empty();
+  const auto reserve = [&](const stream_config& of, std::int64_t times) {
+    std::int64_t& sum = of.storage == storage_type::memory ? by.in_cluster->reserved_memory
+                                                           : by.in_cluster->reserved_storage;
+    sum = saturated_sum(sum, of.max_bytes, times);
+  };
+  const catalog_account& in = catalog_.account(call.account);
+  for (const auto& [name, stream] : in.streams) {
+    const stream_config& other = *in.registry.find(name);
+    if (name == call.stream || (is_tiered && other.num_replicas != replicas)) continue;
+    ++by.in_cluster->streams;
+    reserve(other, is_tiered ? 1 : std::ssize(stream->peers));
+  }
+  if (!is_tiered) reserve(config, replicas - 1);
+  return by;
+}
+
+call_reply meta_core::confirm(const change_call& call, bool has_changed) const {
+  call_reply out;
+  out.has_changed = has_changed;
+  out.streams.push_back(*catalog_.find(call.account, call.stream));
+  out.streams.back().config.clear();
+  return out;
+}
+
+call_reply meta_core::create(const change_call& call, std::int64_t now, std::uint64_t new_id) {
+  stream_config_request asked;
+  if (auto why = read_request(call.body, unknown_fields::ignored, asked))
+    return refusal_of(call, *why);
+  stream_config& config = asked.config;
+  bool exists = false;
+  if (auto why = catalog_.account(call.account)
+                     .registry.check_create(call.stream, config, asked.pedantic,
+                                            rules_for(call, config), exists))
+    return refusal_of(call, *why);
+  if (exists) return confirm(call, false);
+  stream_assignment stream;
+  if (auto why = place_stream(catalog_, {config, call.cluster, view_.unique_tag, view_.nodes},
+                              stream.peers))
+    return refusal_of(call, *why);
+  stream.id = std::max(new_id, value(raft::calls_group) + 1);
+  stream.account = call.account;
+  stream.name = call.stream;
+  stream.config = to_json(config);
+  stream.created = now;
+  propose(stream);
+  return confirm(call, true);
+}
+
+call_reply meta_core::update(const change_call& call) {
+  stream_config_request asked;
+  if (auto why = read_request(call.body, unknown_fields::ignored, asked))
+    return refusal_of(call, *why);
+  stream_config& config = asked.config;
+  const stream_registry& registry = catalog_.account(call.account).registry;
+  if (auto why =
+          registry.check_update(call.stream, config, asked.pedantic, rules_for(call, config)))
+    return refusal_of(call, *why);
+  const stream_config& old = *registry.find(call.stream);
+  stream_assignment stream = *catalog_.find(call.account, call.stream);
+  if (config.num_replicas != std::ssize(stream.peers))
+    return refusal_of(call,
+                      not_built_error("changing the replicas of a stream; create a stream with "
+                                      "those replicas that has this one as its source"));
+  const std::int64_t growth =
+      std::max<std::int64_t>(config.max_bytes, 0) - std::max<std::int64_t>(old.max_bytes, 0);
+  for (const raft::node_id peer : stream.peers) {
+    const auto node = catalog_.nodes().find(peer);
+    if (config.placement && config.placement != old.placement && node != catalog_.nodes().end()
+        && !fits_placement(node->second.cluster, node->second.tags, *config.placement))
+      return refusal_of(call, not_built_error("moving a stream to other servers"));
+    if (!has_room(catalog_, view_.nodes, peer, config.storage, growth))
+      return refusal_of(call, make_api_error(config.storage == storage_type::memory
+                                                 ? api_errc::memory_resources_exceeded
+                                                 : api_errc::storage_resources_exceeded));
+  }
+  stream.config = to_json(config);
+  propose(stream);
+  return confirm(call, true);
+}
+
+call_reply meta_core::remove(const change_call& call) {
+  call_reply out;
+  out.has_changed = true;
+  if (call.what == api_call::account_purge) {
+    for (const auto& [name, stream] : catalog_.account(call.account).streams)
+      out.streams.emplace_back(*stream).config.clear();
+  } else if (catalog_.find(call.account, call.stream)) {
+    out = confirm(call, true);
+  } else {
+    return refusal_of(call, make_api_error(api_errc::stream_not_found));
+  }
+  for (const stream_assignment& stream : out.streams)
+    propose(stream_removal{stream.account, stream.name});
+  return out;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,60 @@
+// The decisions of the meta leader: admits nodes, adopts their streams, and checks and places the
+// streams that clients ask for. It decides on the catalog with all proposals in flight, so its
+// owner holds each reply until these are committed.
+//
+// Pure. Lives as long as one leadership.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/meta/meta_calls.hpp"
+#include "actors/jetstream/meta/placement.hpp"
+
+namespace troupe::jetstream {
+
+/// The domain as this node sees it now.
+struct domain_view {
+  std::vector<heard_node> nodes;
+  bool has_joining_node = false; // up, and without a domain so far
+  std::string unique_tag;
+};
+
+class meta_core {
+public:
+  /// Appends the command to the group's log, and returns its index.
+  using proposer = std::function<raft::log_index(const catalog_command&)>;
+
+  meta_core(meta_catalog committed, proposer propose)
+      : catalog_(std::move(committed)), propose_(std::move(propose)) {}
+
+  /// Admits new nodes, and adopts the offered streams once all nodes that are up have made theirs.
+  void on_view(domain_view view);
+  void on_offer(raft::node_id from, offer_call offer);
+  void on_removals_done(const removals_done& done);
+  /// False while a node that is up may have streams that the catalog lacks. An answer could then
+  /// deny such a stream, or give its name to another one.
+  bool is_complete() const;
+  /// `now`: nanoseconds since 1970. `new_id` is random.
+  call_reply change(const change_call& call, std::int64_t now, std::uint64_t new_id);
+  std::vector<raft::node_id> voters() const;
+
+private:
+  void propose(const catalog_command& command);
+  void adopt();
+  call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
+  call_reply update(const change_call& call);
+  call_reply remove(const change_call& call);
+  stream_registry::rules rules_for(const change_call& call, const stream_config& config) const;
+  call_reply confirm(const change_call& call, bool has_changed) const;
+
+  meta_catalog catalog_;
+  proposer propose_;
+  domain_view view_;
+  std::map<raft::node_id, offer_call> offers_;
+};
+
+} // namespace troupe::jetstream

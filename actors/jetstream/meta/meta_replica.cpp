@@ -1,0 +1,252 @@
+#include "actors/jetstream/meta/meta_replica.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <stdexcept>
+
+#include "actors/jetstream/replica/group_info.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/observe/snapshots.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// A start without a meta leader routes requests by the file alone.
+constexpr std::chrono::seconds save_catalog_after{1}, ask_for_catalog_after{1};
+constexpr std::size_t most_held_replies = 64 * 1024, commands_per_turn = 256;
+
+raft::member_setup meta_member_setup(const meta_context& context, storage::stored_group stored) {
+  raft::member_setup out;
+  out.group = raft::meta_group;
+  out.label = "JetStream meta group";
+  out.port = &context.port;
+  out.log = context.tools.log.get();
+  out.stored = std::move(stored);
+  return out;
+}
+
+} // namespace
+
+meta_replica::meta_replica(const meta_context& context, raft::domain_id domain, stored_meta stored)
+    : context_(context), domain_(domain),
+      member_(meta_member_setup(context, std::move(stored.group)),
+              {context.wake, context.courier}) {
+  load(stored.snapshot);
+  index_at_start_ = std::max(member_.last().index, loaded_);
+}
+
+meta_replica::~meta_replica() { stop_leading(); }
+
+void meta_replica::load(const std::optional<catalog_snapshot>& snapshot) {
+  if (snapshot) {
+    auto read = meta_catalog::decode(snapshot->catalog);
+    if (!read) throw std::runtime_error("its catalog cannot be read: " + read.error().context);
+    catalog_ = std::move(*read);
+    loaded_ = snapshot->at.index;
+  }
+  for (const auto& [id, node] : catalog_.nodes())
+    context_.tools.set_name(id, node.name);
+  if (loaded_ < member_.applied().index) {
+    log::error("JetStream: the file of the catalog is missing or damaged; it is copied from the "
+               "meta leader");
+    member_.begin_receiving();
+  } else if (snapshot && loaded_ > member_.last().index) {
+    member_.install(snapshot->at, snapshot->members, {});
+  } else if (snapshot) {
+    member_.note_committed(snapshot->at);
+  }
+}
+
+raft::log_index meta_replica::applied() const {
+  return member_.is_receiving() ? loaded_ : std::max(member_.applied().index, loaded_);
+}
+
+nanos meta_replica::next_due() const {
+  const bool asks = member_.is_receiving() && member_.leader() != raft::node_id{};
+  return is_saving_ ? nanos::max() : std::min(save_at_, asks ? ask_at_ : nanos::max());
+}
+
+void meta_replica::advance() {
+  member_.advance();
+  if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
+  if (leader_ && !(member_.is_leader() && member_.term() == leader_term_)) stop_leading();
+  apply_commands();
+  check_leadership();
+  exchange_catalog();
+  save_if_due();
+  has_been_current_ = has_been_current_ || member_.is_current();
+  member_.advance();
+}
+
+void meta_replica::apply_commands() {
+  for (std::size_t n = 0; const raft::log_entry* entry = member_.next_command(); ++n) {
+    if (n == commands_per_turn) return context_.wake();
+    if (entry->at.index > loaded_) {
+      const auto command = entry->body ? decode_command(*entry->body) : std::nullopt;
+      if (!command) throw std::runtime_error("its log has an entry of a later release");
+      if (auto ok = catalog_.apply(entry->at.index, *command); !ok)
+        throw std::runtime_error("an entry cannot be applied: " + ok.error().context);
+      if (const auto* node = std::get_if<catalog_node>(&*command))
+        context_.tools.set_name(node->id, node->name);
+      if (const auto* stream = std::get_if<stream_assignment>(&*command))
+        changes_.streams.emplace(stream->account, stream->name);
+      if (const auto* removal = std::get_if<stream_removal>(&*command))
+        changes_.streams.emplace(removal->account, removal->name);
+      save_at_ = std::min(save_at_, context_.now() + save_catalog_after);
+    }
+    member_.pop_command();
+  }
+}
+
+// Leading.
+
+void meta_replica::set_view(domain_view view) {
+  view_ = std::move(view);
+  if (leader_ && member_.is_leader() && member_.term() == leader_term_) leader_->on_view(view_);
+}
+
+void meta_replica::check_leadership() {
+  if (!leader_ && member_.may_serve()) {
+    log::info("Self is new JetStream cluster metadata leader");
+    leader_term_ = member_.term();
+    leader_.emplace(catalog_, [this](const catalog_command& command) {
+      return member_.propose(encode_command(command)).index;
+    });
+    leader_->on_view(view_);
+  }
+  if (!leader_) return;
+  if (auto voters = leader_->voters(); voters != member_.members().voters)
+    member_.want_voters(std::move(voters));
+  for (; !held_.empty(); held_.pop_front()) {
+    held_reply& oldest = held_.front();
+    if (oldest.after > member_.committed() || oldest.round > member_.confirmed_round()) return;
+    oldest.send(std::move(oldest.reply));
+  }
+  if (const auto to = successor_) {
+    stop_leading();
+    member_.hand_over(*to);
+  }
+}
+
+void meta_replica::stop_leading() {
+  leader_.reset();
+  successor_.reset();
+  for (const held_reply& one : std::exchange(held_, {})) {
+    call_reply reply;
+    reply.outcome = one.reply.has_changed ? call_outcome::unknown : call_outcome::again;
+    one.send(std::move(reply));
+  }
+}
+
+void meta_replica::serve(raft::node_id from, call_body call, call_port::on_reply reply) {
+  const bool needs_all =
+      std::holds_alternative<barrier_call>(call) || std::holds_alternative<change_call>(call);
+  if (!leader_ || !member_.is_leader() || member_.term() != leader_term_ || successor_
+      || held_.size() >= most_held_replies || (needs_all && !leader_->is_complete())) {
+    call_reply again;
+    again.outcome = call_outcome::again;
+    return reply(std::move(again));
+  }
+  call_reply decided = decide(from, std::move(call));
+  const raft::log_index after = decided.index = member_.last().index;
+  const std::uint64_t round = decided.has_changed ? 0 : member_.begin_round();
+  held_.push_back({after, round, std::move(decided), std::move(reply)});
+}
+
+call_reply meta_replica::decide(raft::node_id from, call_body call) {
+  call_reply out;
+  if (const auto* change = std::get_if<change_call>(&call)) {
+    const raft::log_index before = member_.last().index;
+    out = leader_->change(*change, observe::wall_nanoseconds(), random_seed());
+    out.has_changed = member_.last().index > before;
+  } else if (auto* offer = std::get_if<offer_call>(&call)) {
+    leader_->on_offer(from, std::move(*offer));
+  } else if (const auto* done = std::get_if<removals_done>(&call)) {
+    leader_->on_removals_done({from, done->ids});
+  } else if (const auto* order = std::get_if<step_down_call>(&call)) {
+    out.response = step_down(*order);
+  }
+  return out;
+}
+
+std::string meta_replica::step_down(const step_down_call& call) {
+  constexpr api_call what = api_call::meta_leader_stepdown;
+  step_down_request asked;
+  raft::node_id to{};
+  auto why = read_request(call.body, unknown_fields::ignored, asked);
+  if (!why)
+    why = choose_successor({member_, context_.port, context_.tools},
+                           asked.placement.value_or(stream_placement{}), to);
+  if (why) return error_response(what, *why);
+  successor_ = to;
+  return success_response(what);
+}
+
+// The file and its transfer. An empty note asks for the snapshot.
+
+catalog_snapshot meta_replica::snapshot() const {
+  const raft::log_position at = member_.applied();
+  return {domain_, at, member_.members_at(at.index), catalog_.encode()};
+}
+
+void meta_replica::exchange_catalog() {
+  std::set<raft::node_id> asking;
+  for (const raft::group_note& note : member_.take_notes()) {
+    if (note.body.empty()) asking.insert(note.from);
+    else if (note.from != member_.leader() || !member_.is_receiving() || is_saving_) continue;
+    else if (const auto theirs = decode_snapshot(note.body); theirs && theirs->domain == domain_)
+      install(*theirs);
+  }
+  if (member_.is_leader() && member_.applied().index >= loaded_)
+    for (const raft::node_id to : asking)
+      member_.send_note(to, encode_snapshot(snapshot()));
+  if (member_.needs_transfer() && !member_.is_receiving()) member_.begin_receiving();
+  if (!member_.is_receiving() || member_.leader() == raft::node_id{} || is_saving_
+      || context_.now() < ask_at_)
+    return;
+  ask_at_ = context_.now() + ask_for_catalog_after;
+  member_.send_note(member_.leader(), {});
+}
+
+void meta_replica::install(const catalog_snapshot& snapshot) {
+  auto theirs = meta_catalog::decode(snapshot.catalog);
+  if (!theirs)
+    throw std::runtime_error("the leader's catalog cannot be read: " + theirs.error().context);
+  // A leader that has not applied all yet: this node's streams may be newer than its catalog.
+  if (snapshot.at.index < loaded_ || snapshot.at.index < member_.applied().index) return;
+  is_saving_ = true;
+  const auto then = [this, at = snapshot.at, members = snapshot.members,
+                     next = std::make_shared<meta_catalog>(std::move(*theirs))](result<void> how) {
+    is_saving_ = false;
+    if (!how) return log::error("JetStream cannot store its catalog: {}", how.error().context);
+    catalog_ = std::move(*next);
+    for (const auto& [id, node] : catalog_.nodes())
+      context_.tools.set_name(id, node.name);
+    loaded_ = at.index;
+    changes_.is_all = true;
+    member_.install(at, members, {});
+  };
+  context_.order(save_catalog{snapshot, context_.back_to<result<void>>(alive_, then)});
+}
+
+void meta_replica::save_if_due() {
+  if (is_saving_ || context_.now() < save_at_) return;
+  save_at_ = nanos::max();
+  if (member_.is_receiving() || member_.needs_transfer()) return;
+  is_saving_ = true;
+  const auto then = [this, at = member_.applied()](const result<void>& how) {
+    is_saving_ = false;
+    if (!how) {
+      log::error("JetStream cannot store its catalog: {}", how.error().context);
+      save_at_ = context_.now() + 10 * save_catalog_after;
+      return;
+    }
+    loaded_ = at.index;
+    if (!member_.is_receiving()) member_.checkpoint(at, {});
+  };
+  context_.order(save_catalog{snapshot(), context_.back_to<result<void>>(alive_, then)});
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,90 @@
+// This node's member of the meta group: applies the catalog, keeps its file, copies it from the
+// leader when it is behind the log, and while it leads answers the calls that need the leader.
+//
+// Part of the meta actor. Throws if it cannot go on; the actor then makes it anew from the store.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/meta/call_port.hpp"
+#include "actors/jetstream/meta/meta_core.hpp"
+#include "actors/raft/group_member.hpp"
+
+namespace troupe::jetstream {
+
+/// The streams whose entries have changed, by account and name.
+struct catalog_changes {
+  bool is_all = false;
+  std::set<std::pair<std::string, std::string>> streams;
+};
+
+class meta_replica {
+public:
+  meta_replica(const meta_context& context, raft::domain_id domain, stored_meta stored);
+  /// The calls that wait end as `unknown`.
+  ~meta_replica();
+  meta_replica(const meta_replica&) = delete;
+  meta_replica& operator=(const meta_replica&) = delete;
+
+  void advance();
+  nanos next_due() const;
+  void set_view(domain_view view);
+  /// Any call but a `report_call`.
+  void serve(raft::node_id from, call_body call, call_port::on_reply reply);
+
+  const raft::group_member& member() const { return member_; }
+  const meta_catalog& catalog() const { return catalog_; }
+  /// The catalog has all entries up to here.
+  raft::log_index applied() const;
+  /// Since its start the catalog has been current, so it is no older than the node's streams.
+  bool has_been_current() const { return has_been_current_; }
+  /// Of the newest entry that this node can have acted on before its start.
+  raft::log_index index_at_start() const { return index_at_start_; }
+  catalog_changes take_changes() { return std::exchange(changes_, {}); }
+
+private:
+  struct held_reply {
+    raft::log_index after{};
+    std::uint64_t round = 0;
+    call_reply reply;
+    call_port::on_reply send;
+  };
+
+  void load(const std::optional<catalog_snapshot>& snapshot);
+  void apply_commands();
+  void check_leadership();
+  void stop_leading();
+  call_reply decide(raft::node_id from, call_body call);
+  std::string step_down(const step_down_call& call);
+  void exchange_catalog();
+  void install(const catalog_snapshot& snapshot);
+  void save_if_due();
+  catalog_snapshot snapshot() const;
+
+  const meta_context& context_;
+  raft::domain_id domain_;
+  raft::group_member member_;
+  meta_catalog catalog_;
+  raft::log_index loaded_{}; // the file's entry, which may be ahead of the log's checkpoint
+  raft::log_index index_at_start_{};
+  catalog_changes changes_{true, {}};
+  domain_view view_;
+
+  std::optional<meta_core> leader_;
+  raft::term_number leader_term_{};
+  std::deque<held_reply> held_;
+  std::optional<raft::node_id> successor_;
+
+  nanos save_at_ = nanos::max(), ask_at_{};
+  bool is_saving_ = false, has_been_current_ = false;
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,158 @@
+#include "actors/jetstream/meta/placement.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "protocol/text.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+bool has_tag(std::span<const std::string> tags, std::string_view wanted) {
+  return std::ranges::any_of(
+      tags, [&](const std::string& tag) { return same_ignoring_case(tag, wanted); });
+}
+
+/// Why nodes were left out.
+struct placement_reasons {
+  bool is_offline = false, is_excluded = false, lacks_room = false, is_not_unique = false;
+  std::set<std::string> unmatched, excluded;
+
+  std::string text() const {
+    std::string out = "no suitable peers for placement";
+    const auto list = [&out](const char* head, const std::set<std::string>& tags) {
+      if (tags.empty()) return;
+      out += head;
+      for (const std::string& tag : tags)
+        out += (tag == *tags.begin() ? "'" : ", '") + tag + "'";
+      out += ']';
+    };
+    if (is_offline) out += ", peer offline";
+    if (is_excluded) out += ", exclude tag set";
+    if (lacks_room) out += ", insufficient storage";
+    if (is_not_unique) out += ", server tag not unique";
+    list(", tags not matched [", unmatched);
+    list(", tags excluded [", excluded);
+    return out;
+  }
+};
+
+bool fits_tags(std::span<const std::string> tags, std::span<const std::string> wanted,
+               placement_reasons& why) {
+  for (const std::string& tag : wanted) {
+    const bool is_excluded = tag.starts_with('!');
+    const std::string name = tag.substr(is_excluded ? 1 : 0);
+    if (has_tag(tags, name) != is_excluded) continue;
+    (is_excluded ? why.excluded : why.unmatched).insert(name);
+    return false;
+  }
+  return true;
+}
+
+struct placement_candidate {
+  const catalog_node* node = nullptr;
+  bool is_up = false;
+  node_load load;
+};
+
+std::vector<placement_candidate> candidates_in(const meta_catalog& catalog,
+                                               const placement_request& request,
+                                               std::string_view cluster, placement_reasons& why) {
+  const stream_config& config = request.config;
+  const std::vector<std::string> tags = config.placement.value_or(stream_placement{}).tags;
+  std::vector<placement_candidate> out;
+  for (const auto& [id, node] : catalog.nodes()) {
+    if (node.cluster != cluster) continue;
+    if (has_tag(node.tags, "!jetstream")) {
+      why.is_excluded = true;
+    } else if (!has_room(catalog, request.heard, id, config.storage, config.max_bytes)) {
+      why.lacks_room = true;
+    } else if (fits_tags(node.tags, tags, why)) {
+      const auto heard = std::ranges::find(request.heard, id, &heard_node::id);
+      out.push_back({&node, heard != request.heard.end() && heard->is_up, catalog.load_of(id)});
+    }
+  }
+  std::ranges::stable_sort(out, {}, [&](const placement_candidate& one) {
+    return std::tuple{!one.is_up, config.num_replicas > 1 ? one.load.groups : 0, one.load.streams};
+  });
+  return out;
+}
+
+/// Keeps the first node of each value of the tag.
+void keep_unique(std::vector<placement_candidate>& candidates, const placement_request& request,
+                 placement_reasons& why) {
+  const auto is_unique_tag = [&](const std::string& tag) {
+    return same_ignoring_case(std::string_view(tag).substr(0, request.unique_tag.size()),
+                              request.unique_tag);
+  };
+  const auto& placement = request.config.placement;
+  if (request.unique_tag.empty()
+      || (placement && std::ranges::any_of(placement->tags, is_unique_tag)))
+    return;
+  std::set<std::string> seen;
+  std::vector<placement_candidate> kept;
+  for (const placement_candidate& one : candidates) {
+    const auto tag = std::ranges::find_if(one.node->tags, is_unique_tag);
+    if (tag != one.node->tags.end() && seen.insert(*tag).second) kept.push_back(one);
+    else why.is_not_unique = true;
+  }
+  candidates = std::move(kept);
+}
+
+std::vector<std::string> clusters_to_try(const meta_catalog& catalog,
+                                         const placement_request& request) {
+  const auto& placement = request.config.placement;
+  if (placement && !placement->cluster.empty()) return {placement->cluster};
+  std::vector<std::string> out{std::string(request.client_cluster)};
+  for (const auto& [id, node] : catalog.nodes())
+    if (std::ranges::count(out, node.cluster) == 0) out.push_back(node.cluster);
+  return out;
+}
+
+} // namespace
+
+std::optional<api_error> place_stream(const meta_catalog& catalog, const placement_request& request,
+                                      std::vector<raft::node_id>& peers) {
+  const auto wanted = static_cast<std::size_t>(request.config.num_replicas);
+  placement_reasons why;
+  for (const std::string& cluster : clusters_to_try(catalog, request)) {
+    std::vector<placement_candidate> chosen = candidates_in(catalog, request, cluster, why);
+    keep_unique(chosen, request, why);
+    if (chosen.size() < wanted) continue;
+    chosen.resize(wanted);
+    if (!chosen[wanted / 2].is_up) {
+      why.is_offline = true;
+      continue;
+    }
+    std::ranges::stable_sort(chosen, {}, [](const placement_candidate& one) {
+      return std::pair{!one.is_up, one.load.first_peer_of};
+    });
+    peers.clear();
+    for (const placement_candidate& one : chosen)
+      peers.push_back(one.node->id);
+    return std::nullopt;
+  }
+  return make_api_error(api_errc::cluster_no_peers, why.text());
+}
+
+bool has_room(const meta_catalog& catalog, std::span<const heard_node> heard, raft::node_id node,
+              storage_type kind, std::int64_t bytes) {
+  const auto at = std::ranges::find(heard, node, &heard_node::id);
+  if (at == heard.end() || bytes <= 0) return true;
+  const bool is_memory = kind == storage_type::memory;
+  const std::int64_t room = is_memory ? at->memory_room : at->disk_room;
+  const node_load load = catalog.load_of(node);
+  const std::int64_t reserved = is_memory ? load.reserved_memory : load.reserved_storage;
+  return room < 0 || (reserved >= 0 && bytes <= room - reserved);
+}
+
+bool fits_placement(std::string_view cluster, std::span<const std::string> tags,
+                    const stream_placement& wanted) {
+  placement_reasons why;
+  return (wanted.cluster.empty() || wanted.cluster == cluster) && fits_tags(tags, wanted.tags, why);
+}
+
+} // namespace troupe::jetstream

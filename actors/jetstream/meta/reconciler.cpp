@@ -1,0 +1,91 @@
+#include "actors/jetstream/meta/reconciler.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::seconds plan_again_after{5}, leader_patience{2};
+constexpr std::chrono::milliseconds tell_again_after{200};
+
+} // namespace
+
+void reconciler::advance() {
+  // An older catalog could take a stream's successor for a stranger.
+  if (!meta_.has_been_current()) return;
+  if (!is_planning_) plan();
+  if (context_.now() >= tell_at_) tell_leader();
+}
+
+void reconciler::plan() {
+  catalog_changes changes = meta_.take_changes();
+  if (context_.now() >= plan_at_) {
+    plan_at_ = nanos::max();
+    changes.is_all = true;
+  }
+  if (!changes.is_all && changes.streams.empty() && !wants_unlisted_) return;
+  const meta_catalog& catalog = meta_.catalog();
+  apply_plan next;
+  next.domain = domain_;
+  for (const auto& [id, tombstone] : catalog.tombstones())
+    if (std::ranges::count(tombstone.nodes, context_.port.self()) > 0 && !removed_.contains(id))
+      next.tombstones.push_back(tombstone);
+  if (changes.is_all) {
+    for (const auto& [account, in] : catalog.accounts())
+      for (const auto& [name, stream] : in.streams)
+        next.streams.push_back(stream);
+  } else {
+    for (const auto& [account, name] : changes.streams)
+      if (assignment_ptr stream = catalog.find(account, name))
+        next.streams.push_back(std::move(stream));
+  }
+  const raft::group_member& member = meta_.member();
+  next.files_sound_after =
+      member.is_in_doubt() ? raft::log_index{UINT64_MAX} : member.sound_since();
+  next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
+  next.wants_unlisted =
+      std::exchange(wants_unlisted_, false) || (offer_ && !offer_->streams.empty());
+  next.done = context_.back_to<plan_outcome>(
+      alive_, [this](plan_outcome outcome) { on_outcome(std::move(outcome)); });
+  is_planning_ = true;
+  context_.order(std::move(next));
+}
+
+void reconciler::on_outcome(plan_outcome outcome) {
+  is_planning_ = false;
+  has_applied_catalog_ = true;
+  if (outcome.has_failed) plan_at_ = std::min(plan_at_, context_.now() + plan_again_after);
+  removed_.insert(outcome.removed.begin(), outcome.removed.end());
+  if (outcome.unlisted) offer_ = std::move(outcome.unlisted);
+  if (offer_) tell_at_ = context_.now();
+  else if (!removed_.empty()) tell_at_ = std::min(tell_at_, context_.now() + tell_again_after);
+}
+
+bool reconciler::has_offered() const {
+  const auto& nodes = meta_.catalog().nodes();
+  const auto own = nodes.find(context_.port.self());
+  return own != nodes.end() && own->second.has_offered;
+}
+
+/// Both calls may be repeated; the catalog shows their effect.
+void reconciler::tell_leader() {
+  const meta_catalog& catalog = meta_.catalog();
+  std::erase_if(removed_, [&](std::uint64_t id) {
+    const auto at = catalog.tombstones().find(id);
+    return at == catalog.tombstones().end()
+           || std::ranges::count(at->second.nodes, context_.port.self()) == 0;
+  });
+  if (offer_ && offer_->streams.empty() && has_offered()) offer_.reset();
+  tell_at_ = removed_.empty() && !offer_ ? nanos::max() : context_.now() + tell_again_after;
+  const raft::node_id leader = meta_.member().leader();
+  if (leader == raft::node_id{}) return;
+  const nanos deadline = context_.now() + leader_patience;
+  const auto ignore = [](const call_reply&) {};
+  if (offer_) calls_.call(leader, *offer_, deadline, ignore);
+  if (!removed_.empty())
+    calls_.call(leader, removals_done{{}, {removed_.begin(), removed_.end()}}, deadline, ignore);
+}
+
+} // namespace troupe::jetstream

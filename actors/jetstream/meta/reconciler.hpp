@@ -1,0 +1,46 @@
+// Keeps this node's streams in line with the catalog: hands its changes to the manager, confirms
+// removals to the meta leader, and offers it the streams that the catalog lacks.
+//
+// Part of the meta actor; lives as long as its `meta_replica`.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "actors/jetstream/meta/meta_replica.hpp"
+
+namespace troupe::jetstream {
+
+class reconciler {
+public:
+  reconciler(const meta_context& context, raft::domain_id domain, meta_replica& meta,
+             call_port& calls)
+      : context_(context), domain_(domain), meta_(meta), calls_(calls) {}
+
+  void advance();
+  nanos next_due() const { return is_planning_ ? tell_at_ : std::min(plan_at_, tell_at_); }
+  /// The manager has started a stream by itself.
+  void on_unlisted() { wants_unlisted_ = true; }
+  /// The streams of a current catalog have been opened here once.
+  bool has_applied_catalog() const { return has_applied_catalog_; }
+
+private:
+  void plan();
+  void on_outcome(plan_outcome outcome);
+  void tell_leader();
+  bool has_offered() const;
+
+  const meta_context& context_;
+  raft::domain_id domain_;
+  meta_replica& meta_;
+  call_port& calls_;
+  std::set<std::uint64_t> removed_; // while their tombstones name this node
+  std::optional<offer_call> offer_; // until the catalog has its streams
+  nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
+  bool is_planning_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,45 @@
+// The node's means of replication, shared by its streams and its meta actor.
+//
+// Thread: any.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "protocol/raft/names.hpp"
+
+namespace troupe::raft {
+class log_writer;
+class raft_network;
+} // namespace troupe::raft
+
+namespace troupe::jetstream {
+
+class cluster_tools {
+public:
+  raft::node_id self{};
+  std::string system_account;
+  std::shared_ptr<raft::log_writer> log;
+  std::shared_ptr<raft::raft_network> network;
+
+  /// Also of a node that was not heard since the start, if the catalog has it.
+  std::string name_of(raft::node_id node) const {
+    const std::lock_guard lock(mutex_);
+    const auto at = names_.find(node);
+    if (at != names_.end()) return at->second;
+    return "Server name unknown at this time (peerID: " + raft::to_text(node) + ")";
+  }
+  void set_name(raft::node_id node, std::string name) {
+    const std::lock_guard lock(mutex_);
+    names_[node] = std::move(name);
+  }
+
+private:
+  mutable std::mutex mutex_;
+  std::map<raft::node_id, std::string> names_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,166 @@
+#include "actors/jetstream/replica/replica_follower.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+#include "actors/jetstream/stream/read_clock.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t applied_bytes_per_turn = 2 << 20, applied_bytes_of_entry = 4096;
+constexpr std::size_t most_unwritten_bytes = 32 << 20;
+/// The node's log copies the entries that no checkpoint covers when it retires their part.
+constexpr std::size_t checkpoint_after_bytes = 32 << 20;
+
+} // namespace
+
+replica_follower::replica_follower(follower_parts parts, bool is_whole)
+    : p_(std::move(parts)), listener_{
+                                [this](const storage::message_view& m) { p_.core.on_followed(m); },
+                                [this](std::string_view id, stream_seq seq, std::int64_t time) {
+                                  p_.core.add_id(id, seq, time);
+                                }},
+      checkpointed_(p_.member.applied()) {
+  const replica_checkpoint stored = decode_checkpoint(p_.member.checkpoint_state());
+  const storage::file_marks marks = p_.files.marks();
+  compares_after_ = stored.compares_after;
+  if (p_.member.needs_transfer()) return;
+  if (!is_whole || marks.messages.index < stored.marks.messages.index
+      || marks.consumers.index < stored.marks.consumers.index) {
+    log::error("{}: the files of this replica lack a part of what they had; it copies the stream "
+               "from its leader",
+               p_.label);
+    p_.member.begin_receiving();
+  } else if (const raft::log_position newest = newest_mark(marks);
+             newest.index > p_.member.last().index) {
+    // The log has lost entries, so one file may lack some that the other has.
+    p_.member.install(newest, p_.member.members(), encode_checkpoint({marks, newest.index}));
+    wants_transfer_ = true;
+  } else {
+    p_.member.note_committed(newest);
+  }
+}
+
+bool replica_follower::is_consistent() const {
+  return !p_.member.is_receiving()
+         && p_.member.applied().index >= newest_mark(p_.files.marks()).index;
+}
+
+bool replica_follower::is_behind_disk() const { return p_.core.unwritten() > most_unwritten_bytes; }
+
+void replica_follower::advance() {
+  raft::group_member& member = p_.member;
+  if (member.is_leader()) wants_transfer_ = false;
+  if (member.needs_transfer() || member.is_receiving()
+      || (wants_transfer_ && member.leader() != raft::node_id{}))
+    receive();
+  else apply_entries();
+  const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
+  p_.alarm.not_after(p_.core.tidy(now), now);
+}
+
+void replica_follower::apply_entries() {
+  for (std::size_t bytes = 0; !is_behind_disk();) {
+    if (bytes >= applied_bytes_per_turn) return p_.turns.next_turn();
+    const raft::log_entry* entry = p_.member.next_command();
+    if (entry == nullptr) return;
+    const std::string_view body = entry->body ? std::string_view(*entry->body) : std::string_view();
+    if (auto ok = p_.files.apply(entry->at, body, entry->at.index > compares_after_, listener_);
+        !ok)
+      throw std::runtime_error("entry " + std::to_string(value(entry->at.index))
+                               + " cannot be applied: " + ok.error().context);
+    bytes += body.size() + applied_bytes_of_entry;
+    on_entry(body.size());
+    p_.member.pop_command();
+    p_.core.note_removals();
+  }
+}
+
+void replica_follower::on_entry(std::size_t bytes) {
+  p_.commits.touch_log(p_.turns.home().now());
+  has_erasure_ = p_.files.take_erasure() || has_erasure_;
+  unsynced_bytes_ += bytes;
+  if (unsynced_bytes_ > checkpoint_after_bytes) p_.commits.sync();
+}
+
+// Transfers.
+
+void replica_follower::on_note(raft::node_id from, replica_note note) {
+  // A new leader may not have applied all that this replica has.
+  const auto* head = std::get_if<head_note>(&note);
+  if (head != nullptr && head->at.index < p_.member.applied().index) return;
+  if (transfer_ && from == transfer_->leader())
+    transfer_->on_note(std::move(note), p_.core.store());
+}
+
+void replica_follower::receive() {
+  using outcome = storage::search_result::outcome;
+  raft::group_member& member = p_.member;
+  if (!member.is_receiving()) return member.begin_receiving();
+  if (transfer_ && transfer_->is_installed()) return;
+  if (member.leader() == raft::node_id{}) return transfer_.reset();
+  if (!transfer_ || transfer_->leader() != member.leader()) {
+    log::info("{}: this replica is behind the log, and copies what it lacks", p_.label);
+    transfer_.emplace(member.leader(), random_seed());
+  }
+  if (*is_reading_ || is_behind_disk()) return;
+  const auto step = transfer_->advance(p_.files, listener_);
+  if (!step) throw std::runtime_error("a transfer cannot be applied: " + step.error().context);
+  p_.core.note_removals();
+  if (step->what == outcome::found) return p_.commits.sync();
+  if (step->what == outcome::more) return p_.turns.next_turn();
+  if (step->what == outcome::needs_read) {
+    *is_reading_ = true;
+    return p_.turns.read_elsewhere(p_.core.store(), step->sequence,
+                                   [flag = is_reading_] { *flag = false; });
+  }
+  if (const auto request = transfer_->take_request(p_.core.store(), p_.turns.home().now()))
+    member.send_note(transfer_->leader(), encode_note(*request));
+  p_.alarm.not_after(transfer_->next_due());
+}
+
+// Writing.
+
+void replica_follower::hold(commit_unit unit) {
+  const raft::group_member& member = p_.member;
+  std::optional<durable_state> state;
+  if (unit.number == p_.commits.synced()) {
+    unsynced_bytes_ = 0;
+    if (transfer_ && transfer_->is_installed())
+      state = {transfer_->head().at, p_.files.marks(), false, true};
+    else if (is_consistent())
+      state = {member.applied(), p_.files.marks(), std::exchange(has_erasure_, false), false};
+  }
+  // A transfer brings committed changes only.
+  units_.add(std::move(unit), member.is_receiving() ? raft::log_index{} : member.applied().index,
+             state);
+}
+
+bool replica_follower::on_written(const commit_unit& unit) {
+  const std::optional<durable_state> state = units_.on_written(unit.number);
+  if (!state) return true;
+  if (p_.commits.is_log_full()) {
+    has_erasure_ = has_erasure_ || state->has_erasure;
+    return !state->ends_transfer;
+  }
+  if (!state->ends_transfer) {
+    if (!p_.member.is_receiving() && (state->at != checkpointed_ || state->has_erasure))
+      p_.member.checkpoint(state->at, encode_checkpoint({state->marks, compares_after_}),
+                           state->has_erasure);
+  } else if (transfer_ && transfer_->is_installed()) {
+    compares_after_ = transfer_->log_end();
+    if (p_.member.install(state->at, transfer_->head().members,
+                          encode_checkpoint({state->marks, compares_after_})))
+      log::info("{}: this replica has copied the stream up to message {}", p_.label,
+                value(transfer_->head().last));
+    transfer_.reset();
+    wants_transfer_ = false;
+  }
+  checkpointed_ = state->at;
+  return true;
+}
+
+} // namespace troupe::jetstream

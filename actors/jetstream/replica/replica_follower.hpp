@@ -1,0 +1,71 @@
+// Brings the opened files of a replica up to date, by the group's entries or by a transfer, and
+// tells the group how far they are durable.
+//
+// Part of `stream_replica`; lives as long as the files are open.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "actors/jetstream/commit/commit_core.hpp"
+#include "actors/jetstream/replica/held_units.hpp"
+#include "actors/jetstream/replica/transfer_receiver.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
+#include "actors/jetstream/stream/stream_turns.hpp"
+#include "actors/raft/group_member.hpp"
+
+namespace troupe::jetstream {
+
+struct follower_parts {
+  std::string label;
+  raft::group_member& member;
+  stream_core& core;
+  storage::replica_files& files;
+  commit_core& commits;
+  stream_turns& turns;
+  alarm_timer& alarm;
+};
+
+class replica_follower {
+public:
+  /// `is_whole`: no damage has cost the consumer log a record.
+  replica_follower(follower_parts parts, bool is_whole);
+
+  /// A bounded part of the entries or of the transfer. Throws if the files differ from the
+  /// leader's.
+  void advance();
+  void on_note(raft::node_id from, replica_note note);
+  /// The files have just the entries that the member counts as applied.
+  bool is_consistent() const;
+  /// An entry was applied, or taken as the leader.
+  void on_entry(std::size_t bytes);
+
+  void hold(commit_unit unit);
+  std::optional<commit_unit> take_writable() { return units_.take(p_.member.writable()); }
+  bool holds_units() const { return !units_.is_empty(); }
+  /// False: a transfer has found no room, and the files have to be opened again.
+  bool on_written(const commit_unit& unit);
+
+private:
+  void apply_entries();
+  void receive();
+  bool is_behind_disk() const;
+
+  follower_parts p_;
+  const storage::apply_listener listener_;
+  held_units units_;
+  std::optional<transfer_receiver> transfer_;
+  raft::log_index compares_after_{};
+  raft::log_position checkpointed_;
+  std::size_t unsynced_bytes_ = 0;
+  bool wants_transfer_ = false; // from any other leader; it may still lead itself
+  bool has_erasure_ = false;
+  std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false);
+};
+
+/// The later of the two.
+inline raft::log_position newest_mark(const storage::file_marks& marks) {
+  return marks.messages.index > marks.consumers.index ? marks.messages : marks.consumers;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,186 @@
+#include "actors/jetstream/replica/replica_leader.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "protocol/invariant.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// Its configuration is the version, a line feed and the stream's JSON.
+constexpr std::string_view config_entry_name = ">config";
+
+} // namespace
+
+replica_leader::replica_leader(const replica_parts& stream, const leader_parts& group)
+    : s_(stream), g_(group), term_(g_.member.term()),
+      log_(g_.commits, s_.core.store().totals().last) {
+  const std::vector<storage::stored_consumer> stored = g_.files.consumers();
+  load_config(stored);
+  g_.files.lead();
+  s_.core.lead([&files = g_.files](std::string_view id, stream_seq seq, std::int64_t time) {
+    files.note_id(id, seq, time);
+  });
+  s_.service.load(s_.core, log_, &g_.log, stored, true);
+  s_.service.open();
+  s_.bus.hold_in(&log_.messages());
+  version_after_ = g_.member.applied().index;
+  update_config();
+  for (const std::string& reply : g_.pulls.take_all())
+    if (s_.bus.has_interest(reply))
+      s_.bus.post({reply, status_headers(pull_statuses::leadership_change)});
+}
+
+replica_leader::~replica_leader() {
+  s_.service.close();
+  s_.bus.drop_notices();
+  s_.bus.hold_in(nullptr);
+  s_.service.refuse_calls(log_.give_up(), make_api_error(api_errc::cluster_not_avail));
+  s_.service.release();
+  s_.setup.manager->set_version(0);
+  if (full_links_ != 0) s_.turns.home().stop_waiting(*this);
+}
+
+// The configuration.
+
+void replica_leader::load_config(const std::vector<storage::stored_consumer>& stored) {
+  const auto entry = std::ranges::find(stored, config_entry_name, &storage::stored_consumer::name);
+  if (entry == stored.end()) return;
+  config_number_ = entry->number;
+  const std::string_view text = entry->config;
+  std::from_chars(text.data(), text.data() + text.size(), version_);
+  auto config = read_stream_config(text.substr(text.find('\n') + 1));
+  if (!config) throw std::runtime_error("unsupported configuration: " + config.error().context);
+  s_.core.follow(std::move(*config));
+}
+
+void replica_leader::update_config() {
+  const stream_setup& wanted = s_.setup;
+  if (is_draining_ || wanted.place.version <= version_) return;
+  version_ = wanted.place.version;
+  const std::string text = std::to_string(version_) + '\n' + to_json(wanted.config);
+  if (config_number_ != storage::consumer_number{}) g_.log.update(config_number_, text);
+  else config_number_ = g_.log.create(config_entry_name, text, 0);
+  log_.tie_log();
+  version_after_ = g_.member.last().index + 1; // `seal` follows in this turn
+  s_.service.change(wanted.config);
+}
+
+// Turns.
+
+void replica_leader::work() {
+  if (!is_draining_) {
+    update_config();
+    s_.service.work();
+    s_.service.set_alarm();
+    tell_pulls();
+  }
+  // A consumer may have passed over the damaged message; that must not be committed.
+  if (*s_.setup.group->has_hole) throw std::runtime_error(hole_text(s_.setup));
+  s_.bus.flush_notices();
+  seal();
+  s_.alarm.not_after(log_.next_due());
+}
+
+void replica_leader::seal() {
+  raft::group_member& member = g_.member;
+  const nanos now = s_.turns.home().now();
+  replicated_log::turn_end end;
+  end.has_entry = g_.files.has_message_changes()
+                  || (g_.files.has_consumer_changes() && log_.wants_consumer_entry(now));
+  if (end.has_entry) {
+    const raft::log_position at{member.last().index + 1, term_};
+    std::string body = g_.files.take_entry(at);
+    g_.follower.on_entry(body.size());
+    const raft::log_position proposed = member.propose_applied(std::move(body));
+    invariant(proposed == at);
+  } else {
+    if (log_.needs_round()) end.round = member.begin_round();
+    if (g_.files.has_consumer_changes()) log_.touch_log(now);
+  }
+  end.after = member.applied().index;
+  end.last = s_.core.store().totals().last;
+  log_.seal(end, now);
+}
+
+void replica_leader::release() {
+  const raft::group_member& member = g_.member;
+  const nanos now = s_.turns.home().now();
+  const bool took_deliveries = log_.takes_deliveries();
+  s_.bus.hold_in(nullptr);
+  while (const auto turn = log_.take_ready(member.committed(), member.confirmed_round(), now)) {
+    s_.service.send(turn->answers);
+    turn->messages.for_each([this](const held_message& m) { s_.bus.release(m, this); });
+  }
+  s_.bus.hold_in(&log_.messages());
+  if (is_draining_) return;
+  s_.service.on_committed(0, 0);
+  if (!took_deliveries && log_.takes_deliveries()) s_.turns.soon();
+  if (version_after_ && *version_after_ <= member.committed()) {
+    version_after_.reset();
+    s_.turns.once_published(
+        [link = s_.setup.manager, version = version_] { link->set_version(version); });
+  }
+}
+
+void replica_leader::tell_pulls() {
+  const auto waiting = [this] {
+    std::vector<std::string_view> replies;
+    for (const auto& [name, consumer] : s_.service.consumers()->all())
+      for (const waiting_pull& one : consumer.pulls().all())
+        replies.emplace_back(one.reply);
+    return replies;
+  };
+  if (auto note = g_.pulls.take_note(s_.turns.home().now(), waiting)) {
+    const std::string bytes = encode_note(std::move(*note));
+    for (const raft::node_id peer : g_.member.members().voters)
+      if (peer != g_.member.self()) g_.member.send_note(peer, bytes);
+  }
+  s_.alarm.not_after(g_.pulls.next_due());
+}
+
+// The end.
+
+void replica_leader::drain() {
+  if (std::exchange(is_draining_, true)) return;
+  g_.pulls.list_soon();
+  tell_pulls();
+  s_.service.save_sources();
+  s_.service.close();
+  log_.tie_log();
+  s_.turns.soon();
+}
+
+bool replica_leader::is_clean() const {
+  return !log_.has_uncommitted_entries() && !g_.files.has_message_changes()
+         && !g_.files.has_consumer_changes();
+}
+
+void replica_leader::end_requests() {
+  s_.bus.drop_notices();
+  s_.bus.hold_in(nullptr);
+  s_.service.end_requests(true);
+  s_.service.close();
+  s_.bus.flush_notices();
+}
+
+void replica_leader::pause_for_link(reactor_index target) {
+  const std::uint64_t link = std::uint64_t{1} << target;
+  if ((full_links_ & link) != 0) return;
+  full_links_ |= link;
+  log_.set_paused(true);
+  s_.turns.home().wait_for_link(target, *this);
+}
+
+void replica_leader::link_opened(reactor_index target) {
+  full_links_ &= ~(std::uint64_t{1} << target);
+  log_.set_paused(full_links_ != 0);
+  s_.turns.soon();
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,89 @@
+// One leadership of a replica: runs the stream's service ahead of the commit, proposes the effects
+// of each turn as one entry, and sends a turn's output once the group has confirmed it.
+//
+// The configuration in force stands in the consumer log as `>config`, so that no later leader
+// applies limits which the stream has left behind.
+//
+// Part of `stream_replica`. Its owner checks `still_leads` before each call.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "actors/jetstream/replica/replica_follower.hpp"
+#include "actors/jetstream/replica/replicated_log.hpp"
+#include "actors/jetstream/replica/waiting_pulls.hpp"
+#include "actors/jetstream/stream/stream_service.hpp"
+
+namespace troupe::jetstream {
+
+struct replica_parts {
+  stream_setup& setup;
+  stream_bus& bus;
+  stream_turns& turns;
+  alarm_timer& alarm;
+  stream_service& service;
+  stream_core& core;
+};
+
+struct leader_parts {
+  raft::group_member& member;
+  storage::replica_files& files;
+  storage::consumer_log& log;
+  commit_core& commits;
+  replica_follower& follower;
+  waiting_pulls& pulls;
+};
+
+class replica_leader final : private routing::producer, private link_waiter {
+public:
+  /// Starts the service. The member may serve.
+  replica_leader(const replica_parts& stream, const leader_parts& group);
+  /// Ends the service. API calls that wait are told that their outcome is unknown; publishers hear
+  /// nothing, since their entries may yet be committed.
+  ~replica_leader();
+  replica_leader(const replica_leader&) = delete;
+  replica_leader& operator=(const replica_leader&) = delete;
+
+  bool still_leads() const { return g_.member.is_leader() && g_.member.term() == term_; }
+  /// The service's turn, and its entry.
+  void work();
+  /// Sends the output of the turns that are confirmed.
+  void release();
+
+  /// The service takes nothing more; what it has staged is proposed with the next `work`.
+  void drain();
+  bool is_draining() const { return is_draining_; }
+  bool is_drained() const { return is_draining_ && log_.is_empty() && is_clean(); }
+  /// The files have no change that is not committed.
+  bool is_clean() const;
+  /// The stream is deleted: its waiting clients hear that at once.
+  void end_requests();
+  nanos stalled_since() const { return log_.stalled_since(); }
+  stream_seq committed() const { return log_.committed(); }
+
+private:
+  void load_config(const std::vector<storage::stored_consumer>& stored);
+  /// Stages the stream's configuration if the catalog has a newer one than the log.
+  void update_config();
+  void seal();
+  void tell_pulls();
+
+  routing::requester_text describe_requester(const routing::requester_view&) const override {
+    return {};
+  }
+  void pause_for_link(reactor_index target) override;
+  void link_opened(reactor_index target) override;
+
+  replica_parts s_;
+  leader_parts g_;
+  raft::term_number term_;
+  replicated_log log_;
+  storage::consumer_number config_number_{};
+  std::uint64_t version_ = 0;                    // of the staged configuration
+  std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed
+  std::uint64_t full_links_ = 0;                 // by reactor
+  bool is_draining_ = false;
+};
+
+} // namespace troupe::jetstream

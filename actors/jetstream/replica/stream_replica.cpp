@@ -1,0 +1,310 @@
+#include "actors/jetstream/replica/stream_replica.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/replica/group_info.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/raft/raft_network.hpp"
+#include "protocol/jetstream/advisory.hpp"
+#include "protocol/nuid.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds longest_drain{500};
+/// A leader whose output waits so long drops it. Publishers then find no responders instead of
+/// silence, and a follower without which there is no quorum gets its transfer.
+constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
+
+raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
+  group_setup& group = *stream.group;
+  raft::member_setup out;
+  out.group = group.id;
+  out.lane = raft::lane_of(stream.account->name(), stream.config.name);
+  out.label = label_of(stream);
+  out.port = &port;
+  if (stream.store.kind == storage::medium::disk) out.log = stream.tools->cluster->log.get();
+  out.stored = std::move(group.stored);
+  out.first_members.voters = group.peers;
+  std::ranges::sort(out.first_members.voters);
+  out.is_sound = group.is_sound;
+  out.preferred_leader = group.peers.at(0);
+  return out;
+}
+
+/// "S-R3F-" and eight characters, as in nats-server.
+std::string group_name_of(const stream_setup& stream) {
+  constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuv";
+  std::string name = "S-R" + std::to_string(stream.group->peers.size())
+                     + (stream.store.kind == storage::medium::memory ? "M-" : "F-");
+  for (unsigned shift = 0; shift < 40; shift += 5)
+    name += digits[(value(stream.group->id) >> shift) % digits.size()];
+  return name;
+}
+
+} // namespace
+
+stream_replica::stream_replica(const replica_parts& parts)
+    : s_(parts), tools_(*s_.setup.tools->cluster),
+      port_(tools_.network->port(s_.turns.home().index())),
+      member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}) {
+  s_.setup.facts.describe_group = [this] { return describe(); };
+  s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
+  s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
+  report_state();
+}
+
+stream_replica::~stream_replica() {
+  leader_.reset();
+  s_.setup.facts.describe_group = nullptr;
+  s_.setup.facts.step_down = nullptr;
+  s_.bus.watch_pulls(nullptr);
+}
+
+// The files.
+
+void stream_replica::use_files(storage::consumer_log& log, commit_core& commits) {
+  log_ = &log;
+  commits_ = &commits;
+  has_failed_ = false;
+  files_.emplace(s_.core.store(), log);
+  follower_.emplace(
+      follower_parts{label_of(s_.setup), member_, s_.core, *files_, commits, s_.turns, s_.alarm},
+      log.notes().empty());
+}
+
+void stream_replica::on_failure() {
+  has_failed_ = true;
+  drop_files();
+}
+
+void stream_replica::drop_files() {
+  if (!follower_) return;
+  leader_.reset();
+  sender_.drop_answers();
+  follower_.reset();
+  files_.reset();
+  member_.rewind();
+  s_.turns.soon();
+}
+
+void stream_replica::on_change() {
+  if (!leader_) s_.core.follow(s_.setup.config);
+  s_.turns.soon();
+}
+
+std::optional<commit_unit> stream_replica::take_writable() {
+  if (!follower_ || (leader_ && !leader_->still_leads())) return std::nullopt;
+  return follower_->take_writable();
+}
+
+void stream_replica::on_written(const commit_unit& unit) {
+  if (follower_ && !follower_->on_written(unit)) drop_files();
+  if (is_finishing_) member_.advance(); // no turn follows
+}
+
+// Turns.
+
+void stream_replica::begin_turn() {
+  member_.advance();
+  if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
+  if (*s_.setup.group->has_hole) throw std::runtime_error(hole_text(s_.setup));
+  if (s_.setup.store.kind == storage::medium::disk) is_log_full_ = tools_.log->health().is_full;
+  check_leader();
+  read_notes();
+  if (!follower_) {
+    if (has_failed_ && member_.is_leader()) member_.hand_over({});
+    return;
+  }
+  if (!leader_ && !is_finishing_) {
+    follower_->advance();
+    if (member_.may_serve()) lead();
+  }
+  if (leader_) leader_->work();
+  if (leader_ && successor_ && !leader_->is_draining()) {
+    leader_->drain();
+    drained_by_ = now() + longest_drain;
+  }
+  answer_transfers();
+}
+
+void stream_replica::end_turn() {
+  member_.advance();
+  if (leader_ && leader_->still_leads()) leader_->release();
+  if (member_.is_leader() && (!leader_ || leader_->still_leads()))
+    for (const auto& [to, note] : sender_.take_ready(member_.committed()))
+      member_.send_note(to, note);
+  check_leader();
+  report_state();
+}
+
+void stream_replica::read_notes() {
+  for (const raft::group_note& one : member_.take_notes()) {
+    std::optional<replica_note> note = decode_note(one.body);
+    if (!note) {
+      log::warn("{}: a malformed note of {} is ignored", label_of(s_.setup),
+                tools_.name_of(one.from));
+    } else if (const auto* pulls = std::get_if<pulls_note>(&*note)) {
+      if (one.from == member_.leader()) pulls_.on_note(*pulls);
+    } else if (std::holds_alternative<head_request>(*note)
+               || std::holds_alternative<slice_request>(*note)) {
+      if (member_.is_leader()) sender_.on_request(one.from, std::move(*note));
+    } else if (follower_) {
+      follower_->on_note(one.from, std::move(*note));
+    }
+  }
+}
+
+void stream_replica::answer_transfers() {
+  if (!member_.is_leader()) sender_ = {};
+  if (!sender_.has_requests() || is_reading_ || !follower_->is_consistent()
+      || files_->has_message_changes())
+    return;
+  const raft::log_position at = member_.applied();
+  const auto missing = sender_.answer(
+      {s_.core, *files_, at, member_.members_at(at.index), member_.last().index}, now());
+  if (!missing) throw std::runtime_error("a transfer has failed: " + missing.error().context);
+  commits_->touch_readers(now());
+  if (!*missing) return;
+  is_reading_ = true;
+  s_.turns.read_elsewhere(s_.core.store(), **missing, [this] { is_reading_ = false; });
+}
+
+// Roles.
+
+void stream_replica::lead() {
+  leader_since_ = api_time::at(observe::wall_nanoseconds());
+  leader_.emplace(s_, leader_parts{member_, *files_, *log_, *commits_, *follower_, pulls_});
+  log::info("JetStream cluster new stream leader for '{} > {}'", s_.setup.account->name(),
+            s_.setup.config.name);
+  const std::string subject = advisory_subject("STREAM.LEADER_ELECTED", s_.setup.config.name);
+  if (!s_.bus.has_interest(subject)) return;
+  const cluster_info group = describe();
+  const std::string id = nuid{}.next();
+  const auto members = [&](json_writer& w) {
+    w.member("stream", s_.setup.config.name);
+    w.member("leader", group.leader);
+    w.key("replicas");
+    write_json(w, group.replicas);
+  };
+  s_.bus.post(
+      {subject,
+       {},
+       write_advisory({"stream_leader_elected", id, leader_since_.unix_ns(), s_.setup.facts.domain},
+                      members)});
+}
+
+void stream_replica::check_leader() {
+  if (!leader_) return;
+  if (!leader_->still_leads()) return stop_leading();
+  if (leader_->is_drained() || now() >= drained_by_) {
+    const std::optional<raft::node_id> successor = successor_;
+    stop_leading();
+    if (successor) member_.hand_over(*successor);
+    return;
+  }
+  const auto later = [](nanos since, nanos span) {
+    return since == nanos::max() ? since : since + span;
+  };
+  const nanos stalled = leader_->stalled_since();
+  const nanos give_up_at =
+      std::min(later(stalled, longest_stall),
+               later(std::max(stalled, sender_.held_since()), longest_stall_of_transfer));
+  if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, drained_by_));
+  log::warn("{}: no quorum confirms its entries; it takes no messages until one does",
+            label_of(s_.setup));
+  stop_leading();
+}
+
+void stream_replica::stop_leading() {
+  successor_.reset();
+  drained_by_ = nanos::max();
+  if (!leader_->is_clean()) return drop_files();
+  leader_.reset();
+  files_->follow();
+  s_.turns.soon();
+}
+
+std::optional<api_error> stream_replica::step_down(const stream_placement& wanted) {
+  raft::node_id to{};
+  if (auto why = choose_successor({member_, port_, tools_}, wanted, to)) return why;
+  successor_ = to;
+  return std::nullopt;
+}
+
+void stream_replica::finish(bool is_deleted) {
+  is_finishing_ = true;
+  check_leader();
+  if (leader_ && is_deleted) {
+    leader_->end_requests();
+  } else if (leader_) {
+    leader_->drain();
+    drained_by_ = now() + longest_drain;
+    return s_.alarm.not_after(drained_by_);
+  }
+  if (is_deleted) drop_files();
+}
+
+bool stream_replica::may_flush() const {
+  return follower_ && !follower_->holds_units() && member_.applied().index <= member_.writable();
+}
+
+// Reports.
+
+void stream_replica::report_state() {
+  std::string_view trouble;
+  if (member_.is_receiving() || member_.needs_transfer()) trouble = "stream catching up";
+  else if (member_.leader() == raft::node_id{}) trouble = "group has no leader";
+  else if (member_.is_in_doubt()) trouble = "replica is in doubt";
+  else if (!member_.is_current()) trouble = "group node unhealthy";
+  if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
+}
+
+cluster_info stream_replica::describe() const {
+  cluster_info out = s_.setup.facts.cluster.value_or(cluster_info{});
+  out.leader.clear();
+  out.raft_group = group_name_of(s_.setup);
+  if (leader_) out.leader_since = leader_since_;
+  out.system_account = true;
+  out.traffic_account = tools_.system_account;
+  describe_members({member_, port_, tools_}, out);
+  return out;
+}
+
+stream_seq stream_replica::committed() const {
+  return leader_ ? leader_->committed() : s_.core.store().totals().last;
+}
+
+std::int64_t stream_replica::consumer_count() const {
+  return files_ ? static_cast<std::int64_t>(files_->consumer_count()) : 0;
+}
+
+std::vector<consumer_info> stream_replica::stored_consumers() const {
+  std::vector<consumer_info> out;
+  if (!files_) return out;
+  const api_time asked = api_time::at(observe::wall_nanoseconds());
+  for (const storage::stored_consumer& one : files_->consumers()) {
+    if (storage::is_pseudo_consumer(one.name)) continue;
+    auto config = read_consumer_config(one.config);
+    if (!config || config->direct) continue;
+    consumer_info& info = out.emplace_back();
+    const storage::consumer_state& state = one.state;
+    info.stream_name = s_.setup.config.name;
+    info.name = one.name;
+    info.created = api_time::at(one.created);
+    info.config = std::move(*config);
+    info.delivered = {value(state.delivered.consumer), value(state.delivered.stream), {}};
+    info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
+    info.num_ack_pending = std::ranges::count_if(
+        state.pending, [](const storage::pending_message& m) { return m.time != 0; });
+    info.cluster = cluster_of_consumer(s_.setup, info.config);
+    info.ts = asked;
+  }
+  std::ranges::sort(out, {}, &consumer_info::name);
+  return out;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,93 @@
+// One replica of a stream: a member of the stream's Raft group that follows, or leads and serves.
+//
+//   following -> leading    its first entry is committed, and it has applied all before
+//   leading   -> following  deposed, handed over or stalled; with staged changes that are not
+//                           committed it drops its files, and the actor opens them again
+//
+// It votes and acks in all states, also without files. Part of the stream's actor, which calls
+// `begin_turn`, has the files written, and calls `end_turn`.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "actors/jetstream/replica/replica_leader.hpp"
+#include "actors/jetstream/replica/transfer_sender.hpp"
+#include "protocol/jetstream/consumer_info.hpp"
+
+namespace troupe::jetstream {
+
+class stream_replica {
+public:
+  /// The files are synced so often while they change; until then the node's log has the changes.
+  static constexpr std::chrono::seconds checkpoint_interval{1};
+
+  explicit stream_replica(const replica_parts& parts);
+  ~stream_replica();
+  stream_replica(const stream_replica&) = delete;
+  stream_replica& operator=(const stream_replica&) = delete;
+
+  /// After the stream's store and these two were opened.
+  void use_files(storage::consumer_log& log, commit_core& commits);
+  /// A write has failed. Another replica is to lead until `use_files`.
+  void on_failure();
+  /// False: the actor has to open them again.
+  bool has_files() const { return follower_.has_value(); }
+  /// The setup has a new configuration.
+  void on_change();
+
+  /// Throws if this replica cannot go on.
+  void begin_turn();
+  void hold(commit_unit unit) { follower_->hold(std::move(unit)); }
+  std::optional<commit_unit> take_writable();
+  void end_turn();
+  void on_written(const commit_unit& unit);
+
+  /// A leader first tries to commit what it has staged.
+  void finish(bool is_deleted);
+  bool has_finished() const { return is_finishing_ && !leader_; }
+  /// No disk work waits for the node's log, so the files can be written to the end.
+  bool may_flush() const;
+
+  bool is_log_full() const { return is_log_full_; }
+  stream_seq committed() const;
+  std::int64_t consumer_count() const;
+  /// As far as a follower knows them.
+  std::vector<consumer_info> stored_consumers() const;
+
+private:
+  void read_notes();
+  void lead();
+  void check_leader();
+  void stop_leading();
+  void drop_files();
+  void answer_transfers();
+  void report_state();
+  cluster_info describe() const;
+  std::optional<api_error> step_down(const stream_placement& wanted);
+  nanos now() const { return s_.turns.home().now(); }
+
+  replica_parts s_;
+  const cluster_tools& tools_;
+  raft::raft_port& port_;
+  raft::group_member member_;
+  waiting_pulls pulls_;
+  transfer_sender sender_;
+  // These four while it has files.
+  storage::consumer_log* log_ = nullptr;
+  commit_core* commits_ = nullptr;
+  std::optional<storage::replica_files> files_;
+  std::optional<replica_follower> follower_;
+  std::optional<replica_leader> leader_;
+
+  std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
+  nanos drained_by_ = nanos::max();
+  api_time leader_since_;
+  std::string_view trouble_; // as told to the manager
+  bool is_finishing_ = false, has_failed_ = false, is_log_full_ = false;
+  bool is_reading_ = false; // for a transfer
+};
+
+} // namespace troupe::jetstream

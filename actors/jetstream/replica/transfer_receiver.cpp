@@ -1,0 +1,57 @@
+#include "actors/jetstream/replica/transfer_receiver.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds ask_again_after{700};
+
+} // namespace
+
+std::optional<replica_note> transfer_receiver::take_request(const storage::stream_store& store,
+                                                            nanos now) {
+  if (now < ask_at_) return std::nullopt;
+  ask_at_ = now + ask_again_after;
+  if (!head_) return head_request{id_};
+  return slice_request{id_, head_->at.index, next_, store.totals().last, head_->last};
+}
+
+void transfer_receiver::on_note(replica_note note, const storage::stream_store& store) {
+  if (auto* head = std::get_if<head_note>(&note); head != nullptr) {
+    if (head->transfer != id_ || head_) return;
+    head_ = std::move(*head);
+    log_end_ = head_->log_end;
+    next_ = std::max(store.totals().first, stream_seq{1});
+    ask_at_ = next_ > head_->last ? nanos::max() : nanos::min();
+  } else if (auto* slice = std::get_if<slice_note>(&note); slice != nullptr) {
+    if (slice->transfer != id_ || !head_ || slice_ || is_installed_ || slice->from != next_
+        || slice->next <= next_)
+      return;
+    slice_ = std::move(*slice);
+    progress_ = 0;
+    log_end_ = std::max(log_end_, slice_->log_end);
+    ask_at_ = nanos::max();
+  }
+}
+
+result<storage::search_result> transfer_receiver::advance(storage::replica_files& files,
+                                                          const storage::apply_listener& listener) {
+  using outcome = storage::search_result::outcome;
+  if (slice_) {
+    const auto step = files.apply_slice(slice_->bytes, progress_, listener);
+    if (!step || step->what != outcome::none) return step;
+    next_ = slice_->next;
+    slice_.reset();
+    if (next_ <= head_->last) ask_at_ = nanos::min();
+  }
+  if (!head_ || next_ <= head_->last || is_installed_) return storage::search_result{};
+  if (auto ok = files.install(head_->at, head_->snapshot); !ok) return ok.error();
+  for (const known_id& one : head_->ids)
+    listener.on_id(one.id, one.seq, one.time);
+  is_installed_ = true;
+  return storage::search_result{outcome::found};
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,50 @@
+// A follower's side of one transfer from one leader: asks for the head and then for each slice, and
+// stages them in its files. After a change of the leader a new one goes on from what the files
+// have.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "actors/jetstream/replica/replica_notes.hpp"
+
+namespace troupe::jetstream {
+
+class transfer_receiver {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// `id` tells its notes from those of earlier transfers.
+  transfer_receiver(raft::node_id leader, std::uint64_t id) : leader_(leader), id_(id) {}
+
+  raft::node_id leader() const { return leader_; }
+  /// The request that is due: a new one, or the last one again after a while without an answer.
+  std::optional<replica_note> take_request(const storage::stream_store& store, nanos now);
+  nanos next_due() const { return ask_at_; }
+  void on_note(replica_note note, const storage::stream_store& store);
+
+  /// A bounded step, as replica_files::apply_slice. `found`: the files have all, with the marks of
+  /// the head.
+  result<storage::search_result> advance(storage::replica_files& files,
+                                         const storage::apply_listener& listener);
+  bool is_installed() const { return is_installed_; }
+  /// Once it has come.
+  const head_note& head() const { return *head_; }
+  raft::log_index log_end() const { return log_end_; }
+
+private:
+  raft::node_id leader_;
+  std::uint64_t id_;
+  std::optional<head_note> head_;
+  std::optional<slice_note> slice_;
+  std::uint64_t progress_ = 0; // in the slice
+  stream_seq next_{};
+  raft::log_index log_end_{};
+  nanos ask_at_ = nanos::min();
+  bool is_installed_ = false;
+};
+
+} // namespace troupe::jetstream

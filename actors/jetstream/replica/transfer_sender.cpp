@@ -1,0 +1,69 @@
+#include "actors/jetstream/replica/transfer_sender.hpp"
+
+#include <algorithm>
+#include <cstddef>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t transfer_slice_bytes = 1 << 20;
+/// Bounds the turn that makes a head. Messages that are still there bring their ids themselves.
+constexpr std::size_t most_transferred_ids = 200'000;
+
+} // namespace
+
+result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source& from, nanos now) {
+  std::optional<stream_seq> missing;
+  for (auto at = requests_.begin(); at != requests_.end();) {
+    const auto& [follower, request] = *at;
+    if (const auto* head = std::get_if<head_request>(&request)) {
+      hold(follower,
+           head_note{head->transfer, from.at, from.members, from.core.store().totals().last,
+                     from.log_end, from.files.snapshot(),
+                     from.core.ids_without_message(most_transferred_ids)},
+           from.at.index, now);
+    } else if (const auto& asked = std::get<slice_request>(request);
+               asked.at <= from.at.index && asked.from <= asked.last
+               && asked.last <= from.core.store().totals().last) {
+      auto slice =
+          from.files.read_slice(asked.from, asked.theirs, asked.last, transfer_slice_bytes);
+      if (!slice) return slice.error();
+      if (slice->needs_read) missing = slice->needs_read;
+      if (slice->next <= asked.from) {
+        ++at;
+        continue;
+      }
+      hold(follower,
+           slice_note{asked.transfer, asked.from, slice->next, from.log_end,
+                      std::move(slice->bytes)},
+           from.at.index, now);
+    } // otherwise a leader that has opened its files again lacks a part; the follower asks again
+    at = requests_.erase(at);
+  }
+  return missing;
+}
+
+void transfer_sender::hold(raft::node_id to, const replica_note& note, raft::log_index after,
+                           nanos now) {
+  held_note& held = answers_.try_emplace(to, held_note{after, now, {}}).first->second;
+  held.after = after;
+  held.bytes = encode_note(note);
+}
+
+std::vector<std::pair<raft::node_id, std::string>>
+transfer_sender::take_ready(raft::log_index committed) {
+  std::vector<std::pair<raft::node_id, std::string>> out;
+  for (auto& [to, held] : answers_)
+    if (held.after <= committed) out.emplace_back(to, std::move(held.bytes));
+  std::erase_if(answers_, [committed](const auto& one) { return one.second.after <= committed; });
+  return out;
+}
+
+transfer_sender::nanos transfer_sender::held_since() const {
+  nanos oldest = nanos::max();
+  for (const auto& [to, held] : answers_)
+    oldest = std::min(oldest, held.since);
+  return oldest;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,58 @@
+// The leader's side of transfers: answers each follower's latest request from the stream as it is
+// now, and holds the answer until that state is committed. It keeps nothing between two requests.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/replica/replica_notes.hpp"
+#include "actors/jetstream/stream/stream_core.hpp"
+
+namespace troupe::jetstream {
+
+/// The stream after an entry, without later changes.
+struct transfer_source {
+  const stream_core& core;
+  const storage::replica_files& files;
+  raft::log_position at;
+  raft::membership members;
+  raft::log_index log_end{};
+};
+
+class transfer_sender {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// A head_request or a slice_request. It replaces that follower's earlier one.
+  void on_request(raft::node_id from, replica_note request) {
+    requests_[from] = std::move(request);
+  }
+  bool has_requests() const { return !requests_.empty(); }
+  /// The value is a message that has to be read first. Errors: a message cannot be read at all.
+  result<std::optional<stream_seq>> answer(const transfer_source& from, nanos now);
+  std::vector<std::pair<raft::node_id, std::string>> take_ready(raft::log_index committed);
+  /// Of the oldest answer that is held; nanos::max() if there is none.
+  nanos held_since() const;
+  /// The state that the held answers show may never be committed.
+  void drop_answers() { answers_.clear(); }
+
+private:
+  struct held_note {
+    raft::log_index after{};
+    nanos since{};
+    std::string bytes;
+  };
+
+  void hold(raft::node_id to, const replica_note& note, raft::log_index after, nanos now);
+
+  std::map<raft::node_id, replica_note> requests_;
+  std::map<raft::node_id, held_note> answers_;
+};
+
+} // namespace troupe::jetstream

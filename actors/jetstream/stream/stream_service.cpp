@@ -1,0 +1,284 @@
+#include "actors/jetstream/stream/stream_service.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/stream/read_clock.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "actors/session/client_hub.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+published_message published(const routing::message& m) {
+  return {m.shown_subject(), m.reply, m.headers(), m.payload.substr(m.headers().size())};
+}
+
+} // namespace
+
+stream_service::stream_service(const service_parts& parts)
+    : setup_(parts.setup), bus_(parts.bus), turns_(parts.turns), alarm_(parts.alarm),
+      life_(parts.life), host_(parts.host),
+      subjects_(
+          bus_, [this](const routing::message& m) { take(&stream_service::take_message, m); },
+          bus_.queue()),
+      direct_gets_(
+          bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
+          direct_get_queue),
+      source_inboxes_(bus_,
+                      [this](const routing::message& m) { take(&stream_service::take_copy, m); }),
+      leader_marker_(bus_, [](const routing::message&) {}), requests_(setup_, bus_, turns_),
+      supervisor_(setup_, bus_, turns_, [this](std::string_view reply) {
+        commits_->after_consumers().add(answer_kind::plain, reply, {}, {});
+        turns_.soon();
+      }) {
+  subjects_.trace_by([this](const routing::message& m) { trace(m); });
+  setup_.facts.complete = [this](stream_info& info) {
+    if (sources_) sources_->describe(info, info.ts.unix_ns());
+  };
+}
+
+// Start and end.
+
+void stream_service::load(stream_core& core, commit_log& commits, storage::consumer_log* log,
+                          const std::vector<storage::stored_consumer>& stored, bool is_whole) {
+  core_ = &core;
+  commits_ = &commits;
+  if (!intake_) intake_.emplace(core, setup_.facts);
+  consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
+  consumers_->set_time(read_time());
+  sources_.emplace(
+      source_host{core, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
+      log);
+  sources_->configure();
+  for (const storage::stored_consumer& one : stored) {
+    if (one.name == source_set::checkpoint_name) sources_->load(one);
+    else if (!storage::is_pseudo_consumer(one.name)) consumers_->load(one);
+  }
+  for (const auto& [name, one] : consumers_->offline())
+    log::error("{}: consumer '{}' is offline: {}", label_of(setup_), name, one.reason);
+  // A crash may have interrupted a sweep. Damage may have cost a consumer, whose messages stay.
+  if (is_whole && !consumers_->all().empty()) consumers_->sweep();
+  setup_.manager->set_consumers(consumers_->public_count());
+  announced_ = commits.committed();
+}
+
+void stream_service::unload() { consumers_.reset(); }
+
+void stream_service::open() {
+  subscribe();
+  setup_.manager->attach(requests_);
+  setup_.manager->set_consumers(consumers_->public_count());
+}
+
+void stream_service::subscribe() {
+  const stream_config& config = core_->config();
+  subjects_.set({config.subjects.begin(), config.subjects.end()});
+  std::set<std::string> gets;
+  const auto serve = [&gets](const std::string& stream) {
+    gets.insert({"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"});
+  };
+  if (config.allow_direct) serve(config.name);
+  if (sources_->serves_direct_gets()) serve(config.mirror->name);
+  direct_gets_.set(gets);
+  source_inboxes_.set(sources_->inboxes());
+  if (setup_.place.id != 0)
+    leader_marker_.set_private({leader_subject(setup_.place.id, setup_.tools->cluster->self)});
+}
+
+void stream_service::change(const stream_config& config) {
+  const bool other_retention = config.retention != core_->config().retention;
+  core_->change(config, read_time());
+  if (other_retention) consumers_->sweep();
+  sources_->configure();
+  subscribe();
+  turns_.soon();
+}
+
+void stream_service::end_requests(bool is_deleted) {
+  if (consumers_)
+    consumers_->end_requests(is_deleted ? pull_statuses::consumer_deleted
+                                        : pull_statuses::server_shutdown);
+  if (sources_ && is_deleted) sources_->on_stream_deleted();
+}
+
+void stream_service::close() {
+  setup_.manager->detach();
+  requests_.give_back_all();
+  for (bus_subscriptions* one : {&subjects_, &direct_gets_, &source_inboxes_, &leader_marker_})
+    one->set({});
+  supervisor_.stop_all();
+  release_publishers();
+}
+
+void stream_service::release() {
+  sources_.reset();
+  consumers_.reset();
+  intake_.reset();
+  waiting_messages_ = 0;
+}
+
+// Messages.
+
+std::int64_t stream_service::read_time() { return read_clock(core_->clock(), home()); }
+
+void stream_service::trace(const routing::message& m) {
+  const api_error why = failure();
+  const publish_forecast what = life_.is_sound() ? intake_->forecast(published(m), read_time())
+                                                 : publish_forecast{.error = why.description};
+  m.trace->reached_stream(setup_.config.name, what.subject, what.is_skipped, what.error);
+}
+
+void stream_service::take(void (stream_service::*how)(const routing::message&),
+                          const routing::message& m) {
+  if (thrown_) return;
+  try {
+    (this->*how)(m);
+  } catch (const std::exception&) {
+    thrown_ = std::current_exception();
+    turns_.soon();
+  }
+}
+
+void stream_service::take_message(const routing::message& m) {
+  held_answers& out = commits_->after_messages();
+  turns_.soon();
+  if (!life_.is_sound()) return intake_->refuse(m.reply, failure(), out);
+  const stream_backlog waiting = backlog();
+  if (life_.holds_publisher(waiting) || host_.holds_publishers()) hold_publisher(m.producer);
+  if (life_.is_overrun(waiting, m.producer.is_remote()))
+    return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  host_.check_disk();
+  ++waiting_messages_;
+  const std::int64_t now = read_time();
+  consumers_->set_time(now);
+  intake_->publish(published(m), now, out);
+}
+
+void stream_service::take_copy(const routing::message& m) {
+  // The source notices the gap, and asks again.
+  if (!life_.is_sound() || life_.is_overrun(backlog(), false) || host_.holds_publishers()) return;
+  host_.check_disk();
+  const std::int64_t now = read_time();
+  consumers_->set_time(now);
+  sources_->on_message(m.subject, published(m), now, commits_->after_messages());
+  turns_.soon();
+}
+
+void stream_service::hold_publisher(const routing::producer_ref& who) {
+  if (std::find(held_.rbegin(), held_.rend(), who) != held_.rend()) return;
+  held_.push_back(who);
+  setup_.tools->hubs[home().index()]->hold_producer_of(who);
+}
+
+void stream_service::release_publishers() {
+  for (const routing::producer_ref& who : std::exchange(held_, {}))
+    setup_.tools->hubs[home().index()]->release_producer_of(who);
+}
+
+// The end of a turn.
+
+void stream_service::check() const {
+  if (thrown_) std::rethrow_exception(thrown_);
+}
+
+bool stream_service::work() {
+  const std::int64_t now = worked_at_ = read_time();
+  consumers_->set_time(now);
+  advance_intake(now);
+  if (!blocked_.requests)
+    follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
+  if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
+  if (sources_->take_change()) subscribe();
+  if (commits_->holds_output()) on_committed(0, 0); // answers leave before their turn's deliveries
+  run_consumers(now);
+  if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
+  const bool has_checkpoint = sources_->checkpoint(now);
+  if (has_checkpoint) commits_->tie_log();
+  for (const std::string& text : core_->take_warnings(now))
+    log::warn("{} {}", label_of(setup_), text);
+  return has_checkpoint;
+}
+
+void stream_service::set_alarm() {
+  if (!blocked_.intake) alarm_.not_after(intake_->next_due(), worked_at_);
+  if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), worked_at_);
+}
+
+void stream_service::follow(const request_step& step, bool& blocked) {
+  if (step.what == request_step::outcome::again) turns_.next_turn();
+  if (step.what != request_step::outcome::needs_read) return;
+  blocked = true;
+  turns_.read_elsewhere(core_->store(), step.sequence, [&blocked] { blocked = false; });
+}
+
+void stream_service::advance_intake(std::int64_t now) {
+  if (blocked_.intake || now < intake_->next_due()) return;
+  // If the pool is full, the work stays due and the alarm tries again.
+  if (blocking_work work = intake_->advance(now, commits_->after_messages()))
+    blocked_.intake = turns_.elsewhere(*setup_.tools->readers, std::move(work),
+                                       [this] { blocked_.intake = false; });
+}
+
+void stream_service::run_consumers(std::int64_t now) {
+  if (!supervisor_.has_work() || !commits_->takes_deliveries()) return;
+  const nanos began = steady_now();
+  const std::int64_t granted =
+      share_.budget({value(core_->store().totals().last), consumers_->wanted_messages(),
+                     waiting_messages_, supervisor_.ready()},
+                    began);
+  if (granted == 0) return alarm_.not_after(share_.resumes_at());
+  if (std::exchange(budget_turn_, turns_.number()) != turns_.number()) budget_ = granted;
+  supervisor_.run(*consumers_, budget_, now);
+  share_.delivered(began, steady_now());
+  commits_->touch_log(home().now());
+  setup_.manager->set_consumers(consumers_->public_count());
+  if (supervisor_.has_work()) turns_.next_turn();
+}
+
+// Commits.
+
+void stream_service::on_committed(std::uint64_t taken, std::uint64_t finished) {
+  const stream_seq committed = commits_->committed(), last = core_->store().totals().last;
+  if (waiting_messages_ > 0) waiting_messages_ = last - committed;
+  if (!held_.empty() && life_.releases_publishers(backlog()) && !host_.holds_publishers())
+    release_publishers();
+  supervisor_.on_answered(taken, finished);
+  const stream_seq readable = commits_->holds_output() ? last : committed;
+  if (std::exchange(announced_, readable) == readable) return;
+  consumers_->set_committed(readable);
+  supervisor_.on_committed();
+  if (supervisor_.has_work()) turns_.soon();
+}
+
+void stream_service::send(const held_answers& answers) {
+  const bool is_broken = !life_.is_sound();
+  const std::string refusal = is_broken ? intake_->refusal(failure()) : std::string();
+  answers.for_each(
+      [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
+        if (is_broken && kind == answer_kind::only_if_committed) return;
+        bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
+      });
+  if (is_broken) refuse_calls(answers, failure());
+}
+
+/// A double ack has no form for an error: its client asks again.
+void stream_service::refuse_calls(const held_answers& answers, const api_error& why) {
+  answers.for_each_call(
+      [&](api_call call, std::string_view to) { bus_.answer(to, {}, error_response(call, why)); });
+}
+
+api_error stream_service::failure() const {
+  return life_.lacks_space() ? make_api_error(api_errc::insufficient_resources)
+                             : make_api_error(api_errc::stream_store_failed, "the disk failed");
+}
+
+void stream_service::on_failure() {
+  supervisor_.stop_all();
+  release_publishers();
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,136 @@
+// A stream as clients see it: takes in what is published on its subjects, and runs its requests,
+// consumers and sources. It stages changes and answers; its `commit_log` decides when they count.
+//
+// A stream with one replica serves all its life, a replica while it leads. Part of the stream's
+// actor.
+#pragma once
+
+#include <exception>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/commit/commit_log.hpp"
+#include "actors/jetstream/consumer/consumer_supervisor.hpp"
+#include "actors/jetstream/consumer/delivery_share.hpp"
+#include "actors/jetstream/requests/request_server.hpp"
+#include "actors/jetstream/source/source_set.hpp"
+#include "actors/jetstream/stream/lifecycle_core.hpp"
+#include "actors/jetstream/stream/stream_intake.hpp"
+
+namespace troupe::jetstream {
+
+/// The stream's files, as the service sees them.
+class service_host {
+public:
+  /// Called before each message: brings the phase up to date.
+  virtual void check_disk() = 0;
+  /// Compaction has to catch up.
+  virtual bool holds_publishers() const = 0;
+
+protected:
+  ~service_host() = default;
+};
+
+struct service_parts {
+  stream_setup& setup;
+  stream_bus& bus;
+  stream_turns& turns;
+  alarm_timer& alarm;
+  const lifecycle_core& life;
+  service_host& host;
+};
+
+class stream_service {
+public:
+  explicit stream_service(const service_parts& parts);
+  stream_service(const stream_service&) = delete;
+  stream_service& operator=(const stream_service&) = delete;
+
+  /// Starts consumers and sources from their stored states; again after `unload`. `log` is nullptr
+  /// if they are not stored. `is_whole`: no damage has cost a consumer.
+  void load(stream_core& core, commit_log& commits, storage::consumer_log* log,
+            const std::vector<storage::stored_consumer>& stored, bool is_whole);
+  /// Before the store is replaced.
+  void unload();
+  /// Subscribes, and takes the API's requests.
+  void open();
+  /// Takes nothing more, and hands the waiting requests back. May be called repeatedly.
+  void close();
+  /// After `close`: forgets all that is not staged, open batches too.
+  void release();
+
+  /// nullptr unless it is loaded.
+  consumer_set* consumers() { return consumers_ ? &*consumers_ : nullptr; }
+  void change(const stream_config& config);
+  /// The stream ends: waiting clients hear why.
+  void end_requests(bool is_deleted);
+  /// Stages the positions of the sources, whether or not that is due.
+  void save_sources() { sources_->checkpoint(never); }
+
+  /// Throws what a message has thrown in the middle of a match.
+  void check() const;
+  /// At the end of a turn. True if it has staged a checkpoint of the sources.
+  bool work();
+  /// After `work`, and after the write that follows it.
+  void set_alarm();
+  /// `taken`, `finished`: as for consumer_supervisor::on_answered.
+  void on_committed(std::uint64_t taken, std::uint64_t finished);
+  void send(const held_answers& answers);
+  /// Tells the callers of the API among them that their outcome is not committed.
+  void refuse_calls(const held_answers& answers, const api_error& why);
+
+  // While the files do not match the memory.
+
+  api_error failure() const;
+  void on_failure();
+  void refuse_requests() { requests_.refuse_all(failure()); }
+
+private:
+  void subscribe();
+  /// For calls in the middle of a match, where the stream cannot end.
+  void take(void (stream_service::*how)(const routing::message&), const routing::message& m);
+  void take_message(const routing::message& m);
+  void take_copy(const routing::message& m);
+  void trace(const routing::message& m);
+  stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
+  void hold_publisher(const routing::producer_ref& who);
+  void release_publishers();
+
+  /// `blocked` is set while the step's message is being read.
+  void follow(const request_step& step, bool& blocked);
+  void advance_intake(std::int64_t now);
+  void run_consumers(std::int64_t now);
+  std::int64_t read_time();
+  reactor& home() const { return turns_.home(); }
+
+  stream_setup& setup_;
+  stream_bus& bus_;
+  stream_turns& turns_;
+  alarm_timer& alarm_;
+  const lifecycle_core& life_;
+  service_host& host_;
+  bus_subscriptions subjects_, direct_gets_, source_inboxes_, leader_marker_;
+  request_server requests_;
+  consumer_supervisor supervisor_;
+
+  stream_core* core_ = nullptr;
+  commit_log* commits_ = nullptr;
+  std::optional<stream_intake> intake_;
+  std::optional<consumer_set> consumers_;
+  std::optional<source_set> sources_;
+
+  std::uint64_t waiting_messages_ = 0; // staged and not committed
+  std::vector<routing::producer_ref> held_;
+  stream_seq announced_{};        // the consumers may read up to here
+  std::int64_t budget_ = 0;       // for deliveries ...
+  std::uint64_t budget_turn_ = 0; // ... in this turn
+  std::int64_t worked_at_ = 0;    // wall
+  delivery_share share_;
+  struct {
+    bool intake = false, requests = false, retention = false, sources = false;
+  } blocked_;                 // by work on another thread
+  std::exception_ptr thrown_; // in take()
+};
+
+} // namespace troupe::jetstream

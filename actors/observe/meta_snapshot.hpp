@@ -1,0 +1,27 @@
+// What monitoring is told of a node's part in its JetStream cluster.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "protocol/jetstream/cluster_info.hpp"
+
+namespace troupe::observe {
+
+struct meta_snapshot {
+  bool is_single = false;  // no other node can replicate: this one serves the API alone
+  bool has_domain = false; // it has founded or joined a cluster
+  std::string awaited;     // before it can found one: "a connection to ..."
+  std::string conflict;    // the servers that have streams of another cluster
+  std::string failure;     // of its member of the meta group
+
+  cluster_info group;    // of the meta group: name, leader and replicas
+  std::string leader_id; // empty: it knows of no leader
+  std::size_t voters = 0;
+  std::uint64_t pending = 0; // entries that it has not applied
+  bool is_leader = false, is_voter = false, is_current = false;
+  bool has_applied_catalog = false; // its streams were opened as a current catalog has them
+};
+
+} // namespace troupe::observe
