@@ -1,15 +1,18 @@
 """A local cluster, and two clients that measure what the load of others costs them. Used by storm and interest."""
 
+import json
 import multiprocessing
 import pathlib
+import subprocess
 import sys
 import time
 from multiprocessing.connection import Connection
+from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
 from harness import RawClient, Server, free_port, wait_until  # noqa: E402
 
-__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "print_head", "print_row"]
+__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "print_head", "print_row", "stream_load"]
 
 PATIENCE = 120
 
@@ -98,6 +101,14 @@ class Bystanders:
 def cpu_seconds(pid: int) -> float:
     """User and system time of a process, from its CPU clock: /proc counts in ticks of 10 ms."""
     return time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
+
+
+def stream_load(load: str, binary: str, scenario: str, subject: str, **flags: float) -> Any:
+    """The report of troupe-load, which is at `load`. `binary` names the server in an error."""
+    words = [word for name, value in flags.items() for word in ("--" + name.replace("_", "-"), str(value))]
+    done = subprocess.run([load, scenario, "--subject", subject, *words], stdout=subprocess.PIPE, text=True)
+    assert done.returncode == 0, f"{binary}: {done.stdout}"
+    return json.loads(done.stdout)
 
 
 def print_row(*cells: object) -> None:
