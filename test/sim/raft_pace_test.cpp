@@ -1,0 +1,171 @@
+// How soon a toy group reacts, and how much it sends and keeps. Delays and syncs take up to 1 ms.
+#include <variant>
+
+#include "test/catch.hpp"
+#include "test/sim/toy_group.hpp"
+
+namespace troupe::raft::toy {
+namespace {
+
+bool serves_within(toy_group& group, core_time span, unsigned except = 0) {
+  group.run(span);
+  const unsigned leader = group.leader();
+  return leader != 0 && leader != except && group[leader].core->may_serve();
+}
+
+} // namespace
+
+TEST_CASE("raft group: the preferred leader wins as soon as a quorum has opened", "[raft]") {
+  toy_group group{{.preferred = 3, .noticing = 100000h}};
+  const unsigned first = GENERATE(1U, 3U);
+  group[first].start();
+  group.run(130ms);
+  group[4 - first].start();
+  CHECK(serves_within(group, 15ms));
+  CHECK(group.leader() == 3);
+  group.run(100ms);
+  group[2].start();
+  group.run(15ms);
+  CHECK(group[2].core->is_current());
+}
+
+TEST_CASE("raft group: a sole voter leads at once, and nobody awaits a node that is down",
+          "[raft]") {
+  toy_group sole{{.voters = 1, .preferred = 0}};
+  sole[1].start();
+  CHECK(sole.leader() == 1);
+  toy_group group;
+  group[2].start();
+  group[3].start();
+  CHECK(serves_within(group, 30ms));
+}
+
+TEST_CASE("raft group: a new leader serves 150 ms after the old one is gone", "[raft]") {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    toy_group group{{.voters = seed % 2 == 0 ? 3U : 5U, .noticing = 40ms}, seed};
+    group.start_voters();
+    group.passes = [&](unsigned from, unsigned to, const raft_message&) {
+      return from != 1 || to != 2 || seed % 3 != 0;
+    };
+    REQUIRE(group[1].publish());
+    group.run(5ms);
+    if (seed % 5 == 0) group[1].stop();
+    else group[1].crash();
+    INFO("seed " << seed);
+    REQUIRE(serves_within(group, 150ms));
+  }
+}
+
+TEST_CASE("raft group: a silent leader is replaced although its node is up", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  group.passes = [](unsigned from, unsigned, const raft_message&) { return from != 1; };
+  CHECK_FALSE(serves_within(group, 2s, 1));
+  CHECK(serves_within(group, 3s, 1));
+}
+
+TEST_CASE("raft group: a leader hands over, or goes on after a second", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  CHECK_FALSE(group[1].core->hand_over(node_id{4}, group.time));
+  REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+  group[1].turn();
+  CHECK(serves_within(group, 15ms));
+  REQUIRE(group.leader() == 3);
+  group.passes = [](unsigned, unsigned, const raft_message& m) {
+    return !std::holds_alternative<timeout_now>(m.body);
+  };
+  REQUIRE(group[3].core->hand_over({}, group.time));
+  group[3].turn();
+  CHECK_FALSE(serves_within(group, 990ms));
+  CHECK(serves_within(group, 20ms));
+}
+
+TEST_CASE("raft group: the commit index costs a busy group no messages", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  group.messages = 0;
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(group[1].publish());
+    group.run(4ms);
+  }
+  group.run(10ms);
+  CHECK(group.messages <= 100 * 4 + 8);
+  CHECK(group[2].sum == group[1].sum);
+  CHECK(group[1].log().tail().released() == group[1].log().last().index);
+  group.run(1s);
+  group.messages = 0;
+  group.run(10s);
+  CHECK(group.messages <= 11 * 4);
+}
+
+TEST_CASE("raft group: a slow follower gets 8 MiB beyond its ack, or one entry", "[raft]") {
+  constexpr std::uint64_t mib = 1 << 20;
+  toy_group group{{.uses_codec = false}};
+  group.start_voters();
+  group[3].holds_disk = true;
+  const log_index start = group[3].log().last().index;
+  for (int i = 0; i < 24; ++i) {
+    REQUIRE(group[1].publish(mib - 100));
+    group.run(10ms);
+  }
+  CHECK(group[3].log().last().index == start + 8);
+  CHECK(group[1].log().committed() == start + 24);
+  CHECK(group[1].log().tail().released() == start + 8);
+  REQUIRE(group[1].publish(9 * mib));
+  group[3].release_disk();
+  group.run(200ms);
+  CHECK(group[3].sum == group[1].sum);
+}
+
+TEST_CASE("raft group: a follower stops acking while its owner is behind", "[raft]") {
+  toy_group group{{.voters = 2, .limits = {.unapplied = 1000}}};
+  group.start_voters();
+  group[2].holds_commands = true;
+  for (int i = 0; i < 10; ++i) {
+    REQUIRE(group[1].publish(500));
+    group.run(20ms);
+  }
+  CHECK(serves_within(group, 10s));
+  CHECK(group[1].core->uncommitted_bytes() == 8 * 500);
+  group[2].holds_commands = false;
+  group[2].turn();
+  group.run(20ms);
+  CHECK(group[1].core->uncommitted_bytes() == 0);
+}
+
+TEST_CASE("raft group: a leader that cannot commit stays and serves the transfer", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  group[3].crash();
+  REQUIRE(group[1].publish());
+  group.run(50ms);
+  group[1].checkpoint();
+  group.run(50ms);
+  group[1].disk.retire();
+  group[2].crash();
+  group[3].start();
+  CHECK(serves_within(group, 1s));
+  CHECK(group[3].sum == group[1].sum);
+  CHECK(group[3].core->is_current());
+}
+
+TEST_CASE("raft group: a wiped founder gets the members back and does not lead alone", "[raft]") {
+  toy_group group{{.voters = 1}};
+  for (unsigned n = 1; n <= 3; ++n)
+    group[n].start();
+  group[1].core->want_voters(ids({1, 2, 3}));
+  REQUIRE(serves_within(group, 1s));
+  REQUIRE(group[3].log().members() == membership{ids({1, 2, 3}), {}});
+  group[1].wipe();
+  group.connect_only({2, 3});
+  group[1].start();
+  REQUIRE(serves_within(group, 5s, 1));
+  CHECK(group[1].log().members().voters.empty());
+  group.heal();
+  group.run(100ms);
+  CHECK(group[1].core->is_current());
+  CHECK(group[1].log().members().voters == ids({1, 2, 3}));
+}
+
+} // namespace troupe::raft::toy

@@ -1,0 +1,300 @@
+// The seeds of a toy group, and a script for each safety rule that seeds rarely need. Each script
+// holds with all rules and fails without its own.
+#include <array>
+#include <memory>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "test/catch.hpp"
+#include "test/effort.hpp"
+#include "test/sim/seed_search.hpp"
+#include "test/sim/toy_scenario.hpp"
+
+namespace troupe::raft::toy {
+namespace {
+
+/// Node 1 runs, and the script speaks for all others.
+struct puppets : toy_group {
+  explicit puppets(const safety_rules& rules, unsigned voters = 3)
+      : toy_group({.voters = voters, .rules = rules, .noticing = 100000h}) {
+    passes = [this](unsigned, unsigned, const raft_message& message) {
+      said.push_back(message);
+      return false;
+    };
+    one.start();
+    run(5ms);
+  }
+
+  template <class Body>
+  void tell(unsigned from, std::uint64_t term, Body body, bool is_in_doubt = false) {
+    const incarnation sender{from + (is_in_doubt ? 100U : 0U)};
+    one.receive(from, {term_number{term}, sender, is_in_doubt, std::move(body)});
+    run(5ms);
+  }
+  /// Commands with these terms follow `previous`.
+  void append(unsigned from, std::uint64_t term, log_position previous,
+              std::initializer_list<unsigned> terms) {
+    append_request request;
+    request.previous = previous;
+    request.last = previous.index;
+    for (const unsigned each : terms) {
+      request.last = request.last + 1;
+      request.entries.push_back({{request.last, term_number{each}},
+                                 entry_kind::command,
+                                 std::make_shared<std::string>("x")});
+    }
+    tell(from, term, request);
+  }
+  void ack(unsigned from, log_index index, bool is_in_doubt = false, std::uint64_t round = 0) {
+    tell(from, term(), append_answer{start(), index, index, {}, round, false, {}}, is_in_doubt);
+  }
+  void grant(unsigned from, bool is_in_doubt = false) {
+    tell(from, term(), vote_answer{start(), one.log().term(), true, true}, is_in_doubt);
+    tell(from, term(), vote_answer{start(), one.log().term(), false, true}, is_in_doubt);
+  }
+  /// Waits for a pre-vote of node 1.
+  void await_campaign() {
+    for (said.clear(); last<vote_request>() == nullptr;)
+      run(5ms);
+  }
+  void elect() {
+    await_campaign();
+    grant(2);
+    invariant(one.core->is_leader());
+  }
+
+  template <class Body>
+  const Body* last() const {
+    for (auto message = said.rbegin(); message != said.rend(); ++message)
+      if (const auto* body = std::get_if<Body>(&message->body)) return body;
+    return nullptr;
+  }
+  incarnation start() const { return one.core->note({}, {}).message.sender; }
+  std::uint64_t term() const { return value(one.log().term()); }
+  log_index end() const { return one.log().last().index; }
+
+  toy_replica& one = (*this)[1];
+  std::vector<raft_message> said;
+};
+
+void vote_waits_for_its_write(const safety_rules& rules) {
+  puppets p{rules};
+  p.one.holds_disk = true;
+  p.tell(2, 1, vote_request{});
+  demand(p.last<vote_answer>() == nullptr, "a vote has left before its write");
+  p.one.release_disk();
+  p.run(5ms);
+  invariant(p.last<vote_answer>() != nullptr && p.last<vote_answer>()->is_granted);
+}
+
+void old_write_vouches_for_no_new_entry(const safety_rules& rules) {
+  puppets p{rules};
+  p.append(2, 1, {}, {1});
+  p.one.holds_disk = true;
+  p.append(2, 1, p.one.log().last(), {1});
+  p.append(3, 2, {log_index{1}, term_number{1}}, {2});
+  p.one.core->on_written();
+  demand(p.one.log().durable() == log_index{1}, "a replaced entry counts as durable");
+}
+
+// Node 3 has another entry of term 2 at index 1, and can still win with the vote of node 2.
+void figure_8(const safety_rules& rules) {
+  puppets p{rules};
+  p.append(2, 1, {}, {1});
+  p.tell(3, 2, vote_request{{}, false, true});
+  p.elect();
+  p.ack(2, log_index{1});
+  p.tell(3, 4, vote_request{{log_index{1}, term_number{2}}, false, true});
+  p.append(3, 4, {}, {2, 4});
+  invariant(p.one.log().last().term == term_number{4});
+}
+
+void deposed_leader_confirms_no_read(const safety_rules& rules) {
+  toy_group group{{.rules = rules}};
+  group.start_voters();
+  group.options.noticing = 100000h;
+  group.passes = [](unsigned from, unsigned to, const raft_message&) {
+    return from != 1 && to != 1;
+  };
+  group[1].is_paused = true;
+  group.run(5s);
+  invariant(group[group.leader()].publish());
+  group.run(50ms);
+  group[1].resume();
+  invariant(group[1].read());
+  group.run(50ms);
+}
+
+// Else two leaders could each change the same members, with quorums that do not meet.
+void change_waits_for_the_term(const safety_rules& rules) {
+  puppets p{rules};
+  p.elect();
+  p.one.core->want_voters(ids({1, 2}));
+  p.run(200ms);
+  demand(p.one.log().members().voters.size() == 3, "the members have changed before a commit");
+  p.ack(2, p.end());
+  invariant(p.one.log().members() == membership{ids({1, 2}), ids({3})});
+}
+
+// Two of the voters 1, 2 and 3 would commit beside the majority 3, 4 and 5.
+void change_waits_for_the_last_one(const safety_rules& rules) {
+  puppets p{rules, 5};
+  p.await_campaign();
+  p.grant(2);
+  p.grant(3);
+  p.grant(2);
+  p.ack(2, p.end());
+  p.ack(3, p.end());
+  p.one.core->want_voters(ids({1, 2, 3}));
+  p.one.turn();
+  p.ack(4, p.end());
+  invariant(!p.one.log().members().is_voter(node_id{4}));
+  demand(p.one.log().members().is_voter(node_id{5}), "two changes are under way");
+}
+
+void doubtful_ack_makes_no_majority(const safety_rules& rules) {
+  puppets p{rules};
+  p.elect();
+  p.ack(2, p.end(), true);
+  p.ack(2, p.end(), true);
+  demand(p.one.log().committed() == log_index{}, "an ack in doubt has made a majority");
+  p.ack(3, p.end());
+  invariant(p.one.log().committed() == p.end());
+}
+
+// The others may have elected another leader with the vote that node 2 has forgotten.
+void stale_leader_ends_no_doubt(const safety_rules& rules) {
+  toy_group group{{.rules = rules}};
+  group.start_voters();
+  group.passes = [](unsigned from, unsigned to, const raft_message&) {
+    return from != 3 && to != 3;
+  };
+  group[2].wipe();
+  group[2].start();
+  group.run(1s);
+  demand(group[2].log().is_in_doubt(), "a doubt has ended without a quorum");
+  group.passes = nullptr;
+  group.run(2s);
+  invariant(!group[2].log().is_in_doubt());
+}
+
+void forgetful_candidate_gets_no_second_vote(const safety_rules& rules) {
+  puppets p{rules};
+  p.tell(2, 1, vote_request{});
+  invariant(p.last<vote_answer>()->is_granted);
+  p.tell(2, 1, vote_request{}, true);
+  demand(!p.last<vote_answer>()->is_granted, "two incarnations have the vote of one term");
+}
+
+// Nodes 2 and 3 have not heard of the demotion. They may have gone on, before node 2 was wiped.
+void pair_needs_its_learner(const safety_rules& rules) {
+  puppets p{rules};
+  p.elect();
+  p.ack(2, p.end());
+  p.one.core->want_voters(ids({1, 2}));
+  p.one.turn();
+  const log_index before = p.one.log().committed();
+  p.ack(2, {}, true);
+  p.ack(2, p.end(), true);
+  demand(p.one.log().committed() == before, "two of three have committed, one in doubt");
+  p.one.crash();
+  p.one.start();
+  p.await_campaign();
+  p.grant(2, true);
+  demand(!p.one.core->is_leader(), "two of three have elected, one in doubt");
+  p.grant(3);
+  p.grant(2, true);
+  invariant(p.one.core->is_leader());
+}
+
+using rule_switch = bool safety_rules::*;
+
+constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 10> rule_scripts{{
+    {&safety_rules::syncs_before_vote, vote_waits_for_its_write},
+    {&safety_rules::cuts_pending_writes, old_write_vouches_for_no_new_entry},
+    {&safety_rules::commits_own_term, figure_8},
+    {&safety_rules::confirms_rounds, deposed_leader_confirms_no_read},
+    {&safety_rules::changes_when_established, change_waits_for_the_term},
+    {&safety_rules::changes_singly, change_waits_for_the_last_one},
+    {&safety_rules::doubts_acks, doubtful_ack_makes_no_majority},
+    {&safety_rules::doubt_needs_entry, stale_leader_ends_no_doubt},
+    {&safety_rules::votes_name_incarnation, forgetful_candidate_gets_no_second_vote},
+    {&safety_rules::asks_learners, pair_needs_its_learner},
+}};
+constexpr std::array rules_of_seeds{
+    &safety_rules::votes_once,         &safety_rules::votes_by_log,
+    &safety_rules::syncs_before_ack,   &safety_rules::checks_previous_term,
+    &safety_rules::doubts_votes,       &safety_rules::forgets_progress,
+    &safety_rules::doubts_own_members, &safety_rules::install_keeps_entries};
+static_assert(rule_scripts.size() + rules_of_seeds.size() == sizeof(safety_rules));
+
+safety_rules all_rules_but(rule_switch rule) {
+  safety_rules rules;
+  rules.*rule = false;
+  return rules;
+}
+
+} // namespace
+
+TEST_CASE("raft group: all properties hold under random faults", "[raft]") {
+  const test::seed_search search{"RAFT", test::rounds(1500)};
+  decltype(toy_outcome::paths) paths{};
+  for (std::uint64_t seed = search.first; seed <= search.last; ++seed) {
+    const toy_outcome outcome = run_toy_seed(seed, {}, search.only != 0);
+    if (!outcome.fault.empty()) FAIL(outcome.fault << "; for a trace set RAFT_SEED=" << seed);
+    for (std::size_t i = 0; i < paths.size(); ++i)
+      paths.at(i) += outcome.paths.at(i);
+  }
+  for (std::size_t i = 0; i < paths.size() && search.only == 0; ++i) {
+    INFO("how often " << toy_path_names.at(i));
+    CHECK(paths.at(i) > 0);
+  }
+}
+
+TEST_CASE("raft group: each script holds, and fails without its safety rule", "[raft]") {
+  for (std::size_t i = 0; i < rule_scripts.size(); ++i) {
+    INFO("script " << i);
+    CHECK_NOTHROW(rule_scripts.at(i).second({}));
+    CHECK_THROWS_AS(rule_scripts.at(i).second(all_rules_but(rule_scripts.at(i).first)),
+                    toy_violation);
+  }
+}
+
+TEST_CASE("raft group: a seed fails without any one of the other safety rules", "[raft]") {
+  for (std::size_t i = 0; i < rules_of_seeds.size(); ++i) {
+    std::uint64_t seed = 1;
+    while (seed < 1500 && run_toy_seed(seed, all_rules_but(rules_of_seeds.at(i))).fault.empty())
+      ++seed;
+    INFO("rule " << i << ", seed " << seed);
+    CHECK(seed < 1500);
+    CHECK(run_toy_seed(seed).fault.empty());
+  }
+}
+
+TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raft]") {
+  puppets p{{}};
+  p.elect();
+  p.ack(2, p.end());
+  raft_core& core = *p.one.core;
+  const auto takes = [&](unsigned from, std::uint64_t term, auto body) {
+    return core.on_message(node_id{from}, {term_number{term}, incarnation{from}, false, body},
+                           p.time);
+  };
+  append_request conflict;
+  conflict.last = log_index{1};
+  conflict.entries = {{{log_index{1}, term_number{2}}, entry_kind::empty, nullptr}};
+  CHECK_FALSE(takes(2, 2, conflict));
+  CHECK_FALSE(takes(2, 1, append_request{}));
+  CHECK_FALSE(takes(2, std::uint64_t{1} << 40, hello{}));
+  CHECK_FALSE(takes(2, 1, append_answer{p.start(), log_index{9}, log_index{9}, {}, 0, false, {}}));
+  CHECK_FALSE(takes(2, 1, append_answer{p.start(), {}, {}, {}, 5, false, {}}));
+  CHECK(takes(6, 9, append_request{}));
+  CHECK(takes(6, 9, hello{}));
+  CHECK(takes(6, 9, vote_request{{log_index{9}, term_number{9}}, false, true}));
+  CHECK(takes(3, 9, vote_request{{log_index{9}, term_number{9}}, false, false}));
+  CHECK(core.is_leader());
+  CHECK(p.term() == 1);
+}
+
+} // namespace troupe::raft::toy
