@@ -6,7 +6,7 @@ if(NOT Python3_Interpreter_FOUND)
   return()
 endif()
 
-foreach(kind IN ITEMS node python go cli tools browser scenes)
+foreach(kind IN ITEMS node python go cli tools browser scenes replicas)
   add_test(NAME clients.${kind}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> ${kind})
   set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
@@ -15,4 +15,4 @@ foreach(kind IN ITEMS node python go cli tools browser scenes)
   endif()
 endforeach()
 # These build what they need on the first run.
-set_tests_properties(clients.cli clients.tools clients.scenes PROPERTIES TIMEOUT 900)
+set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas PROPERTIES TIMEOUT 900)

@@ -2,7 +2,10 @@ module troupe/test/clients/go
 
 go 1.24
 
-require github.com/nats-io/nats.go v1.48.0
+require (
+	github.com/anishathalye/porcupine v1.3.1
+	github.com/nats-io/nats.go v1.48.0
+)
 
 require (
 	github.com/klauspost/compress v1.18.0 // indirect

@@ -14,7 +14,7 @@ from faults.proxy import Proxies
 from faults.scenario import Fault
 
 from .client import RawClient, pub
-from .server import Timeout, free_port, wait_until
+from .server import Timeout, free_port, server_binary, wait_until
 
 PATIENCE = 60
 UNAVAILABLE = (10005, 10008)  # no peers for a placement yet, no leader
@@ -46,6 +46,18 @@ class FaultCluster(LocalNodes):
     def __exit__(self, *_: object) -> None:
         self.close()
         shutil.rmtree(self.cluster.folder)
+
+    @classmethod
+    @contextlib.contextmanager
+    def of_test(cls, count: int = 3, proxied: bool = True) -> Iterator["FaultCluster"]:
+        """Of the server under test. A failure shows the nodes' logs, and a node that ends by itself is one."""
+        with cls(server_binary(), count, proxied) as nodes:
+            try:
+                yield nodes
+                assert not nodes.deaths(), nodes.deaths()
+            except (AssertionError, OSError) as e:
+                e.add_note("\n".join([*nodes.deaths(), nodes.logs()]))
+                raise
 
     def start(self, node: Node, server: str | None = None) -> None:
         if self.proxied:
@@ -91,6 +103,23 @@ class FaultCluster(LocalNodes):
     def leader(self, stream: str, consumer: str = "") -> str:
         call = f"CONSUMER.INFO.{stream}.{consumer}" if consumer else f"STREAM.INFO.{stream}"
         return str(wait_until(lambda: self.api(call)["cluster"].get("leader"), f"a leader in {call}", PATIENCE))
+
+    def lead_at(self, name: str, *streams: str) -> None:
+        for stream in streams:
+            if self.leader(stream) != name:
+                wait_until(lambda stream=stream: name in self.current(stream), f"{name} to catch up with {stream}", PATIENCE)
+                self.api(f"STREAM.LEADER.STEPDOWN.{stream}", placement={"preferred": name})
+                wait_until(lambda stream=stream: self.leader(stream) == name, f"{name} to lead {stream}", PATIENCE)
+
+    def current(self, stream: str) -> set[str]:
+        """The leader, and the replicas that have caught up with it."""
+        group = self.api(f"STREAM.INFO.{stream}")["cluster"]
+        return {group["leader"], *(replica["name"] for replica in group["replicas"] if replica["current"])} if group.get("leader") else set()
+
+    def wait_current(self, *streams: str) -> None:
+        """For streams with a replica on each node."""
+        self.wait_healthy()
+        wait_until(lambda: all(self.current(s) == set(self.addresses) for s in streams), f"current replicas of {streams}", PATIENCE)
 
     def wait_healthy(self) -> None:
         """Returns when /healthz is good on all nodes, as a rolling restart does before it takes the next one."""
