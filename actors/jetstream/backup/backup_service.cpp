@@ -117,8 +117,24 @@ stream_info_ptr backup_service::launch(restore_job& job) {
   return nullptr;
 }
 
-void backup_service::complete(restore_job& job) {
-  const stream_info_ptr info = launch(job);
+void backup_service::complete(const restore_job_ptr& job) {
+  stream_info_ptr info = launch(*job);
+  if (info && parts_.tools->cluster && parts_.storage->directory->identity().domain != 0)
+    unlisted_.emplace_back(job, std::move(info));
+  else answer(*job, info);
+}
+
+void backup_service::answer_adopted() {
+  for (auto& [job, info] : std::exchange(unlisted_, {})) {
+    const stream_entry* stream = catalog_.accounts.at(job->meta.account).find(job->meta.name);
+    if (stream == nullptr || stream->meta.created != job->meta.created)
+      job->failure = make_api_error(api_errc::stream_name_exist_restore_failed);
+    if (job->failure || stream->is_listed) answer(*job, info);
+    else unlisted_.emplace_back(std::move(job), std::move(info));
+  }
+}
+
+void backup_service::answer(const restore_job& job, const stream_info_ptr& info) {
   const transfer& of = job.of;
   of.advise_end("STREAM.RESTORE_COMPLETE", "restore_complete",
                 [bytes = job.bytes](json_writer& w) { w.member("bytes", bytes); });

@@ -10,6 +10,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/backup/restore_receiver.hpp"
@@ -28,8 +30,11 @@ public:
                                     std::string_view name);
   std::optional<api_error> restore(const api_request_ptr& request, account_entry& of,
                                    std::string_view name);
-  /// Starts the restored stream or removes its files, and answers the last chunk.
-  void complete(restore_job& job);
+  /// Starts the restored stream or removes its files, and answers the last chunk. In a cluster that
+  /// answer waits for the catalog, by which all nodes find the stream.
+  void complete(const restore_job_ptr& job);
+  /// Call after streams have changed by the catalog.
+  void answer_adopted();
   /// Breaks off all transfers and waits for their threads. The next start removes their files.
   void stop() { threads_.stop(); }
 
@@ -40,12 +45,14 @@ private:
   /// False: too many transfers are under way.
   bool run(const account_entry& of, std::function<void()> work);
   stream_info_ptr launch(restore_job& job);
+  static void answer(const restore_job& job, const stream_info_ptr& info);
 
   const manager_parts& parts_;
   stream_catalog& catalog_;
   stream_supervisor& supervisor_;
   std::function<void(restore_job_ptr)> on_received_;
   std::multimap<std::string, std::weak_ptr<void>> running_; // by account; expired when over
+  std::vector<std::pair<restore_job_ptr, stream_info_ptr>> unlisted_; // one for each such stream
   wait_pool threads_{most_transfers, most_transfers};
 };
 

@@ -188,10 +188,13 @@ manager_handle::behavior_type manager_actor(manager_handle::pointer self,
         contain_failure([&] { state->supervisor().restart(what); });
       },
       [state](const restore_job_ptr& job) {
-        contain_failure([&] { state->backups().complete(*job); });
+        contain_failure([&] { state->backups().complete(job); });
       },
       [state](const local_order_ptr& order) {
-        contain_failure([&] { state->assigned().carry_out(*order); });
+        contain_failure([&] {
+          state->assigned().carry_out(*order);
+          state->backups().answer_adopted();
+        });
       },
       [state](const policy_changed&) {
         contain_failure([&] { state->apply_policy(node_phase::running); });
