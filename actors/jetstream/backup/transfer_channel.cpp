@@ -34,7 +34,8 @@ void transfer::advise(std::string_view event, std::string_view type,
     w.member("stream", name);
     members(w);
   };
-  front->advise(request->account, {advisory_subject(event, stream), type, all, request->producer});
+  front->advise(request->account, {advisory_subject(event, stream), type, all, request->producer,
+                                   request->route.requester});
 }
 
 void transfer::advise_end(std::string_view event, std::string_view type,
