@@ -45,10 +45,10 @@ class Guards(LeafCase):
         return self.leaf_peer(self.target).join(user=user, **{"pass": "pw"})
 
     def nothing_left(self, sender: RawClient) -> None:
-        """The route gets this client's `end`, and no private message before it."""
+        """The route gets this client's `end`, and no private message before it but the node's own beats."""
         sender.send(pub("end"))
         while (words := self.peer.next_line().split())[:3:2] != [b"RMSG", b"end"]:
-            if words[:1] in ([b"RMSG"], [b"HMSG"], [b"LMSG"]):
+            if words[:1] in ([b"RMSG"], [b"HMSG"], [b"LMSG"]) and not (words[1] == b"SYS" and words[2].startswith(b"$NRG.T.beat.")):
                 self.assertFalse([word for word in words[2:4] if word.startswith(b"$NRG.T.")], words)
 
     def test_clients_are_refused(self) -> None:
