@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 
 namespace troupe::jetstream {
@@ -10,6 +11,16 @@ namespace {
 constexpr std::chrono::milliseconds ack_entry_delay{20};
 /// A slow reader gets so much more before its consumer hears of it.
 constexpr std::size_t most_held_bytes = 4 << 20;
+
+/// Without PubAcks: the bound on unwritten messages covers these.
+std::size_t held_bytes_of(const turn_output& turn) {
+  std::size_t bytes = turn.messages.bytes();
+  turn.answers.for_each(
+      [&bytes](answer_kind kind, std::string_view, std::string_view, std::string_view body) {
+        if (kind == answer_kind::only_if_committed) bytes += body.size();
+      });
+  return bytes;
+}
 
 } // namespace
 
@@ -30,7 +41,7 @@ void replicated_log::seal(const turn_end& end, nanos now) {
   if (end.has_entry || now >= entry_at_) entry_at_ = nanos::max();
   if (!end.has_entry && open_.answers.empty() && open_.messages.empty()) return;
   if (turns_.empty()) progress_at_ = now;
-  held_bytes_ += open_.messages.bytes();
+  held_bytes_ += held_bytes_of(open_);
   turns_.push_back({end, std::exchange(open_, {})});
 }
 
@@ -41,7 +52,7 @@ std::optional<turn_output> replicated_log::take_ready(raft::log_index committed,
   if (oldest.end.after > committed || oldest.end.round > round) return std::nullopt;
   committed_ = oldest.end.last;
   progress_at_ = now;
-  held_bytes_ -= oldest.output.messages.bytes();
+  held_bytes_ -= held_bytes_of(oldest.output);
   turn_output out = std::move(oldest.output);
   turns_.pop_front();
   return out;

@@ -189,7 +189,8 @@ bool stream_service::work() {
   const std::int64_t now = worked_at_ = read_time();
   consumers_->set_time(now);
   advance_intake(now);
-  if (!blocked_.requests)
+  // A small request may have a large answer, which a leader has to hold.
+  if (!blocked_.requests && commits_->takes_deliveries())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
   if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
   if (sources_->take_change()) subscribe();
