@@ -18,6 +18,8 @@ constexpr std::chrono::milliseconds longest_drain{500};
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
+/// The successor may have no files either. Without a pause the lead would circle at full speed.
+constexpr std::chrono::seconds hand_over_again_after{1};
 
 raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
   group_setup& group = *stream.group;
@@ -116,7 +118,8 @@ void stream_replica::begin_turn() {
   check_leader();
   read_notes();
   if (!follower_) {
-    if (has_failed_ && member_.is_leader()) member_.hand_over({});
+    if (has_failed_ && member_.is_leader() && now() >= hand_over_at_ && member_.hand_over({}))
+      hand_over_at_ = now() + hand_over_again_after;
     return;
   }
   if (!leader_ && !is_finishing_) {

@@ -84,6 +84,7 @@ private:
 
   std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
   nanos drained_by_ = nanos::max();
+  nanos hand_over_at_{}; // the earliest, while it has no files
   api_time leader_since_;
   std::string_view trouble_; // as told to the manager
   bool is_finishing_ = false, has_failed_ = false, is_log_full_ = false;
