@@ -9,12 +9,22 @@
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "protocol/auth/nkey.hpp"
 #include "storage/sealed_file.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
 constexpr std::string_view catalog_magic = "TRPcat\r\n";
+
+/// The stream is on this node, and its account of operator mode is not loaded.
+bool awaits_claims(const stream_catalog& local, const stream_assignment& stream) {
+  const auto at = local.accounts.find(stream.account);
+  if (at == local.accounts.end()) return false;
+  const account_entry& of = at->second;
+  return of.share.empty() && of.streams.contains(stream.name) && !(of.it && of.it->rules()->claims)
+         && is_public_nkey(stream.account, nkey_role::account);
+}
 
 } // namespace
 
@@ -104,6 +114,9 @@ plan_outcome assigned_streams::apply(const apply_plan& plan) {
   std::vector<stream_ref> created;
   for (const assignment_ptr& stream : plan.streams)
     check(*stream, place(*stream, plan, created));
+  // A fetch may fail, and no client of the account may ever come to this node.
+  for (const assignment_ptr& stream : plan.streams)
+    out.has_failed = out.has_failed || awaits_claims(catalog_, *stream);
   supervisor_.open_entries(created, node_phase::running);
   if (plan.wants_unlisted) out.unlisted = unlisted(plan.domain);
   return out;
