@@ -60,7 +60,7 @@ void meta_replica::load(const std::optional<catalog_snapshot>& snapshot) {
 }
 
 raft::log_index meta_replica::applied() const {
-  return member_.is_receiving() ? loaded_ : std::max(member_.applied().index, loaded_);
+  return member_.needs_transfer() ? loaded_ : std::max(member_.applied().index, loaded_);
 }
 
 nanos meta_replica::next_due() const {
