@@ -1,0 +1,224 @@
+#include "actors/jetstream/meta/meta_core.hpp"
+
+#include "test/actors/meta_fixture.hpp"
+
+using namespace troupe;
+using namespace troupe::jetstream;
+using namespace troupe::jetstream::meta_test;
+
+namespace {
+
+constexpr int too_many_streams = 10027, no_memory = 10028, no_storage = 10047, not_built = 10036;
+
+std::string sized(int replicas, int max_bytes) {
+  return R"(,"num_replicas":)" + std::to_string(replicas) + R"(,"max_bytes":)"
+         + std::to_string(max_bytes);
+}
+
+/// The copy of S that a node has had before it joined; its id is 10 times that of the node.
+offer_call copy_on(std::uint64_t node, std::int64_t created_second = 0, std::uint64_t last = 0) {
+  offered_stream one{assignment(node * 10, "S", nodes({node})), last};
+  one.stream.created = created_second * 1'000'000'000;
+  return {{one}};
+}
+
+} // namespace
+
+TEST_CASE("meta core: a create is proposed once, and the same one again only confirmed") {
+  meta_leader f(3);
+  REQUIRE(f.create("S", R"(,"num_replicas":3)") == 0);
+  CHECK(f.reply.has_changed);
+  const stream_assignment first = f.stream("S");
+  CHECK(first.peers.size() == 3);
+  CHECK(first.created == 1000);
+
+  REQUIRE(f.create("S", R"(,"num_replicas":3)") == 0);
+  CHECK_FALSE(f.reply.has_changed);
+  CHECK(f.last == first.version);
+  REQUIRE(f.reply.streams.size() == 1);
+  CHECK(f.reply.streams[0].id == first.id);
+  CHECK(f.reply.streams[0].version == first.version);
+
+  CHECK(f.create("S") == 10058);
+  CHECK(f.create("T", R"(,"subjects":["S"])") == 10065);
+  CHECK(f.create("T", ",") == 10025);
+  CHECK(f.create("T", R"(,"num_replicas":5)") == 10005);
+  f.caller.account = "B";
+  CHECK(f.create("S") == 0);
+}
+
+TEST_CASE("meta core: no stream gets the id of the meta group or of the calls") {
+  meta_leader f(1);
+  f.next_id = 0;
+  REQUIRE(f.create("S") == 0);
+  CHECK(f.stream("S").id > value(raft::calls_group));
+}
+
+TEST_CASE("meta core: a first sequence that entries cannot have is refused") {
+  meta_leader f(3);
+  CHECK(f.create("S", R"(,"num_replicas":3,"first_seq":18446744073709551615)") == 10052);
+  CHECK(f.create("S", R"(,"num_replicas":3,"first_seq":4611686018427387904)") == 0);
+}
+
+TEST_CASE("meta core: an update keeps id and peers, and refuses to change the peers") {
+  meta_leader f(3);
+  CHECK(f.update("S") == 10059);
+  REQUIRE(f.create("S", sized(3, 10)) == 0);
+  const stream_assignment first = f.stream("S");
+  CHECK(f.update("S", sized(1, 10)) == not_built);
+  CHECK(f.update("S", sized(3, 10) + R"(,"placement":{"cluster":"west"})") == not_built);
+  REQUIRE(f.update("S", sized(3, 20) + R"(,"placement":{"cluster":"east"})") == 0);
+  CHECK(f.reply.streams.at(0).version == f.last);
+  CHECK(f.stream("S").id == first.id);
+  CHECK(f.stream("S").peers == first.peers);
+  CHECK(f.catalog.account("A").registry.find("S")->max_bytes == 20);
+}
+
+TEST_CASE("meta core: a delete and the purge of an account leave tombstones, confirmed once") {
+  meta_leader f(1);
+  CHECK(f.change(api_call::stream_delete, "S") == 10059);
+  for (const char* name : {"S", "T", "U"})
+    REQUIRE(f.create(name) == 0);
+  f.caller.account = "B";
+  REQUIRE(f.create("S") == 0);
+  f.caller.account = "A";
+  const std::uint64_t id = f.stream("S").id;
+  REQUIRE(f.change(api_call::stream_delete, "S") == 0);
+  CHECK(f.reply.streams.at(0).id == id);
+  REQUIRE(f.change(api_call::account_purge, "") == 0);
+  CHECK(f.reply.streams.size() == 2);
+  CHECK(f.catalog.tombstones().size() == 3);
+  CHECK(f.catalog.find("B", "S"));
+
+  const raft::log_index before = f.last;
+  for (const raft::node_id node : nodes({2, 1, 1}))
+    f.core.on_removals_done({node, {id}});
+  CHECK(f.last == before + 1);
+  CHECK(f.catalog.tombstones().size() == 2);
+}
+
+TEST_CASE("meta core: a plain limit of an account counts each replica") {
+  meta_leader f(3);
+  f.caller.limits.max_storage = 1000;
+  f.caller.limits.max_memory = 30;
+  CHECK(f.create("S", sized(3, 334)) == no_storage);
+  REQUIRE(f.create("S", sized(3, 300)) == 0);
+  CHECK(f.create("S", sized(3, 300)) == 0);
+  CHECK(f.create("T", sized(1, 101)) == no_storage);
+  REQUIRE(f.create("T", sized(1, 70)) == 0);
+  CHECK(f.update("S", sized(3, 311)) == no_storage);
+  CHECK(f.update("S", sized(3, 310)) == 0);
+  CHECK(f.create("M", sized(3, 11) + R"(,"storage":"memory")") == no_memory);
+  CHECK(f.create("M", sized(3, 10) + R"(,"storage":"memory")") == 0);
+  f.caller.limits.max_streams = 3;
+  CHECK(f.create("U") == too_many_streams);
+  CHECK(f.create("T", sized(1, 70)) == 0);
+}
+
+TEST_CASE("meta core: a tier counts its own streams, and each byte once") {
+  meta_leader f(3);
+  REQUIRE(f.create("lone", sized(1, 900)) == 0);
+  f.caller.tier = "R3";
+  f.caller.limits.max_storage = 1000;
+  f.caller.limits.max_streams = 2;
+  REQUIRE(f.create("S", sized(3, 900)) == 0);
+  CHECK(f.create("T", sized(3, 101)) == no_storage);
+  CHECK(f.create("T", sized(3, 100)) == 0);
+  CHECK(f.create("U", sized(3, -1)) == too_many_streams);
+}
+
+TEST_CASE("meta core: an update needs room for its growth on each peer") {
+  meta_leader f(3);
+  f.view.nodes[2].disk_room = 100;
+  f.core.on_view(f.view);
+  REQUIRE(f.create("S", sized(3, 60)) == 0);
+  CHECK(f.update("S", sized(3, 101)) == no_storage);
+  CHECK(f.update("S", sized(3, 100)) == 0);
+}
+
+TEST_CASE("meta core: nodes that are up become voters, and only their changes are proposed") {
+  meta_leader f(2);
+  f.view.nodes.push_back(node_up(3));
+  f.view.nodes[1].is_up = f.view.nodes[2].is_up = false;
+  const raft::log_index before = f.last;
+  f.core.on_view(f.view);
+  CHECK(f.last == before);
+  CHECK(f.core.voters() == nodes({1, 2}));
+  f.view.nodes[0].tags = {"ssd"};
+  f.core.on_view(f.view);
+  CHECK(f.catalog.nodes().at(raft::node_id{1}).tags == f.view.nodes[0].tags);
+  CHECK(f.core.is_complete());
+}
+
+TEST_CASE("meta core: the catalog is incomplete while a node that is up may have other streams") {
+  meta_leader f(1);
+  CHECK(f.core.is_complete());
+  f.view.has_joining_node = true;
+  f.core.on_view(f.view);
+  CHECK_FALSE(f.core.is_complete());
+  f.view = {{node_up(1), node_up(2)}, false, {}};
+  f.core.on_view(f.view);
+  CHECK_FALSE(f.core.is_complete());
+  SECTION("it offers") { f.core.on_offer(raft::node_id{2}, {}); }
+  SECTION("it goes down") {
+    f.view.nodes[1].is_up = false;
+    f.core.on_view(f.view);
+  }
+  CHECK(f.core.is_complete());
+}
+
+TEST_CASE("meta core: adoption waits for all offers, and takes the longest of the latest copies") {
+  meta_leader f;
+  f.view = {{node_up(1), node_up(2), node_up(3)}, false, {}};
+  f.core.on_view(f.view);
+  std::uint64_t winner = 0;
+  f.core.on_offer(raft::node_id{1}, copy_on(1, 1000, 5));
+  SECTION("created on one request") {
+    f.core.on_offer(raft::node_id{2}, copy_on(2, 940, 9));
+    winner = 2;
+  }
+  SECTION("an earlier stream of that name") {
+    f.core.on_offer(raft::node_id{2}, copy_on(2, 939, 9));
+    winner = 3;
+  }
+  SECTION("a later one") {
+    f.core.on_offer(raft::node_id{2}, copy_on(2, 1061, 0));
+    winner = 2;
+  }
+  CHECK(f.catalog.accounts().empty());
+  f.view.has_joining_node = true;
+  f.core.on_view(f.view);
+  f.core.on_offer(raft::node_id{3}, copy_on(3, 999, 6));
+  CHECK(f.catalog.accounts().empty());
+  f.view.has_joining_node = false;
+  f.core.on_view(f.view);
+  CHECK(f.stream("S").id == winner * 10);
+  CHECK(f.stream("S").peers == nodes({winner}));
+  CHECK(f.catalog.tombstones().empty());
+  CHECK(f.core.is_complete());
+}
+
+TEST_CASE("meta core: an offer neither replaces a stream nor brings a deleted one back") {
+  meta_leader f(2);
+  f.core.on_offer(raft::node_id{1}, copy_on(1));
+  f.core.on_offer(raft::node_id{2}, copy_on(2, 9999, 9999));
+  CHECK(f.stream("S").id == 10);
+  REQUIRE(f.change(api_call::stream_delete, "S") == 0);
+  f.core.on_offer(raft::node_id{1}, copy_on(1));
+  CHECK(f.catalog.accounts().empty());
+}
+
+TEST_CASE("meta core: an offer that the catalog cannot hold is passed over") {
+  meta_leader f(2);
+  offer_call offer = copy_on(1);
+  raft::node_id from{1};
+  stream_assignment& stream = offer.streams[0].stream;
+  SECTION("of a stranger") { from = stream.peers[0] = raft::node_id{9}; }
+  SECTION("of another node's stream") { from = raft::node_id{2}; }
+  SECTION("with the id of the meta group") { stream.id = value(raft::meta_group); }
+  SECTION("with two names") { stream.name = "T"; }
+  SECTION("without a configuration") { stream.config.clear(); }
+  const raft::log_index before = f.last;
+  f.core.on_offer(from, offer);
+  CHECK(f.last == before);
+}

@@ -1,0 +1,254 @@
+// What a leader holds until its group has confirmed it, and what its successor has to know.
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/replica/held_units.hpp"
+#include "actors/jetstream/replica/replicated_log.hpp"
+#include "actors/jetstream/replica/waiting_pulls.hpp"
+#include "test/catch.hpp"
+
+using namespace std::chrono_literals;
+using namespace troupe;
+using namespace troupe::jetstream;
+
+namespace {
+
+using raft::log_index;
+using subject_list = std::vector<std::string>;
+constexpr auto not_due = std::chrono::nanoseconds::max();
+
+struct idle_files final : commit_log {
+  held_answers& after_messages() override { return unused; }
+  held_answers& after_consumers() override { return unused; }
+  void touch_log(nanos) override {}
+  void touch_readers(nanos) override {}
+  void tie_log() override {}
+  stream_seq committed() const override { return {}; }
+  bool holds_output() const override { return false; }
+  bool takes_deliveries() const override { return true; }
+  bool is_log_full() const override { return false; }
+  held_answers unused;
+};
+
+std::string subjects_of(const held_answers& answers) {
+  std::string all;
+  answers.for_each(
+      [&](answer_kind, std::string_view to, std::string_view, std::string_view) { all += to; });
+  return all;
+}
+
+struct held_output {
+  void answer(std::string_view to, answer_kind kind = answer_kind::stored, std::size_t bytes = 1) {
+    log.after_messages().add(kind, to, {}, std::string(bytes, 'x'));
+  }
+  void deliver(std::string_view to, std::size_t bytes = 1) {
+    log.messages().add({output_kind::delivery, to, {}, {}, {}, std::string(bytes, 'x')});
+  }
+  void seal_entry(std::uint64_t index, std::chrono::nanoseconds now = 0s) {
+    log.seal({log_index{index}, true, 0, stream_seq{index * 10}}, now);
+  }
+  /// The subjects of all that may leave.
+  std::string released(std::uint64_t committed, std::uint64_t round = 0,
+                       std::chrono::nanoseconds now = 0s) {
+    std::string all;
+    while (const auto turn = log.take_ready(log_index{committed}, round, now)) {
+      all += subjects_of(turn->answers);
+      turn->messages.for_each([&](const held_message& m) { all += m.to; });
+    }
+    return all;
+  }
+
+  idle_files files;
+  replicated_log log{files, stream_seq{7}};
+};
+
+commit_unit unit_numbered(std::uint64_t number) {
+  commit_unit unit;
+  unit.number = number;
+  return unit;
+}
+
+std::vector<std::string_view> nothing_waits() { return {}; }
+
+} // namespace
+
+TEST_CASE("replicated log: the output of a turn leaves with the commit of its entry") {
+  held_output f;
+  f.answer("a");
+  f.deliver("b");
+  f.seal_entry(5);
+  f.answer("c");
+  f.seal_entry(6);
+  CHECK(f.released(4).empty());
+  CHECK(f.log.committed() == stream_seq{7});
+  CHECK(f.released(5) == "ab");
+  CHECK(f.log.committed() == stream_seq{50});
+  CHECK(f.log.has_uncommitted_entries());
+  CHECK(f.released(6) == "c");
+  CHECK_FALSE(f.log.has_uncommitted_entries());
+  CHECK(f.log.is_empty());
+}
+
+TEST_CASE("replicated log: an answer without an entry waits for a round and for earlier entries") {
+  held_output f;
+  f.deliver("a");
+  CHECK_FALSE(f.log.needs_round());
+  f.answer("b");
+  CHECK(f.log.needs_round());
+  f.log.seal({log_index{5}, false, 3, {}}, 0s);
+  CHECK_FALSE(f.log.has_uncommitted_entries());
+  f.answer("c");
+  f.seal_entry(6);
+  CHECK(f.released(4, 3).empty());
+  CHECK(f.released(6, 2).empty()); // and the later turn does not overtake it
+  CHECK(f.released(6, 3) == "bac");
+}
+
+TEST_CASE("replicated log: an entry without output counts as uncommitted, an idle turn does not") {
+  held_output f;
+  f.log.seal({log_index{5}, false, 0, {}}, 0s);
+  CHECK(f.log.is_empty());
+  f.seal_entry(6);
+  CHECK(f.log.has_uncommitted_entries());
+}
+
+TEST_CASE("replicated log: plain acks wait 20 ms for an entry, unless output depends on them") {
+  held_output f;
+  f.log.touch_log(1s);
+  f.log.touch_log(1010ms);
+  f.log.seal({}, 1010ms);
+  CHECK(f.log.next_due() == 1020ms);
+  CHECK_FALSE(f.log.wants_consumer_entry(1019ms));
+  CHECK(f.log.wants_consumer_entry(1020ms));
+  SECTION("a double ack") { f.log.after_consumers().add(answer_kind::plain, "a", {}, {}); }
+  SECTION("a delivery") { f.deliver("a"); }
+  SECTION("a tie") { f.log.tie_log(); }
+  CHECK(f.log.wants_consumer_entry(1010ms));
+  f.seal_entry(1, 1010ms);
+  CHECK(f.log.next_due() == not_due);
+}
+
+TEST_CASE("replicated log: a delay that ends without changes is not due again") {
+  held_output f;
+  f.log.touch_log(1s);
+  f.log.seal({}, 1020ms);
+  CHECK(f.log.next_due() == not_due);
+}
+
+TEST_CASE("replicated log: held deliveries and responses are bounded, PubAcks do not count") {
+  constexpr std::size_t much = 4 << 20;
+  held_output f;
+  f.answer("a", answer_kind::stored, much);
+  f.seal_entry(1);
+  CHECK(f.log.takes_deliveries());
+  SECTION("deliveries") {
+    f.deliver("b", much);
+    CHECK_FALSE(f.log.takes_deliveries());
+  }
+  SECTION("responses") { f.answer("b", answer_kind::only_if_committed, much); }
+  f.seal_entry(2);
+  CHECK(f.released(1) == "a");
+  CHECK_FALSE(f.log.takes_deliveries());
+  CHECK(f.released(2) == "b");
+  CHECK(f.log.takes_deliveries());
+  f.log.set_paused(true);
+  CHECK_FALSE(f.log.takes_deliveries());
+}
+
+TEST_CASE("replicated log: a stall lasts from the last progress, not from the oldest turn") {
+  held_output f;
+  CHECK(f.log.stalled_since() == not_due);
+  f.seal_entry(1, 1s);
+  f.seal_entry(2, 2s);
+  f.released(0, 0, 3s);
+  CHECK(f.log.stalled_since() == 1s);
+  f.released(1, 0, 4s);
+  CHECK(f.log.stalled_since() == 4s);
+  f.released(2, 0, 5s);
+  CHECK(f.log.stalled_since() == not_due);
+}
+
+TEST_CASE("replicated log: the end of a leadership returns the answers and sends nothing") {
+  held_output f;
+  f.answer("a");
+  f.deliver("b");
+  f.seal_entry(1);
+  f.answer("c");
+  CHECK(subjects_of(f.log.give_up()) == "ac");
+  CHECK(f.released(9, 9).empty());
+  CHECK(f.log.committed() == stream_seq{7});
+}
+
+TEST_CASE("held units: a unit leaves once its entries are writable, and none overtakes") {
+  held_units units;
+  units.add(unit_numbered(1), log_index{5}, std::nullopt);
+  units.add(unit_numbered(2), log_index{}, std::nullopt);
+  CHECK_FALSE(units.take(log_index{4}));
+  CHECK(units.take(log_index{5}).value_or(commit_unit{}).number == 1);
+  CHECK_FALSE(units.is_empty());
+  CHECK(units.take(log_index{5}).value_or(commit_unit{}).number == 2);
+  CHECK(units.is_empty());
+}
+
+TEST_CASE("held units: only the end of its own unit makes a state durable") {
+  held_units units;
+  units.add(unit_numbered(1), log_index{4}, std::nullopt);
+  units.add(unit_numbered(2), log_index{5}, durable_state{{log_index{5}, {}}, {}});
+  CHECK_FALSE(units.on_written(1));
+  CHECK(units.on_written(2).value_or(durable_state{}).at.index == log_index{5});
+  CHECK_FALSE(units.on_written(2));
+}
+
+TEST_CASE("waiting pulls: a follower knows each new pull, and forgets the finished ones") {
+  waiting_pulls leader, follower;
+  const auto tell = [&](std::chrono::nanoseconds now, std::vector<std::string_view> waiting) {
+    const auto note = leader.take_note(now, [&] { return waiting; });
+    if (note) follower.on_note(*note);
+    return note.value_or(pulls_note{false, {"nothing"}}).replies;
+  };
+  const auto known = [&] {
+    const auto all = waiting_pulls(follower).take_all();
+    return subject_list(all.begin(), all.end());
+  };
+  leader.on_pull("a");
+  CHECK(tell(0s, {"a"}) == subject_list{"a"});
+  leader.on_pull("a");
+  CHECK(tell(1ms, {"a"}) == subject_list{"nothing"});
+  leader.on_pull("b");
+  CHECK(tell(2ms, {"b"}) == subject_list{"b"});
+  CHECK(known() == subject_list{"a", "b"});
+
+  leader.on_pull("c"); // served at once, but its delivery is not committed
+  CHECK(leader.next_due() == 1s);
+  tell(1s, {"b"});
+  CHECK(known() == subject_list{"b", "c"});
+  tell(2s, {});
+  CHECK(known().empty());
+  CHECK(leader.next_due() == not_due);
+}
+
+TEST_CASE("waiting pulls: a new leader takes the subjects once, and clears them on the others") {
+  waiting_pulls pulls;
+  pulls.on_note({false, {"a"}});
+  CHECK(pulls.take_all().contains("a"));
+  const pulls_note first = pulls.take_note(0s, nothing_waits).value_or(pulls_note{});
+  CHECK(first.is_complete);
+  CHECK(first.replies.empty());
+}
+
+TEST_CASE("waiting pulls: neither clients nor a leader make the list grow without bound") {
+  waiting_pulls pulls;
+  pulls_note flood{false, {"", std::string(257, 'x')}};
+  pulls.on_note(flood);
+  CHECK(pulls.take_all().empty());
+  for (int i = 0; i < 66'000; ++i)
+    flood.replies.push_back(std::to_string(i));
+  pulls.on_note(flood);
+  CHECK(pulls.take_all().size() == 65'536);
+
+  waiting_pulls leader;
+  for (int i = 0; i < 4096; ++i)
+    leader.on_pull(std::to_string(i));
+  CHECK_FALSE(leader.take_note(0s, nothing_waits).value_or(pulls_note{true, {}}).is_complete);
+  CHECK(leader.take_note(0s, nothing_waits).value_or(pulls_note{}).is_complete);
+}

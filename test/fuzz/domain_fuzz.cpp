@@ -1,0 +1,130 @@
+// The bytes that the nodes of a domain exchange and store. The first byte chooses the decoder.
+//
+// An accepted value is accepted again after it was written, and gives the same bytes then. No
+// command or call makes the catalog or the meta leader throw, and the commands of a leader can be
+// applied.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "actors/jetstream/api/forwarded_request.hpp"
+#include "actors/jetstream/meta/meta_core.hpp"
+#include "actors/jetstream/replica/replica_notes.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
+
+using namespace troupe;
+using namespace troupe::jetstream;
+
+namespace {
+
+void require(bool holds) {
+  if (!holds) __builtin_trap();
+}
+
+template <class Decode, class Encode>
+auto read_twice(std::string_view bytes, Decode decode, Encode encode) {
+  auto first = decode(bytes);
+  if (!first) return first;
+  const std::string written = encode(*first);
+  const auto second = decode(written);
+  require(second && encode(*second) == written);
+  return first;
+}
+
+result<meta_catalog> read_catalog(std::string_view bytes) {
+  return read_twice(bytes, meta_catalog::decode, [](const meta_catalog& c) { return c.encode(); });
+}
+
+/// Three nodes, a replicated stream and a tombstone.
+meta_catalog small_catalog() {
+  meta_catalog catalog;
+  const auto add = [&catalog](const catalog_command& command) {
+    require(static_cast<bool>(catalog.apply(raft::log_index{1}, command)));
+  };
+  const std::vector peers{raft::node_id{1}, raft::node_id{2}, raft::node_id{3}};
+  for (const raft::node_id id : peers)
+    add(catalog_node{id, "n", "c", {"az:1"}, true});
+  add(stream_assignment{10, "A", "S", R"({"name":"S","num_replicas":3})", 0, peers, {}, {}});
+  add(stream_assignment{11, "A", "T", R"({"name":"T"})", 0, peers, {}, {}});
+  add(stream_removal{"A", "T"});
+  return catalog;
+}
+
+void lead(meta_catalog catalog, const call_body& call) {
+  raft::log_index last{1};
+  meta_core core(catalog, [&](const catalog_command& command) {
+    const auto read = decode_command(encode_command(command));
+    require(read && catalog.apply(last = last + 1, *read));
+    return last;
+  });
+  domain_view view;
+  for (std::uint64_t id = 1; id <= 3; ++id)
+    view.nodes.push_back({raft::node_id{id}, "n", "c", {"az:1"}, true, 1 << 30, 1 << 30});
+  core.on_view(view);
+  if (const auto* change = std::get_if<change_call>(&call)) {
+    const raft::log_index before = last;
+    const call_reply reply = core.change(*change, 0, 12);
+    require(reply.response.empty() || last == before);
+  }
+  if (const auto* offer = std::get_if<offer_call>(&call)) core.on_offer(raft::node_id{1}, *offer);
+  if (const auto* done = std::get_if<removals_done>(&call)) core.on_removals_done(*done);
+  require(static_cast<bool>(read_catalog(catalog.encode())));
+}
+
+void lead_on(const meta_catalog& catalog) {
+  for (const api_call what :
+       {api_call::stream_create, api_call::stream_update, api_call::account_purge})
+    lead(catalog, change_call{what,
+                              "A",
+                              "S",
+                              R"({"name":"S","num_replicas":3,"max_bytes":9})",
+                              "",
+                              jetstream_limits{100, 100, 5},
+                              {},
+                              "c"});
+}
+
+void apply_command(std::string_view bytes) {
+  const auto command = read_twice(bytes, decode_command, encode_command);
+  if (!command) return;
+  meta_catalog catalog = small_catalog();
+  const std::string before = catalog.encode();
+  if (catalog.apply(raft::log_index{2}, *command)) lead_on(catalog);
+  else require(catalog.encode() == before);
+}
+
+/// It has no writer. Leniency must not change a request that is accepted without.
+void read_step_down(std::string_view bytes) {
+  step_down_request strict, lenient;
+  const bool is_refused = read_request(bytes, unknown_fields::ignored, lenient).has_value();
+  if (!read_request(bytes, unknown_fields::refused, strict))
+    require(!is_refused && strict.placement == lenient.placement);
+}
+
+void run(char kind, std::string_view bytes) {
+  if (kind == 'n') read_twice(bytes, decode_note, encode_note);
+  if (kind == 'f') read_twice(bytes, decode_forwarded, encode_forwarded);
+  if (kind == 's') read_twice(bytes, decode_snapshot, encode_snapshot);
+  if (kind == 'e') apply_command(bytes);
+  if (kind == 'd') read_step_down(bytes);
+  if (kind == 'p') {
+    const std::string written = encode_checkpoint(decode_checkpoint(bytes));
+    require(encode_checkpoint(decode_checkpoint(written)) == written);
+  }
+  if (kind == 'k')
+    if (const auto catalog = read_catalog(bytes)) lead_on(*catalog);
+  if (kind == 'c')
+    if (const auto call = read_twice(bytes, decode_call, encode_call))
+      lead(small_catalog(), call->body);
+}
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string_view bytes{reinterpret_cast<const char*>(data), size};
+  if (!bytes.empty()) run(bytes[0], bytes.substr(1));
+  return 0;
+}
