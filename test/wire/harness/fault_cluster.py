@@ -1,23 +1,24 @@
 """A JetStream cluster of real processes, with the faults of deploy/faults. For the client tests and bench/replicas."""
 
 import contextlib
-import http.client
 import json
 import shutil
 import tempfile
 from collections.abc import Iterator
 from typing import Any, Self
 
+from faults import pages
 from faults.cluster import Node, create, plan
 from faults.injector import LocalNodes
 from faults.proxy import Proxies
-from faults.scenario import Fault
+from faults.scenario import LINK_FAULTS, Fault
 
 from .client import RawClient, pub
 from .server import Timeout, free_port, server_binary, wait_until
 
 PATIENCE = 60
 UNAVAILABLE = (10005, 10008)  # no peers for a placement yet, no leader
+ROUTES_TO_A_PEER = 4  # the default pool, and the system account's
 
 
 class FaultCluster(LocalNodes):
@@ -70,11 +71,20 @@ class FaultCluster(LocalNodes):
     def fault(self, kind: str, *names: str) -> Iterator[None]:
         """A kind of deploy/faults, or "wipe": a kill after which the node returns with an empty disk."""
         fault = Fault("kill" if kind == "wipe" else kind, names, 0)
+        if kind in LINK_FAULTS:
+            self._wait_routes()
         self.begin(fault)
         if kind == "wipe":
             shutil.rmtree(self.cluster.store(self.cluster.node(names[0])))
         yield
         self.end(fault)
+
+    def _wait_routes(self) -> None:
+        """During a fault the proxies refuse further routes of all links that have one, so a pool would stay incomplete."""
+        def complete(node: Node) -> bool:
+            return (pages.fetch(node.monitor, "routez") or {}).get("num_routes") == ROUTES_TO_A_PEER * (len(self.addresses) - 1)
+
+        wait_until(lambda: all(map(complete, self.cluster.nodes)), "all routes", PATIENCE)
 
     def pids(self) -> list[int]:
         return [node.process.pid for node in self.cluster.nodes if node.process]
@@ -124,11 +134,4 @@ class FaultCluster(LocalNodes):
     def wait_healthy(self) -> None:
         """Returns when /healthz is good on all nodes, as a rolling restart does before it takes the next one."""
         for node in self.cluster.nodes:
-            wait_until(lambda node=node: _healthy(node), f"/healthz of {node.name}", PATIENCE)
-
-
-def _healthy(node: Node) -> bool:
-    with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.monitor_port, timeout=5)) as page:
-        page.request("GET", "/healthz")
-        return page.getresponse().status == 200
-    return False
+            wait_until(lambda node=node: pages.healthy(node.monitor), f"/healthz of {node.name}", PATIENCE)
