@@ -89,6 +89,7 @@ Commands, each with its own --help:
   troupe reload    Reload the configuration of a running server and print the result
   troupe status    Show the problems, figures, peers and links of a server
   troupe top       Show problems, rates and connections until interrupted
+  troupe cluster   End a server's wait for others, so that it founds its JetStream cluster
   troupe store     Check, dump or import the streams of a stopped server
 
 )";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <utility>
 
 #include "protocol/client/go_quote.hpp"
 #include "protocol/text.hpp"
@@ -44,6 +45,14 @@ std::vector<subcommand> make_subcommands() {
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
         flag("--limit", "<number>", "Connections to show (default: 20)")},
        ""},
+      {"cluster",
+       "found [<pid>|<pid file>]",
+       "End a server's wait for others, so that it founds its JetStream cluster",
+       "Use it on one server, and only if the missing ones have no streams of a cluster: two "
+       "clusters with streams never merge.\n"
+       "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
+       {json, timeout},
+       "found"},
       {"store",
        "<command>",
        "Check, dump or import the streams of a stopped server",
@@ -112,8 +121,13 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   if (command == nullptr) return wrong("no such command");
   operator_command out;
   out.name = args[0];
+  bool lacks_verb = !command->verbs.empty();
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];
+    if (!arg.starts_with('-') && std::exchange(lacks_verb, false)) {
+      if (arg != command->verbs) return wrong("unknown command " + go_quote(arg));
+      continue;
+    }
     if (!arg.starts_with('-')) {
       // An empty one is mostly a variable that is not set: the default may be another server.
       if (arg.empty() || !out.target.empty()) return wrong("unexpected argument " + go_quote(arg));
@@ -138,6 +152,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
         return wrong(wanted.insert(0, name + " takes ") + ", not " + go_quote(value));
     }
   }
+  if (lacks_verb && !out.help) return wrong("name a command: " + command->verbs);
   return out;
 }
 

@@ -29,7 +29,7 @@ const subcommand* find_subcommand(std::string_view name);
 inline constexpr std::string_view top_orders =
     "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
-/// A call of reload, status or top.
+/// A call of reload, cluster, status or top.
 struct operator_command {
   std::string name;
   std::string target; // a pid, a pid file or an address; empty: the default

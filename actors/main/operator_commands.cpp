@@ -10,7 +10,7 @@
 #include "actors/fetch/fetch_tls.hpp"
 #include "actors/fetch/http_fetch.hpp"
 #include "actors/fetch/http_url.hpp"
-#include "actors/main/reload_socket.hpp"
+#include "actors/main/command_socket.hpp"
 #include "actors/main/send_signal.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
@@ -39,17 +39,30 @@ int command_failed(const operator_command& command, const error& why) {
   return exit_failed;
 }
 
-int run_reload(const operator_command& command) {
-  const auto request = config::parse_signal(
-      command.target.empty() ? "reload" : "reload=" + command.target, config::system_environment());
-  if (!request) return command_failed(command, request.error());
-  if (!command.target.empty() && (request->is_prefix || request->pid.empty()))
-    return command_failed(command,
-                          {errc::malformed, command.target + " does not name one process"});
+result<pid_t> find_process(const std::string& target) {
+  const auto request = config::parse_signal(target.empty() ? "reload" : "reload=" + target,
+                                            config::system_environment());
+  if (!request) return request.error();
+  if (!target.empty() && (request->is_prefix || request->pid.empty()))
+    return error{errc::malformed, target + " does not name one process"};
   const auto servers = find_servers(*request);
-  if (!servers) return command_failed(command, servers.error());
-  const pid_t pid = servers->front();
-  const auto digest = request_reload(pid, command.timeout);
+  if (!servers) return servers.error();
+  return servers->front();
+}
+
+int run_found(const operator_command& command, pid_t pid) {
+  const auto awaited = request_command("found", pid, command.timeout);
+  if (!awaited) return command_failed(command, awaited.error());
+  print_now(
+      command.json
+          ? fmt::format("{{\"founds\":true,\"pid\":{}}}\n", pid)
+          : fmt::format("Process {} founds its JetStream cluster, and no longer waits for {}\n",
+                        pid, *awaited));
+  return 0;
+}
+
+int run_reload(const operator_command& command, pid_t pid) {
+  const auto digest = request_command("reload", pid, command.timeout);
   if (!digest) return command_failed(command, digest.error());
   print_now(
       command.json
@@ -128,7 +141,7 @@ int run_top(const operator_command& command) {
 } // namespace
 
 std::optional<int> run_operator_command(std::span<const std::string> args) {
-  if (args.empty() || (args[0] != "reload" && args[0] != "status" && args[0] != "top"))
+  if (args.empty() || args[0] == "store" || config::find_subcommand(args[0]) == nullptr)
     return std::nullopt;
   const auto command = config::parse_operator_command(args);
   if (!command) {
@@ -137,8 +150,11 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
     return exit_wrong_use;
   }
   if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;
-  if (command->name == "reload") return run_reload(*command);
-  return command->name == "status" ? run_status(*command) : run_top(*command);
+  if (command->name == "status") return run_status(*command);
+  if (command->name == "top") return run_top(*command);
+  const auto pid = find_process(command->target);
+  if (!pid) return command_failed(*command, pid.error());
+  return command->name == "reload" ? run_reload(*command, *pid) : run_found(*command, *pid);
 }
 
 } // namespace troupe

@@ -177,10 +177,16 @@ void process_windows::commit(const reload_plan& plan, monitor_ptr fresh,
 }
 
 void process_windows::start_background() {
-  const auto listening = reloads_.start([this]() -> result<std::string> {
+  const auto reload = [this]() -> result<std::string> {
     if (auto done = node_.reload(); !done) return done.error();
     return node_.options()->config_digest;
-  });
+  };
+  const auto found = [this] {
+    auto awaited = node_.found_cluster();
+    if (awaited) log::warn("JetStream no longer waits for {}: the operator has ended the wait", *awaited);
+    return awaited;
+  };
+  const auto listening = commands_.start({{"reload", reload}, {"found", found}});
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
   try {
@@ -191,7 +197,7 @@ void process_windows::start_background() {
 }
 
 void process_windows::close_monitor() {
-  reloads_.stop();  // without the lock, which a reload takes
+  commands_.stop(); // without the lock, which a reload takes
   surveys_ = {};
   std::lock_guard lock(mutex_);
   closed_ = true;

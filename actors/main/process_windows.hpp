@@ -9,9 +9,9 @@
 #include <mutex>
 #include <thread>
 
+#include "actors/main/command_socket.hpp"
 #include "actors/main/monitor_bridge.hpp"
 #include "actors/main/process_files.hpp"
-#include "actors/main/reload_socket.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/reload_core.hpp"
 #include "http/monitor_server.hpp"
@@ -27,7 +27,7 @@ public:
   result<void> open(const config::server_options& o);
   /// Once clients are listened for.
   void write_ports_file(const config::server_options& o);
-  /// Likewise: the socket of `troupe reload`, and periodic surveys. The node runs without them too.
+  /// Likewise: the sockets of commands, and periodic surveys. The node runs without them too.
   void start_background();
   /// For a reload: the new monitor listens when this returns, the old one ends when the function
   /// is called. Where both need the same port the old one has to go first.
@@ -60,7 +60,7 @@ private:
   monitor_ptr profiler_;         // nullptr: none
   ports_file ports_;
   bool closed_ = false;
-  reload_listener reloads_;  // the main thread's, as the next
+  command_listener commands_; // the main thread's, as the next
   std::jthread surveys_;
 };
 

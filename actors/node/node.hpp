@@ -58,6 +58,8 @@ public:
   /// Reads the configuration again, as SIGHUP does, and waits for the outcome. Not a reactor's or
   /// an actor's thread. The error's context says why nothing changed.
   result<void> reload();
+  /// Any thread: ends JetStream's wait for other servers. Returns what it has waited for.
+  result<std::string> found_cluster() const;
   /// Any thread.
   const reload_record& reloads() const;
   /// Refused because their accounts are not pinned.

@@ -47,6 +47,18 @@ result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_q
   return p_->jetstream->report(query);
 }
 
+result<std::string> node::found_cluster() const {
+  const auto now = streams({});
+  if (!now) return now.error();
+  const auto refuse = [](const char* why) { return error{errc::unavailable, why}; };
+  if (!*now) return refuse("the server has no JetStream");
+  const std::optional<observe::meta_snapshot>& meta = (*now)->meta;
+  if (meta && meta->has_domain) return refuse("the server is in a JetStream cluster already");
+  if (!meta || meta->is_single || meta->awaited.empty() || !p_->jetstream->found_cluster())
+    return refuse("the server waits for no other one");
+  return meta->awaited;
+}
+
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
   return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();
 }

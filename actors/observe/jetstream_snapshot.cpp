@@ -8,7 +8,8 @@ void write_jetstream_stats(json_writer& w, const jetstream_snapshot& all) {
   w.member("reserved_memory", all.reserved_memory);
   w.member("reserved_storage", all.reserved_storage);
   w.member("accounts", all.account_count);
-  w.member("ha_assets", 0);
+  const bool has_meta_group = all.meta && all.meta->has_domain;
+  w.member("ha_assets", all.replicated_streams + (has_meta_group ? 1 : 0));
   w.key("api");
   w.begin_object();
   w.member("level", all.api.level);
@@ -51,6 +52,33 @@ void write_jetstream_limits(json_writer& w, const jetstream_snapshot& all) {
   w.end_object();
 }
 
+void write_meta_cluster(json_writer& w, const char* name, const jetstream_snapshot& all) {
+  if (!all.is_clustered()) return;
+  const meta_snapshot& meta = *all.meta;
+  w.key(name);
+  w.begin_object();
+  w.member_if("name", meta.group.name);
+  w.member_if("leader", meta.group.leader);
+  w.member_if("peer", meta.leader_id);
+  if (!meta.group.replicas.empty()) {
+    w.key("replicas");
+    write_json(w, meta.group.replicas);
+  }
+  w.member("cluster_size", meta.voters);
+  w.member("quorum_needed", meta.voters / 2 + 1);
+  // One queue has all requests.
+  w.member("pending", all.api.inflight);
+  w.member("pending_requests", all.api.inflight);
+  w.member("pending_infos", 0);
+  w.key("snapshot");
+  w.begin_object();
+  w.member("pending_entries", meta.pending);
+  w.member("pending_size", 0);
+  w.member("last_time", to_text(api_time{}));
+  w.end_object();
+  w.end_object();
+}
+
 void write_jetstream_block(json_writer& w, const jetstream_snapshot& all) {
   w.key("jetstream");
   w.begin_object();
@@ -59,6 +87,7 @@ void write_jetstream_block(json_writer& w, const jetstream_snapshot& all) {
   w.begin_object();
   write_jetstream_stats(w, all);
   w.end_object();
+  write_meta_cluster(w, "meta", all);
   write_jetstream_limits(w, all);
   w.end_object();
 }

@@ -19,13 +19,19 @@ namespace troupe::observe {
 struct stream_snapshot {
   stream_info info;
   std::vector<consumer_info> consumers;
+
+  /// A replica that does not lead. Its consumers are stored state, without pending counts.
+  bool is_follower() const {
+    return info.cluster && !info.cluster->raft_group.empty() && !info.cluster->leader_since;
+  }
 };
 
 /// A stream as its supervisor knows it, without asking it.
 struct stream_status {
   std::string name;
   std::string offline; // the reason; empty: it runs
-  std::string write_error, last_error;
+  std::string write_error;
+  std::string last_error;      // of its last restart; without restarts, why it has started empty
   std::string replica_trouble; // why it is not current
   bool is_replicated = false;
   std::uint64_t restarts = 0;
@@ -45,13 +51,16 @@ struct store_snapshot;
 struct jetstream_snapshot {
   std::vector<jetstream_account_snapshot> accounts;
   std::uint64_t memory = 0, storage = 0, reserved_memory = 0, reserved_storage = 0; // bytes
-  std::uint64_t account_count = 0;
+  std::uint64_t account_count = 0, replicated_streams = 0;
   config::jetstream_options options; // with the limits in force, without keys
   std::string directory;
   api_statistics api;
   std::optional<meta_snapshot> meta;           // nothing: the node cannot join a JetStream cluster
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
   std::chrono::nanoseconds uptime{};
+
+  /// It is in a JetStream cluster, or waits to form one.
+  bool is_clustered() const { return meta && !meta->is_single; }
 };
 /// nullptr: the server has no JetStream.
 using jetstream_snapshot_ptr = std::shared_ptr<const jetstream_snapshot>;
@@ -69,6 +78,8 @@ void write_jetstream_stats(json_writer& w, const jetstream_snapshot& all);
 /// The members `config` and `limits`.
 void write_jetstream_config(json_writer& w, const jetstream_snapshot& all);
 void write_jetstream_limits(json_writer& w, const jetstream_snapshot& all);
+/// nats-server's MetaClusterInfo under this name, if the node is clustered.
+void write_meta_cluster(json_writer& w, const char* name, const jetstream_snapshot& all);
 /// The member `jetstream` of /varz and STATSZ.
 void write_jetstream_block(json_writer& w, const jetstream_snapshot& all);
 

@@ -181,8 +181,11 @@ void system_service::send_statsz(const std::string& to) {
     if (auto cluster = parts_.routes()) stats.routes = std::move(cluster->routes);
     if (auto gateways = parts_.gateways()) stats.gateways = std::move(*gateways);
   }
-  if (const auto totals = parts_.jetstream(); totals && *totals)
-    stats.jetstream.emplace(**totals).directory.clear();
+  if (const auto totals = parts_.jetstream(); totals && *totals) {
+    observe::jetstream_snapshot& shown = stats.jetstream.emplace(**totals);
+    shown.directory.clear();
+    if (shown.meta && !shown.meta->is_leader) shown.meta->group.replicas.clear();
+  }
   stats.active_servers += peers_.servers();
   publish_in_order(to, [this, stats = std::move(stats)](const message_mark& mark) {
     return statsz_json(card(), mark, stats);

@@ -80,13 +80,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Streams of nats-server are not served"
           runbook_url: docs/troubleshooting.md#streams_not_imported
+      - alert: TroupeStreamStartedEmpty
+        expr: troupe_problems{kind="stream_started_empty"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has lost its only replica and has started empty"
+          runbook_url: docs/troubleshooting.md#stream_started_empty
       - alert: TroupeSecondJetStream
         expr: troupe_problems{kind="second_jetstream"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: Another server of the cluster has JetStream too"
+          summary: "{{ $labels.instance }}: Another server has JetStream and does not replicate with this one"
           runbook_url: docs/troubleshooting.md#second_jetstream
+      - alert: TroupeClusterConflict
+        expr: troupe_problems{kind="cluster_conflict"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Two JetStream clusters with streams have met"
+          runbook_url: docs/troubleshooting.md#cluster_conflict
+      - alert: TroupeMetaFailed
+        expr: troupe_problems{kind="meta_failed"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The server's member of the meta group has failed"
+          runbook_url: docs/troubleshooting.md#meta_failed
       - alert: TroupeLinkDown
         expr: troupe_problems{kind="link_down"} > 0
         for: 1m
@@ -94,6 +115,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A route, leaf node or gateway is down"
           runbook_url: docs/troubleshooting.md#link_down
+      - alert: TroupeClusterWaiting
+        expr: troupe_problems{kind="cluster_waiting"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: JetStream waits for other servers to form its cluster"
+          runbook_url: docs/troubleshooting.md#cluster_waiting
+      - alert: TroupeNoMetaLeader
+        expr: troupe_problems{kind="no_meta_leader"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The JetStream cluster has no meta leader"
+          runbook_url: docs/troubleshooting.md#no_meta_leader
+      - alert: TroupeNoStreamLeader
+        expr: troupe_problems{kind="no_stream_leader"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has no leader"
+          runbook_url: docs/troubleshooting.md#no_stream_leader
       - alert: TroupeConnectionLimit
         expr: troupe_problems{kind="connection_limit"} > 0
         for: 0m
@@ -108,6 +150,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The last reload was refused"
           runbook_url: docs/troubleshooting.md#reload_failed
+      - alert: TroupeForeignJetStream
+        expr: troupe_problems{kind="foreign_jetstream"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A connected nats-server has a JetStream of its own"
+          runbook_url: docs/troubleshooting.md#foreign_jetstream
+      - alert: TroupeJetStreamPeerDown
+        expr: troupe_problems{kind="jetstream_peer_down"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Another server of the JetStream cluster is out of reach"
+          runbook_url: docs/troubleshooting.md#jetstream_peer_down
+      - alert: TroupeReplicaBehind
+        expr: troupe_problems{kind="replica_behind"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A replica is not current"
+          runbook_url: docs/troubleshooting.md#replica_behind
       - alert: TroupeLinkLost
         expr: troupe_problems{kind="link_lost"} > 0
         for: 6m

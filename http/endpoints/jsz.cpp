@@ -27,22 +27,28 @@ void write_consumer_details(json_writer& w, const jsz_options& options,
   w.end_array();
 }
 
-/// In a cluster nats-server names a group also for a single replica, and `nats server stream-check`
-/// and `consumer-check` tell their rows apart by it. They split it at '/' and '|', hence the hash.
+/// nats-server has a group for each stream and consumer, also with a single replica, and `nats
+/// server stream-check` and `consumer-check` tell their rows apart by it. They split it at '/' and
+/// '|', hence the hash.
+std::string group_label(char kind, const std::string& of,
+                        const std::optional<cluster_info>& where) {
+  const size_t replicas = where ? where->replicas.size() + (where->leader.empty() ? 0 : 1) : 1;
+  return fmt::format("{}-R{}-{:016x}", kind, std::max<size_t>(replicas, 1),
+                     std::hash<std::string>{}(of));
+}
+
 void write_replica_groups(json_writer& w, const jsz_options& options,
-                          const observe::stream_snapshot& stream) {
+                          const observe::stream_snapshot& stream, const cluster_info& group) {
   const std::string& name = stream.info.config.name;
-  const auto group = [](char kind, const std::string& of) {
-    return fmt::format("{}-R1-{:016x}", kind, std::hash<std::string>{}(of));
-  };
-  w.member("stream_raft_group", group('S', name));
+  w.member("stream_raft_group",
+           group.raft_group.empty() ? group_label('S', name, {}) : group.raft_group);
   if (!options.consumers || stream.consumers.empty()) return;
   w.key("consumer_raft_groups");
   w.begin_array();
   for (const consumer_info& consumer : stream.consumers) {
     w.begin_object();
     w.member("name", consumer.name);
-    w.member("raft_group", group('C', name + '.' + consumer.name));
+    w.member("raft_group", group_label('C', name + '.' + consumer.name, consumer.cluster));
     w.end_object();
   }
   w.end_array();
@@ -66,7 +72,7 @@ void write_stream_detail(json_writer& w, const jsz_options& options,
     write_consumer_details(w, options, stream.consumers, true);
   write_origins(w, info);
   if (options.raft && info.cluster && !info.cluster->name.empty())
-    write_replica_groups(w, options, stream);
+    write_replica_groups(w, options, stream, *info.cluster);
   w.end_object();
 }
 
@@ -94,11 +100,14 @@ void write_account_usage(json_writer& w, const jsz_options& options,
   stats.api.errors = account.info.api.errors;
   write_jetstream_stats(w, stats);
   if (options.streams) write_offline_streams(w, account.statuses);
-  if (!options.streams || account.streams.empty()) return;
+  const auto is_listed = [&](const observe::stream_snapshot& stream) {
+    return !options.stream_leader_only || !stream.is_follower();
+  };
+  if (!options.streams || std::ranges::none_of(account.streams, is_listed)) return;
   w.key("stream_detail");
   w.begin_array();
   for (const observe::stream_snapshot& stream : account.streams)
-    write_stream_detail(w, options, stream);
+    if (is_listed(stream)) write_stream_detail(w, options, stream);
   w.end_array();
 }
 
@@ -115,7 +124,7 @@ detailed_accounts(const jsz_options& options, std::span<const jetstream_account_
 
 void write_stream_totals(json_writer& w, const jsz_options& options,
                          const jetstream_snapshot& all) {
-  int64_t streams = 0, consumers = 0;
+  int64_t streams = 0, consumers = 0, followed_streams = 0, followed_consumers = 0;
   uint64_t messages = 0, bytes = 0;
   for (const jetstream_account_snapshot& account : all.accounts) {
     streams += account.info.usage.streams;
@@ -123,12 +132,15 @@ void write_stream_totals(json_writer& w, const jsz_options& options,
       consumers += stream.info.state.consumer_count;
       messages += stream.info.state.messages;
       bytes += stream.info.state.bytes;
+      if (!stream.is_follower()) continue;
+      ++followed_streams;
+      followed_consumers += stream.info.state.consumer_count;
     }
   }
   w.member("streams", streams);
-  if (options.raft) w.member_if("streams_leader", streams);
+  if (options.raft) w.member_if("streams_leader", streams - followed_streams);
   w.member("consumers", consumers);
-  if (options.raft) w.member_if("consumers_leader", consumers);
+  if (options.raft) w.member_if("consumers_leader", consumers - followed_consumers);
   w.member("messages", messages);
   w.member("bytes", bytes);
 }
@@ -171,7 +183,8 @@ result<jsz_options> parse_jsz(const query& params) {
 
 result<std::string> render_jsz(jsz_options options, const jetstream_snapshot* all,
                                const std::string& server_id, wall_time now) {
-  if (all == nullptr && options.leader_only)
+  const bool leads = all != nullptr && (!all->is_clustered() || all->meta->is_leader);
+  if (options.leader_only && !leads)
     return troupe::error{errc::malformed, "filtered response: not leader"};
   if (options.limit == 0) options.limit = jsz_accounts_per_page;
   if (options.consumers) options.streams = true;
@@ -189,6 +202,7 @@ result<std::string> render_jsz(jsz_options options, const jetstream_snapshot* al
       write_disabled_config(w);
     }
     write_stream_totals(w, options, shown);
+    write_meta_cluster(w, "meta_cluster", shown);
     if (const auto accounts = detailed_accounts(options, shown.accounts); !accounts.empty()) {
       w.key("account_details");
       w.begin_array();

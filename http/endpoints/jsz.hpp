@@ -20,7 +20,8 @@ struct jsz_options {
 /// An error is the text of a 400.
 result<jsz_options> parse_jsz(const query& params);
 
-/// `all` is nullptr without JetStream; such a server leads nothing and fails for `leader_only`.
+/// `all` is nullptr without JetStream. With `leader_only` it fails on such a server, and on one
+/// that follows a meta leader.
 result<std::string> render_jsz(jsz_options options, const observe::jetstream_snapshot* all,
                                const std::string& server_id, observe::wall_time now);
 /// The answer to `$SYS.REQ.ACCOUNT.<account>.JSZ`.

@@ -96,6 +96,7 @@ void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapsho
   for (const observe::jetstream_account_snapshot& account : all.accounts)
     for (const observe::stream_snapshot& stream : account.streams) {
       if (streams.size() < metrics_assets_max) streams.emplace_back(account.name, &stream.info);
+      if (stream.is_follower()) continue; // the leader reports the consumers
       // The random names of ephemeral consumers would make ever new series.
       for (const consumer_info& consumer : stream.consumers)
         if (!consumer.config.durable_name.empty() && consumers.size() < metrics_assets_max)

@@ -11,16 +11,29 @@ namespace {
 
 using observe::health_error;
 
+/// Empty if it is healthy. Each text begins as nats-server's does.
+std::string meta_fault(const observe::meta_snapshot& meta) {
+  if (!meta.failure.empty()) return "JetStream meta layer is not running: " + meta.failure;
+  if (meta.leader_id.empty())
+    return "JetStream has not established contact with a meta leader"
+           + (meta.awaited.empty() ? "" : ": it waits for " + meta.awaited);
+  if (!meta.is_voter || !meta.is_current) return "JetStream is not current with the meta leader";
+  return meta.has_applied_catalog ? "" : "JetStream is still recovering meta layer";
+}
+
+std::string stream_fault(const observe::stream_status& s) {
+  if (!s.offline.empty()) return "could not be recovered: " + s.offline;
+  if (!s.write_error.empty()) return "write error: " + s.write_error;
+  return s.replica_trouble.empty() ? "" : "is not current: " + s.replica_trouble;
+}
+
 std::vector<health_error> broken_streams(const observe::jetstream_snapshot& all) {
   std::vector<health_error> errors;
   for (const observe::jetstream_account_snapshot& account : all.accounts)
-    for (const observe::stream_status& s : account.statuses) {
-      if (s.offline.empty() && s.write_error.empty()) continue;
-      const std::string why = s.offline.empty() ? "write error: " + s.write_error
-                                                : "could not be recovered: " + s.offline;
-      errors.push_back({"STREAM", account.name, s.name, "",
-                        "JetStream stream '" + account.name + " > " + s.name + "' " + why});
-    }
+    for (const observe::stream_status& s : account.statuses)
+      if (const std::string why = stream_fault(s); !why.empty())
+        errors.push_back({"STREAM", account.name, s.name, "",
+                          "JetStream stream '" + account.name + " > " + s.name + "' " + why});
   return errors;
 }
 
@@ -74,8 +87,14 @@ void add_stream_health(observe::health_snapshot& health, const health_request& r
                        const result<observe::jetstream_snapshot_ptr>& found) {
   if (found && !*found) return;
   std::vector<health_error> errors;
-  if (found) errors = broken_streams(**found);
-  else errors.push_back({"JETSTREAM", "", "", "", found.error().context});
+  if (!found) {
+    errors.push_back({"JETSTREAM", "", "", "", found.error().context});
+  } else if ((*found)->is_clustered()) {
+    const std::string why = meta_fault(*(*found)->meta);
+    if (!why.empty()) errors.push_back({"JETSTREAM", "", "", "", why});
+    else if (request.js_meta_only) return;
+  }
+  if (errors.empty()) errors = broken_streams(**found);
   const auto missing = errors.empty() ? missing_asset(request, **found) : std::nullopt;
   if (missing) errors.push_back(*missing);
   if (errors.empty()) return;
@@ -96,8 +115,10 @@ observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {
     auto reported = account.streams.begin();
     for (const observe::stream_status& status : account.statuses) {
       manager.children.push_back(actor_of_stream(account.name, status));
-      if (reported != account.streams.end() && reported->info.config.name == status.name)
-        add_consumer_actors(manager.children.back(), (reported++)->consumers);
+      if (reported == account.streams.end() || reported->info.config.name != status.name) continue;
+      if (!reported->is_follower())
+        add_consumer_actors(manager.children.back(), reported->consumers);
+      ++reported;
     }
   }
   return manager;

@@ -5,7 +5,8 @@
 
 namespace troupe::http {
 
-/// A stream that is offline or cannot write makes the node unhealthy. A consumer counts only if the
+/// A stream that is offline, cannot write or is not current makes the node unhealthy, and in a
+/// cluster so does a member of the meta group that is not current. A consumer counts only if the
 /// request names it. `found` holds only the account and the stream that the request names.
 void add_stream_health(observe::health_snapshot& health, const health_request& request,
                        const result<observe::jetstream_snapshot_ptr>& found);

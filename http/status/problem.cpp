@@ -29,13 +29,30 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"streams_not_imported", "critical", "",
      "Stop the server and run `troupe store import` with store_dir. If the streams are not "
      "needed, move nats-server's folder away."},
+    {"stream_started_empty", "critical", "",
+     "Its messages and consumers are gone. Delete it and restore a backup, or accept the loss: a "
+     "restart of this server clears this problem. Three replicas survive a lost disk."},
     {"second_jetstream", "critical", "",
      "Give each server a `server_name`, a system account, the same JetStream domain and the same "
      "release of Troupe. Or back up the streams of all servers but one, and remove `jetstream` or "
      "`-js` there."},
+    {"cluster_conflict", "critical", "",
+     "They never merge. Remove the routes between them, or back up the streams of one, start its "
+     "servers with empty stores, and restore."},
+    {"meta_failed", "critical", "",
+     "Check the disk and the log, then restart this server. Its streams go on meanwhile."},
     {"link_down", "critical", "",
      "Check that the other server runs, that its port can be reached, and that credentials and "
      "certificates match."},
+    {"cluster_waiting", "critical", "",
+     "Start the missing servers, or correct `routes`. If they will not come and have no streams, "
+     "run `troupe cluster found` on one server."},
+    {"no_meta_leader", "critical", "",
+     "Bring the missing servers back, with their stores. Until then no stream can be created, "
+     "changed, deleted or listed."},
+    {"no_stream_leader", "critical", "",
+     "Bring its missing servers back, with their stores. Until then it takes and delivers no "
+     "messages."},
     {"connection_limit", "critical", "clients refused",
      "Look for an application that leaks connections, or raise `max_connections` and reload."},
     {"reload_failed", "warning", "",
@@ -44,6 +61,12 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"foreign_jetstream", "warning", "",
      "Connect each client to the side that has its streams, and let no two streams share a "
      "subject. To end this, move the streams and switch JetStream off on one side."},
+    {"jetstream_peer_down", "warning", "",
+     "Start that server again under its name, with its store or an empty one. Stop no other server "
+     "before it is healthy."},
+    {"replica_behind", "warning", "",
+     "Stop no other server until it has caught up. If it makes no progress, check this server's "
+     "disk and its routes."},
     {"link_lost", "warning", "connections lost",
      "A count that keeps rising means that the link flaps: check the network, proxies on the way, "
      "and whether the other server restarts."},

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "http/render.hpp"
+#include "http/status/replica_rules.hpp"
 #include "http/status/store_rules.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -51,6 +52,7 @@ public:
       check_link(link);
     if (node_.jetstream) check_jetstream(*node_.jetstream);
     find_store_problems(node_, found_);
+    find_replica_problems(node_, found_);
     return std::move(found_);
   }
 
@@ -235,6 +237,11 @@ private:
             + format_bytes(static_cast<double>(limit)));
   }
 
+  void check_quotas(std::string_view owner, const account_usage& usage) {
+    check_quota("file", owner, usage.storage, usage.limits.max_storage);
+    check_quota("memory", owner, usage.memory, usage.limits.max_memory);
+  }
+
   void check_jetstream_peer(const observe::jetstream_peer& peer) {
     using enum observe::jetstream_peer::relation;
     if (peer.is == replicates) return;
@@ -256,16 +263,14 @@ private:
     check_quota("memory", "the server", all.memory, all.options.max_memory);
     for (const auto& account : all.accounts) {
       const size_t first = found_.size();
-      const auto tier = account.info.tiers.find("R1");
-      const account_usage& usage =
-          tier == account.info.tiers.end() ? account.info.usage : tier->second;
       const std::string owner = "account " + go_quote(account.name);
-      check_quota("file", owner, usage.storage, usage.limits.max_storage);
-      check_quota("memory", owner, usage.memory, usage.limits.max_memory);
+      if (account.info.tiers.empty()) check_quotas(owner, account.info.usage);
+      for (const auto& [tier, usage] : account.info.tiers)
+        check_quotas(tier == "R1" ? owner : fmt::format("{} in tier {}", owner, tier), usage);
       for (const auto& status : account.statuses)
         check_supervision(status);
       for (const auto& stream : account.streams)
-        check_stream(stream);
+        if (!stream.is_follower()) check_stream(stream);
       attribute(first, &problem::account, account.name);
     }
   }

@@ -55,6 +55,9 @@ survey status_board::take_survey(observe::wall_time now) {
     for (const auto& account : s.jetstream->accounts) {
       s.streams += account.statuses.size();
       s.consumers += static_cast<uint64_t>(account.info.usage.consumers);
+      for (const observe::stream_snapshot& stream : account.streams)
+        if (stream.is_follower())
+          s.consumers += static_cast<uint64_t>(stream.info.state.consumer_count);
     }
   return s;
 }

@@ -71,6 +71,13 @@ std::string jetstream_text(json_element js) {
       "JetStream  {}, {}, files {} of {}, memory {} of {}\n", count_at(js, "/streams", "stream"),
       count_at(js, "/consumers", "consumer"), bytes_at(js, "/storage"),
       bytes_at(js, "/max_storage"), bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
+  if (number_at(js, "/cluster/servers") > 0) {
+    const std::string leader = printable_at(js, "/cluster/meta_leader");
+    out +=
+        fmt::format("Replicas   on {}, {} down; {}\n", count_at(js, "/cluster/servers", "server"),
+                    whole_at(js, "/cluster/servers_down"),
+                    leader.empty() ? "no meta leader" : "the meta leader is " + leader);
+  }
   const std::string interval = printable_at(js, "/sync_interval");
   const std::string time = printable_at(js, "/sync_time");
   if (interval.empty()) return out; // an older server

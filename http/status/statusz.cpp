@@ -1,5 +1,6 @@
 #include "http/status/statusz.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -88,6 +89,16 @@ void write_status_traffic(json_writer& w, const Traffic& traffic) {
   w.member("out_bytes", traffic.out_bytes);
 }
 
+void write_status_meta(json_writer& w, const observe::meta_snapshot& meta) {
+  w.key("cluster");
+  w.begin_object();
+  w.member_if("meta_leader", meta.group.leader);
+  w.member("servers", meta.voters);
+  const auto is_down = [](const replica_info& peer) { return peer.offline && !peer.pending; };
+  w.member("servers_down", std::ranges::count_if(meta.group.replicas, is_down));
+  w.end_object();
+}
+
 void write_status_figures(json_writer& w, const statusz_view& view) {
   const survey& evidence = view.status.evidence;
   w.member("connections", view.totals.connections);
@@ -122,6 +133,7 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("sync_interval", interval.count() == 0 ? "always" : format_span(interval));
   if (evidence.process.syncs.all.count > 0)
     w.member("sync_time", format_span(evidence.process.syncs.usual_time()));
+  if (view.jetstream->is_clustered()) write_status_meta(w, *view.jetstream->meta);
   w.end_object();
 }
 

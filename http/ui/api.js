@@ -15,7 +15,8 @@ import { withQuery } from "./dom.js";
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
  *   peers: Peer[], jetstream_peers?: string[], longest_turn: string,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
- *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string}}} Status
+ *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
+ *   cluster?: {meta_leader?: string, servers: number, servers_down: number}}}} Status
  * @typedef {Traffic & {kind: string, peer: string, account?: string, server_id?: string, address: string, state: string,
  *   connections: number, uptime?: string, rtt?: string, losses: number, last_error?: string, pending_bytes: number}} Link
  * @typedef {Traffic & {rid: number, remote_name: string, ip: string, port: number, did_solicit: boolean, account?: string,
@@ -27,12 +28,14 @@ import { withQuery } from "./dom.js";
  *   subscriptions: number, subscriptions_list_detail?: Subscription[]}} Connection
  * @typedef {{acc: string, name: string, conns: number, leafnodes: number, num_subscriptions: number, slow_consumers: number,
  *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}}} Account
- * @typedef {{account: string, name: string, stream_name: string, paused?: boolean, num_pending: number,
+ * @typedef {{leader?: string, leader_since?: string, raft_group?: string,
+ *   replicas?: {name: string, current: boolean, offline?: boolean, lag?: number}[]}} Group
+ * @typedef {{account: string, name: string, stream_name: string, paused?: boolean, runsOn?: string, num_pending: number,
  *   num_ack_pending: number, num_redelivered: number, num_waiting: number, ack_floor: {stream_seq: number},
  *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number}}} Consumer
- * @typedef {{account: string, name: string, offline?: string, consumer_detail?: Consumer[],
+ * @typedef {{account: string, name: string, offline?: string, cluster?: Group, consumer_detail?: Consumer[],
  *   config?: {subjects?: string[], storage: string, retention: string, discard: string, max_msgs: number, max_bytes: number,
- *   max_age: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
+ *   max_age: number, num_replicas: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
  *   consumer_count: number}}} Stream
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
  *   reactor?: number, longest_turn?: string, uptime: string, children?: Actor[]}} Actor
@@ -84,6 +87,10 @@ export async function streams(query) {
   return [...offline, ...running.sort((a, b) => (b.state?.bytes ?? 0) - (a.state?.bytes ?? 0))];
 }
 
-/** The largest backlog first. @param {Stream[]} all */
-export const consumersOf = (all) => all.flatMap((s) => (s.consumer_detail ?? []).map((c) => ({ ...c, account: s.account })))
+/** Whether this server has a replica that does not lead. @param {Stream} stream */
+export const isFollower = ({ cluster }) => Boolean(cluster?.raft_group && !cluster.leader_since);
+
+/** The largest backlog first. `runsOn` is set for those that run elsewhere: only that server counts their backlog. @param {Stream[]} all */
+export const consumersOf = (all) => all.flatMap((s) => (s.consumer_detail ?? [])
+  .map((c) => ({ ...c, account: s.account, runsOn: isFollower(s) ? s.cluster?.leader ?? "no server" : undefined })))
   .sort((a, b) => b.num_pending - a.num_pending);

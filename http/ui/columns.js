@@ -1,4 +1,5 @@
 // The columns of each kind of thing, with the links to its details.
+import { isFollower } from "./api.js";
 import { bytes, count, moment, percent, whole } from "./format.js";
 
 /**
@@ -79,10 +80,22 @@ export const accounts = [
   { title: "Slow consumers", value: (a) => a.slow_consumers, format: whole, hot: (a) => a.slow_consumers },
 ];
 
+/** What this server does for it. @param {Stream} s */
+export function streamState(s) {
+  if (s.offline) return `offline: ${s.offline}`;
+  if (!s.cluster?.raft_group) return "running";
+  if (!s.cluster.leader) return "no leader";
+  return isFollower(s) ? `follows ${s.cluster.leader}` : "leader";
+}
+
+/** @param {Stream} s */
+const replicasDown = (s) => (s.cluster?.replicas ?? []).filter((r) => r.offline).length;
+
 /** @type {Column<Stream>[]} */
 export const streams = [
   { title: "Stream", value: (s) => s.name, to: (s) => ["stream", { acc: s.account, name: s.name }] }, account,
-  { title: "State", value: (s) => (s.offline ? `offline: ${s.offline}` : "running"), hot: (s) => s.offline },
+  { title: "State", value: streamState, hot: (s) => s.offline || streamState(s) === "no leader" },
+  { title: "Replicas", value: (s) => s.config && `${s.config.num_replicas}${replicasDown(s) ? `, ${replicasDown(s)} down` : ""}`, hot: replicasDown },
   { title: "Subjects", value: (s) => s.config?.subjects?.join(", ") },
   { title: "Storage", value: (s) => s.config?.storage },
   { title: "Retention", value: (s) => s.config?.retention },
@@ -97,12 +110,12 @@ export const streams = [
 export const consumers = [
   { title: "Consumer", value: (c) => c.name, wrap: true },
   { title: "Stream", value: (c) => c.stream_name, to: (c) => ["stream", { acc: c.account, name: c.stream_name }] }, account,
-  { title: "Mode", value: (c) => (c.config.deliver_subject ? "push" : "pull") + (c.paused ? ", paused" : "") },
+  { title: "Mode", value: (c) => (c.config.deliver_subject ? "push" : "pull") + (c.paused ? ", paused" : "") + (c.runsOn ? `, on ${c.runsOn}` : "") },
   { title: "Filter", value: (c) => c.config.filter_subject ?? c.config.filter_subjects?.join(", ") },
-  { title: "Unprocessed", value: (c) => c.num_pending, format: whole },
+  { title: "Unprocessed", value: (c) => (c.runsOn ? undefined : c.num_pending), format: whole },
   { title: "Awaiting ack", value: (c) => c.num_ack_pending, format: whole, hot: (c) => c.num_ack_pending === c.config.max_ack_pending },
-  { title: "Redelivered", value: (c) => c.num_redelivered, format: whole, hot: (c) => c.num_redelivered },
-  { title: "Pulls", value: (c) => c.num_waiting, format: whole },
+  { title: "Redelivered", value: (c) => (c.runsOn ? undefined : c.num_redelivered), format: whole, hot: (c) => c.num_redelivered },
+  { title: "Pulls", value: (c) => (c.runsOn ? undefined : c.num_waiting), format: whole },
   { title: "Ack floor", value: (c) => c.ack_floor.stream_seq, format: whole },
 ];
 

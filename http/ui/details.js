@@ -69,6 +69,10 @@ export async function subject(place) {
   };
 }
 
+/** Only the leader knows how far the others are. @param {api.Stream} s */
+const otherReplicas = (s) => s.cluster?.replicas?.map((r) =>
+  `${r.name} (${r.offline ? "down" : api.isFollower(s) ? "up" : r.current ? "current" : "catching up"})`).join(", ");
+
 /** @type {Load} */
 export async function stream(place) {
   const { acc, name } = place.params;
@@ -82,6 +86,7 @@ export async function stream(place) {
   return {
     nodes: [...top, heading("State"), facts([
       ["Name", copyable(name)], ["Account", accountLink(acc)], ["Subjects", config.subjects?.join(", ")],
+      ["On this server", s.cluster?.raft_group && columns.streamState(s)], ["Replicas", otherReplicas(s)],
       ["Storage", `${config.storage}, retention by ${config.retention}`], ["Limits", limits ? `${limits}; discards ${config.discard} messages` : "none"],
       ["Holds", volume(state.messages, state.bytes)], ["Sequences", `${whole(state.first_seq)} to ${whole(state.last_seq)}`],
       ["Last message", state.messages > 0 && moment(state.last_ts)]]),

@@ -16,16 +16,17 @@ import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.j
 /** @param {api.Status} status */
 export const streamsPause = ({ jetstream }) => (jetstream ? 10 * (jetstream.streams + jetstream.consumers) : 0);
 
-/** Only one server of a cluster may have JetStream. @param {api.Status} status */
+/** For a server without JetStream. @param {api.Status} status */
 function whereStreamsAre({ cluster, jetstream_peers: peers }) {
   if (peers) return `JetStream runs on ${peers.join(", ")}. Clients of this server use it; the streams are on the dashboard there.`;
-  return cluster ? "No connected server of this cluster has JetStream. If one had it, check whether it is down. Run JetStream on one server only."
+  return cluster ? "No connected server of this cluster has JetStream. If one had it, check whether it is down."
     : "JetStream is off. Start the server with -js to store messages.";
 }
 
 /** @param {api.Status} status @param {api.Status["jetstream"]} js */
 const storageNote = (status, js = status.jetstream) => note(js
   ? `Files: ${bytes(js.storage)} of ${bytes(js.max_storage)}; the disk has ${bytes(js.disk_free)} free. Memory: ${bytes(js.memory)} of ${bytes(js.max_memory)}.`
+    + (js.cluster ? " Listed are the streams with a replica on this server; a consumer's backlog shows on its stream's leader." : "")
   : whereStreamsAre(status));
 
 /** @type {Load} */

@@ -61,12 +61,17 @@ function charts(status, wanted) {
 const syncs = (js) => js && (js.sync_interval === "always" ? "before each PubAck" : `every ${js.sync_interval}, after the PubAck`)
   + (js.sync_time ? `; a sync takes ${js.sync_time}` : "");
 
+/** @param {NonNullable<Status["jetstream"]>["cluster"]} group */
+const metaGroup = (group) => group && group.servers > 0 && note(`JetStream: ${group.servers - group.servers_down} of ${group.servers} servers are up; `
+  + (group.meta_leader ? `the meta leader is ${group.meta_leader}.` : "there is no meta leader."));
+
 /** @param {import("./table.js").Place} place */
 const summary = ({ status, params }) => [
   allProblems(status),
   status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
   tiles(status),
-  status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, [status, ...status.peers])) : "",
+  status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, [status, ...status.peers]),
+    metaGroup(status.jetstream?.cluster)) : "",
   charts(status, Number(params.minutes)),
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],

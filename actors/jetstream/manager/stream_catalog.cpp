@@ -135,6 +135,9 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
     ++all.account_count;
     all.reserved_memory += as_bytes(account.registry.reserved(storage_type::memory));
     all.reserved_storage += as_bytes(account.registry.reserved(storage_type::file));
+    if (account.usage.size() > 1)
+      for (const auto& [stream_name, stream] : account.streams)
+        if (stream.meta.group != 0) ++all.replicated_streams;
     if (query.depth == depth::totals || (!query.account.empty() && query.account != name)) continue;
     all.accounts.push_back({name, account.it->name_tag(), info_of(account), {}, {}});
     for (const auto& [stream_name, stream] : account.streams) {

@@ -1,0 +1,45 @@
+// Both ends of `troupe reload` and `troupe cluster found`: a signal cannot carry the result back.
+//
+// Each command has an abstract Unix socket named after it and the process, so it needs no file and
+// no option. A connection is the request, and the server reads nothing from it. The server serves
+// root and its own user, who may signal it anyway; the command checks that the listener is that
+// process.
+#pragma once
+
+#include <sys/types.h>
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "protocol/result.hpp"
+
+namespace troupe {
+
+class command_listener {
+public:
+  struct command {
+    std::string name;
+    /// Runs on the listener's own thread. An error means that nothing has changed.
+    std::function<result<std::string>()> run;
+  };
+
+  ~command_listener() { stop(); }
+  result<void> start(std::vector<command> commands);
+  /// Waits for a command under way.
+  void stop();
+
+private:
+  void serve(const std::stop_token& stop, const std::vector<command>& commands) const;
+
+  std::vector<int> fds_; // of each command
+  std::jthread thread_;
+};
+
+/// The result of the server's command of that name, or why it could not be asked.
+result<std::string> request_command(const std::string& name, pid_t server,
+                                    std::chrono::milliseconds timeout);
+
+} // namespace troupe

@@ -1,0 +1,110 @@
+#include "http/status/replica_rules.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::http {
+namespace {
+
+/// Longer than an election after a leader has fallen silent.
+constexpr std::chrono::seconds election_patience{3};
+constexpr std::chrono::seconds catch_up_patience{30};
+
+finding& add_cluster_finding(std::vector<finding>& found, problem_kind kind, std::string title,
+                             std::string reason, std::chrono::seconds patience = {}) {
+  finding& f = found.emplace_back();
+  f.kind = kind;
+  f.title = std::move(title);
+  f.reason = std::move(reason);
+  f.patience = patience;
+  return f;
+}
+
+/// A group without a leader lists all its members.
+std::string why_leaderless(const cluster_info& group) {
+  std::string down;
+  size_t count = 0;
+  for (const replica_info& member : group.replicas)
+    if (member.offline) down += (count++ == 0 ? "" : ", ") + go_quote(member.name);
+  const size_t all = group.replicas.size();
+  if (count == 0) return "its servers are up, and none has won an election";
+  const bool has_majority = (all - count) * 2 > all;
+  return fmt::format(
+      "{} of its {} servers {} out of reach: {}{}", count, all, count == 1 ? "is" : "are", down,
+      has_majority ? "; a server that may have lost data needs all others to elect" : "");
+}
+
+void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& found) {
+  using enum problem_kind;
+  if (!meta.conflict.empty())
+    add_cluster_finding(found, cluster_conflict, "Two JetStream clusters have met",
+                        "both have streams; the servers of the other one are " + meta.conflict);
+  if (!meta.failure.empty()) {
+    add_cluster_finding(found, meta_failed, "This server's member of the meta group has failed",
+                        meta.failure);
+  } else if (!meta.has_domain) {
+    add_cluster_finding(found, cluster_waiting, "JetStream waits to form its cluster",
+                        "it waits for " + (meta.awaited.empty() ? "another server" : meta.awaited),
+                        election_patience);
+  } else if (meta.leader_id.empty()) {
+    add_cluster_finding(found, no_meta_leader, "The JetStream cluster has no meta leader",
+                        why_leaderless(meta.group), election_patience);
+  } else if (!meta.is_voter || !meta.is_current || !meta.has_applied_catalog) {
+    add_cluster_finding(found, replica_behind, "This server's catalog of streams is not current",
+                        meta.is_voter ? "it is catching up with " + go_quote(meta.group.leader)
+                                      : "the server does not vote yet",
+                        catch_up_patience);
+  }
+  for (const replica_info& peer : meta.group.replicas)
+    if (peer.offline)
+      add_cluster_finding(found, jetstream_peer_down,
+                          "JetStream server " + go_quote(peer.name) + " is out of reach",
+                          "streams whose only replica is there are unavailable, and others have "
+                          "one replica fewer",
+                          election_patience)
+          .link = peer.name;
+}
+
+void check_replica(const observe::jetstream_account_snapshot& account,
+                   const observe::stream_status& s, std::vector<finding>& found) {
+  const auto add = [&](problem_kind kind, const char* title, std::string reason,
+                       std::chrono::seconds patience) {
+    finding& f = add_cluster_finding(found, kind, "Stream " + go_quote(s.name) + title,
+                                     std::move(reason), patience);
+    f.account = account.name;
+    f.stream = s.name;
+  };
+  if (s.restarts == 0 && !s.last_error.empty())
+    add(problem_kind::stream_started_empty, " has started empty", s.last_error, {});
+  if (s.replica_trouble.empty()) return;
+  const auto name_of = [](const observe::stream_snapshot& one) -> const std::string& {
+    return one.info.config.name;
+  };
+  const auto stream = std::ranges::lower_bound(account.streams, s.name, {}, name_of);
+  if (stream == account.streams.end() || name_of(*stream) != s.name || !stream->info.cluster)
+    return;
+  const cluster_info& group = *stream->info.cluster;
+  if (group.leader.empty())
+    add(problem_kind::no_stream_leader, " has no leader", why_leaderless(group), election_patience);
+  else
+    add(problem_kind::replica_behind, " is not current on this server",
+        s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
+}
+
+} // namespace
+
+void find_replica_problems(const survey& node, std::vector<finding>& found) {
+  if (!node.jetstream || !node.jetstream->is_clustered()) return;
+  check_meta_group(*node.jetstream->meta, found);
+  for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts)
+    for (const observe::stream_status& stream : account.statuses)
+      check_replica(account, stream, found);
+}
+
+} // namespace troupe::http

@@ -1,0 +1,98 @@
+#include "http/endpoints/stream_supervision.hpp"
+#include "http/status/problem_rules.hpp"
+#include "test/catch.hpp"
+#include "test/http/fake_source.hpp"
+
+using namespace troupe;
+using namespace troupe::http;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// A healthy follower of one stream, under virtual time.
+struct following_node {
+  std::shared_ptr<observe::jetstream_snapshot> all =
+      std::make_shared<observe::jetstream_snapshot>();
+  observe::meta_snapshot& meta = all->meta.emplace();
+  observe::stream_status& status = all->accounts.emplace_back().statuses.emplace_back();
+  observe::stream_snapshot& stream = all->accounts[0].streams.emplace_back();
+  survey evidence;
+  problem_history history;
+
+  following_node() {
+    meta.has_domain = meta.is_voter = meta.is_current = meta.has_applied_catalog = true;
+    meta.leader_id = "x";
+    all->accounts[0].name = "A";
+    status.name = stream.info.config.name = "S";
+    stream.info.cluster.emplace().raft_group = "S-R3F-x";
+    stream.info.cluster->leader = "b";
+    evidence.at = fixed_now();
+    evidence.jetstream = all;
+  }
+
+  std::string problems_after(std::chrono::seconds pause) {
+    evidence.at += pause;
+    std::string kinds;
+    for (const problem& p : history.update(find_problems(evidence), true, evidence.at))
+      kinds.append(kinds.empty() ? "" : " ").append(info_of(p.kind).name);
+    return kinds;
+  }
+
+  std::string fault(const health_request& request = {}) const {
+    observe::health_snapshot health;
+    add_stream_health(health, request, observe::jetstream_snapshot_ptr{all});
+    CHECK((health.status_code == 503) == !health.error.empty());
+    return health.error;
+  }
+};
+
+} // namespace
+
+TEST_CASE("replica pages: each state of the meta group has its text in healthz", "[http]") {
+  following_node node;
+  CHECK(node.fault().empty());
+  node.meta.has_applied_catalog = false;
+  CHECK(node.fault() == "JetStream is still recovering meta layer");
+  node.meta.is_voter = false;
+  CHECK(node.fault() == "JetStream is not current with the meta leader");
+  std::swap(node.meta.is_voter, node.meta.is_current);
+  CHECK(node.fault() == "JetStream is not current with the meta leader");
+  node.meta.leader_id.clear();
+  CHECK(node.fault() == "JetStream has not established contact with a meta leader");
+  node.meta.failure = "a bad file";
+  CHECK(node.fault() == "JetStream meta layer is not running: a bad file");
+  CHECK(node.problems_after(0s) == "meta_failed");
+  node.meta.is_single = true;
+  CHECK(node.fault().empty());
+}
+
+TEST_CASE("replica pages: a catch-up is unhealthy at once and a problem after a while", "[http]") {
+  following_node node;
+  node.status.replica_trouble = "stream catching up";
+  CHECK(node.fault() == "JetStream stream 'A > S' is not current: stream catching up");
+  health_request meta_only;
+  meta_only.js_meta_only = true;
+  CHECK(node.fault(meta_only).empty());
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(29s).empty());
+  CHECK(node.problems_after(1s) == "replica_behind");
+}
+
+TEST_CASE("replica pages: an election is no problem unless it lasts", "[http]") {
+  following_node node;
+  node.status.replica_trouble = "group has no leader";
+  node.stream.info.cluster->leader = node.meta.leader_id = "";
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(2s).empty());
+  CHECK(node.problems_after(1s) == "no_meta_leader no_stream_leader");
+}
+
+TEST_CASE("replica pages: only the leader judges consumers", "[http]") {
+  following_node node;
+  node.stream.consumers.emplace_back().num_ack_pending = 1;
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(1h).empty());
+  node.stream.info.cluster->leader_since.emplace();
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(1h) == "consumer_stalled");
+}

@@ -1,0 +1,176 @@
+"""A JetStream cluster in /jsz, /healthz, /statusz and /ui, and `troupe cluster found`."""
+
+import json
+import shutil
+import subprocess
+import tempfile
+import unittest
+from typing import Any
+
+from harness import Server, browser, wait_until
+from harness.jetstream import Asker
+from harness.peer import nats_tool
+from harness.server import free_port, run_binary
+from harness.status_case import StatusCase, problems
+
+NO_LEADER = "JetStream has not established contact with a meta leader"
+
+
+def health(server: Server, query: str = "") -> tuple[int, Any]:
+    status, _, body = server.http("/healthz" + query)
+    return status, json.loads(body)
+
+
+def streams(server: Server, query: str) -> list[Any]:
+    return server.json(f"/jsz?streams=1&{query}")["account_details"][0].get("stream_detail", [])
+
+
+class PagesCase(StatusCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.ports = {name: free_port() for name in "abc"}
+        self.stores = self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-pages-"))
+        self.nodes: dict[str, Server] = {}
+
+    def start(self, name: str, dials: str = "abc") -> Server:
+        routes = json.dumps([f"nats://127.0.0.1:{self.ports[other]}" for other in dials])
+        self.nodes[name] = Server(monitor=True, config=f"""server_name: {name}
+            accounts {{ $SYS {{ users: [{{user: sys, password: p}}] }} }}
+            jetstream {{ store_dir: "{self.stores}/{name}" }}
+            cluster {{ name: west, listen: "127.0.0.1:{self.ports[name]}", routes: {routes} }}""")
+        self.addCleanup(self.nodes[name].kill)
+        return self.nodes[name]
+
+    def wait_healthy(self) -> None:
+        wait_until(lambda: all(health(node)[0] == 200 for node in self.nodes.values()), "healthy nodes")
+
+    def found(self, server: Server) -> tuple[int, str]:
+        done = run_binary("cluster", "found", str(server.pid))
+        return done.returncode, (done.stdout + done.stderr).decode()
+
+
+class ThreeNodes(PagesCase):
+    def setUp(self) -> None:
+        super().setUp()
+        for name in "abc":
+            self.start(name)
+        self.wait_healthy()
+        self.js = Asker(self, self.nodes["a"])
+        self.leader = self.js.create("S", subjects=["s"], num_replicas=3)["cluster"]["leader"]
+        self.followers = sorted(set("abc") - {self.leader})
+        self.js.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}})
+        self.js.publish("s", "one")
+        wait_until(lambda: all(node.json("/jsz")["messages"] == 1 for node in self.nodes.values()), "the message everywhere")
+        self.wait_healthy()
+
+    def test_only_leaders_count_as_leaders(self) -> None:
+        meta_leader = self.nodes["a"].json("/jsz")["meta_cluster"]["leader"]
+        system = Asker(self, self.nodes["a"], user="sys", **{"pass": "p"})
+        groups = set()
+        for name, node in self.nodes.items():
+            page, leads = node.json("/jsz?raft=1"), int(name == self.leader)
+            self.assertEqual([page.get(f, 0) for f in ("streams", "consumers", "streams_leader", "consumers_leader", "ha_assets")],
+                             [1, 1, leads, leads, 2])
+            for meta in page["meta_cluster"], node.json("/varz")["jetstream"]["meta"]:
+                self.assertEqual([meta[f] for f in ("name", "leader", "cluster_size", "quorum_needed")], ["west", meta_leader, 3, 2])
+                self.assertEqual({r["name"] for r in meta["replicas"]}, set("abc") - {name})
+            statsz = system.publish(f"$SYS.REQ.SERVER.{page['server_id']}.STATSZ")["statsz"]["jetstream"]["meta"]
+            self.assertEqual((statsz["leader"], "replicas" in statsz), (meta_leader, name == meta_leader))
+            self.assertEqual(node.http("/jsz?leader-only=1")[0] == 200, name == meta_leader)
+            self.assertEqual(len(streams(node, "stream-leader-only=1")), leads)
+            self.assertEqual(b'consumer="C"' in node.http("/metrics")[2], bool(leads))
+            (stream,) = streams(node, "raft=1&consumers=1")
+            self.assertEqual(stream["stream_raft_group"], stream["cluster"]["raft_group"])
+            groups.add((stream["stream_raft_group"], stream["consumer_raft_groups"][0]["raft_group"]))
+            status = node.json("/statusz")
+            self.assertEqual((status["jetstream"]["consumers"], status["jetstream"]["cluster"]),
+                             (1, {"meta_leader": meta_leader, "servers": 3, "servers_down": 0}))
+        self.assertEqual(len(groups), 1)
+        self.assertEqual(self.js.api("INFO")["consumers"], 1)
+        self.assertEqual(system.publish("$SYS.REQ.SERVER.PING.JSZ", {"leader_only": True})["server"]["name"], meta_leader)
+
+    @unittest.skipUnless(nats_tool(), "no nats tool")
+    def test_the_nats_tool_reports_and_moves_the_meta_leader(self) -> None:
+        def nats(*args: str) -> str:
+            return subprocess.run([str(nats_tool()), "-s", f"sys:p@127.0.0.1:{self.nodes['a'].port}", "server", *args], check=True,
+                                  capture_output=True, text=True, timeout=60, env={"HOME": self.stores}).stdout
+
+        before = self.nodes["a"].json("/jsz")["meta_cluster"]["leader"]
+        self.assertRegex(nats("report", "jetstream", "3"), rf"(?s)│ {before}\* .*RAFT Meta Group")
+        nats("cluster", "step-down")
+        wait_until(lambda: self.nodes["a"].json("/jsz")["meta_cluster"].get("leader") not in (None, before), "another meta leader")
+
+    def test_without_a_quorum(self) -> None:
+        last = self.nodes[self.followers[0]]
+        self.nodes.pop(self.followers[1]).kill()
+        self.assertEqual(self.problem(last, "jetstream_peer_down")["link"], self.followers[1])
+        self.assertEqual(problems(last, "no_meta_leader", "resolved") + problems(last, "no_meta_leader"), [])
+        self.wait_healthy()
+        self.nodes.pop(self.leader).kill()
+        self.assertIn("2 of its 3 servers are out of reach", self.problem(last, "no_meta_leader")["reason"])
+        self.assertEqual(self.problem(last, "no_stream_leader")["stream"], "S")
+        for query in "", "?js-meta-only=1":
+            self.assertEqual(health(last, query), (503, {"status": "unavailable", "error": NO_LEADER}))
+        self.assertEqual(health(last, "?details=1")[1]["errors"][-1], {"type": "JETSTREAM", "error": NO_LEADER})
+        self.assertEqual([health(last, f"?js-{what}-only=1")[0] for what in ("server", "enabled")], [200, 200])
+        self.assertIn(b"Replicas   on 3 servers, 2 down; no meta leader", run_binary("status", str(last.monitor_port)).stdout)
+        self.start(self.leader)
+        self.wait_healthy()
+        wait_until(lambda: not problems(last, "no_stream_leader") + problems(last, "no_meta_leader"), "the problems to end")
+
+    def test_an_empty_disk_loses_only_the_stream_without_replicas(self) -> None:
+        home = self.js.create("LONE")["cluster"]["leader"]
+        self.nodes[home].kill()
+        shutil.rmtree(f"{self.stores}/{home}")
+        self.start(home)
+        self.wait_healthy()
+        self.assertEqual([p["stream"] for p in problems(self.nodes[home], "stream_started_empty")], ["LONE"])
+        self.assertEqual(self.nodes[home].json("/jsz")["messages"], 1)
+
+    def test_the_dashboard_of_a_follower(self) -> None:
+        browser.require()
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{self.nodes[self.followers[0]].monitor_port}/ui")
+            page.shows("#nodes", "3 of 3 servers are up; the meta leader is")
+            page.save("replicas")
+            page.follow("Streams")
+            page.shows("#table", f"follows {self.leader}")
+            page.follow("Consumers")
+            page.shows("#table", f"pull, on {self.leader}")
+            self.assertEqual(page.events, [])
+
+
+class Founding(PagesCase):
+    def test_the_operator_ends_the_wait(self) -> None:
+        a, b = self.start("a"), self.start("b")
+        awaited = f"127.0.0.1:{self.ports['c']}"
+        wait_until(lambda: str(self.ports["b"]) not in health(a)[1].get("error", ""), "a route to b")
+        self.assertIn(awaited, self.problem(a, "cluster_waiting")["reason"])
+        self.assertRegex(health(a)[1]["error"], f"^{NO_LEADER}: it waits for a connection to .*{awaited}")
+        self.assertEqual(health(a, "?js-server-only=1")[0], 200)
+        code, text = self.found(a)
+        self.assertEqual((code, awaited in text), (0, True), text)
+        self.wait_healthy()
+        self.assertEqual(b.json("/jsz")["meta_cluster"]["cluster_size"], 2)
+        self.assertEqual(self.found(b), (1, "troupe cluster: refused, nothing has changed: the server is in a JetStream cluster already\n"))
+
+    def test_a_single_node_is_healthy_and_has_nothing_to_found(self) -> None:
+        a = self.start("a", "")
+        self.wait_healthy()
+        self.assertNotIn("meta_cluster", a.json("/jsz?leader-only=1"))
+        self.assertIn("waits for no other one", self.found(a)[1])
+        self.assertIn("has no JetStream", self.found(self.node())[1])
+        self.assertEqual([run_binary("cluster", *args).returncode for args in ([], ["fund"], ["-h"])], [2, 2, 0])
+
+    def test_two_clusters_with_streams(self) -> None:
+        for name in "ab":
+            node = self.start(name, "c")
+            wait_until(lambda node=node: self.found(node)[0] == 0, "the end of the wait")
+            self.wait_healthy()
+            Asker(self, node).create(name)
+        self.start("c")
+        self.assertRegex(self.problem(self.nodes["a"], "cluster_conflict")["reason"], "other one are b")
+
+
+if __name__ == "__main__":
+    unittest.main()
