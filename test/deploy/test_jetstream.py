@@ -1,4 +1,4 @@
-"""--jetstream of the three tools: one node has JetStream, and a PubAck whose message is gone is counted."""
+"""--jetstream of the three tools: the nodes replicate, and a PubAck whose message is gone is counted."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from tools import TREE, Server, ToolCase, server_binary, wait_until
 sys.path.insert(0, f"{TREE}/deploy/lib")
 
 from faults.address import Address, connect  # noqa: E402
-from faults.cluster import Cluster  # noqa: E402
+from faults.cluster import Cluster, give_jetstream, plan  # noqa: E402
 from faults.pubacks import AckedStream  # noqa: E402
 from faults.workload import Load, Workload  # noqa: E402
 from raw_client import pub  # noqa: E402
@@ -37,16 +37,30 @@ class JetStreamCase(ToolCase):
 
 
 class LocalCluster(JetStreamCase):
-    def test_one_node_serves_all_and_keeps_its_streams(self) -> None:
-        other = self.start(2, "--jetstream").nodes[1].address
-        self.assertNotIn("error", wait_until(lambda: api(other, "STREAM.CREATE.S", name="S"), "JetStream"))
-        self.assertEqual(re.findall(r"^(n\d) .* has JetStream$", self.cluster("status").stdout, re.M), ["n1"])
+    def test_three_nodes_replicate_and_keep_their_streams(self) -> None:
+        cluster = self.start(3, "--jetstream")
+        self.assertNotIn("error", api(cluster.nodes[1].address, "STREAM.CREATE.S", name="S", num_replicas=3))
+        self.assertEqual(re.findall(r"^(n\d) .* has JetStream$", self.cluster("status", code=None).stdout, re.M), ["n1", "n2", "n3"])
+        leader = api(cluster.nodes[0].address, "STREAM.INFO.S")["cluster"]["leader"]
+        self.assertEqual(self.cluster("kill", "--leader-of", "S").stdout, f"{leader}  killed\n")
+        self.assertIn(f"{leader}  stopped", self.cluster("status", code=1).stdout)
+        self.assertIn("does not run", self.cluster("kill", leader, code=2).stderr)
+        self.assertIn("no running node leads", self.cluster("kill", "--leader-of", "T", code=2).stderr)
+        self.assertRegex(self.cluster("revive").stdout, f"^{leader}  nats://[^\n]*\n$")
+        self.cluster("status")
         self.cluster("stop")
-        self.assertEqual(api(self.start(1, "--jetstream").nodes[0].address, "STREAM.NAMES")["streams"], ["S"])
+        self.assertEqual(api(self.start(3, "--jetstream").nodes[0].address, "STREAM.NAMES")["streams"], ["S"])
 
-    def test_nats_server_is_refused_for_that_node(self) -> None:
+    def test_of_a_mix_troupe_gets_it(self) -> None:
         other = self.script("other", "echo nats-server: v2.15.4")
-        self.assertIn("is nats-server, which needs it on several", self.cluster("--jetstream", "--port", "0", "--server", other, code=2).stderr)
+        for servers, chosen in ([other, server_binary()], [False, True]), ([other, other], [True, True]):
+            give_jetstream(nodes := plan(servers, 2, 0))
+            self.assertEqual([node.jetstream for node in nodes], chosen)
+
+    def test_nats_server_is_refused_alone_and_as_a_successor(self) -> None:
+        other = self.script("other", "echo nats-server: v2.15.4")
+        done = self.cluster("--jetstream", "-n", "1", "--port", "0", "--server", other, code=2)
+        self.assertIn("is nats-server, which needs JetStream on several", done.stderr)
         node = self.start(1, "--jetstream").nodes[0]
         done = self.run_tool("rolling-upgrade", "--dir", self.cluster_folder, "--server", other, code=2)
         self.assertIn("nothing was changed: n1 has JetStream", done.stderr)
@@ -76,10 +90,13 @@ class Faults(JetStreamCase):
             return done.stdout, json.load(f)["jetstream"]
 
     def test_a_kill_loses_no_puback(self) -> None:
-        text, counts = self.faults('nodes = 2\nfault = [ { at = "300ms", kill = "n1", for = "300ms" } ]\nduration = "3s"', 0)
+        text, counts = self.faults('nodes = 3\nfault = [ { at = "300ms", kill = "n1", for = "300ms" } ]\nduration = "3s"', 0)
         self.assertRegex(text, r"JetStream: \d+ messages, \d+ PubAcks, 0 of them lost")
         self.assertRegex(text, r"\n +core n\d -> n\d: ")
-        self.assertTrue(0 < counts["pubacks"] < counts["messages"], counts)
+        self.assertTrue(0 < counts["pubacks"] <= counts["messages"], counts)
+
+    def test_the_gap_of_a_lone_node_is_measured(self) -> None:
+        _, counts = self.faults('nodes = 1\nfault = [ { at = "300ms", kill = "n1", for = "300ms" } ]\nduration = "2s"', 0)
         self.assertGreater(counts["longest_gap_seconds"], 0.2)
 
     def test_a_lost_store_fails(self) -> None:
@@ -103,6 +120,10 @@ class Upgrade(JetStreamCase):
         self.assertRegex(self.upgrade(self.script("next", f'exec {server_binary()} "$@"'), 0), r" [1-9]\d* PubAcks, 0 of them lost")
         self.assertFalse(api(address, "STREAM.NAMES")["streams"])
         self.assertRegex(self.upgrade(self.forgetful(), 1), r"(?s) [1-9]\d* of them lost.*the same store_dir")
+
+    def test_three_replicating_nodes_are_upgraded(self) -> None:
+        self.start(3, "--jetstream")
+        self.assertRegex(self.upgrade(self.script("next", f'exec {server_binary()} "$@"'), 0), r" [1-9][\d,]* PubAcks, 0 of them lost")
 
     def test_a_cluster_without_jetstream_stays_as_it_is(self) -> None:
         node = self.start(1).nodes[0]

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from local_process import free_port
 from waiting import Timeout, wait_until
 
-from . import processes
+from . import pages, processes
 from .address import FAILURES, Address, connect
 from .mesh import silent_pairs
 from .processes import Process
@@ -30,6 +30,7 @@ GATEWAY, LEAF = 3000, 3200  # 7222 and 7422
 CLUSTERS, EDGE = ("west", "east"), "edge"
 START_SECONDS = 10
 MESH_SECONDS = 15
+JETSTREAM_SECONDS = 30
 STATE = "cluster.json"
 
 
@@ -125,11 +126,14 @@ def is_nats_server(server: str) -> bool:
 
 
 def give_jetstream(nodes: list[Node]) -> None:
-    """To the first node alone: Troupe does not replicate streams."""
-    if is_nats_server(nodes[0].server):
-        raise Problem(f"JetStream would run on {nodes[0].name} alone, and {plain(nodes[0].server)} is nats-server, which needs it on "
-                      "several nodes of a cluster. Name Troupe as the first --server; the others may be nats-server")
-    nodes[0].jetstream = True
+    """To all but the leaf node. Troupe and nats-server do not replicate with each other: of a mix, Troupe gets it."""
+    routed = [node for node in nodes if node.cluster != EDGE]
+    others = {server for server in {node.server for node in routed} if is_nats_server(server)}
+    chosen = [node for node in routed if node.server not in others]
+    if not chosen and len(routed) == 1:
+        raise Problem(f"{plain(routed[0].server)} is nats-server, which needs JetStream on several nodes of a cluster: start more")
+    for node in chosen or routed:
+        node.jetstream = True
 
 
 class Cluster:
@@ -290,6 +294,40 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
             pairs = ", ".join(f"{a} to {b}" for a, b in silent[:6]) + (" ..." if len(silent) > 6 else "")
             raise Problem(f"the nodes run, but after {deadline:g} s no message passes from {pairs}. "
                           f"`deploy/cluster logs` or the files in {self.folder} say what keeps them apart")
+
+    def wait_jetstream(self, deadline: float = JETSTREAM_SECONDS) -> None:
+        """Returns when the running nodes with JetStream are healthy, and know of all the others."""
+        try:
+            wait_until(lambda: not self._jetstream_fault(), "JetStream", deadline)
+        except Timeout:
+            raise Problem(f"the nodes run, but after {deadline:g} s {plain(self._jetstream_fault())}. `deploy/cluster logs` has more; "
+                          f"the stores in {self.folder} may be those of a cluster with other nodes") from None
+
+    def _jetstream_fault(self) -> str:
+        members = [n for n in self.nodes if n.jetstream]
+        for node in filter(Node.alive, members):
+            status, health = pages.answer(node.monitor, "healthz")
+            if status != 200:
+                return f"{node.name} is not healthy: {(health or {}).get('error', 'it does not answer')}"
+            size = (pages.fetch(node.monitor, "jsz") or {}).get("meta_cluster", {}).get("cluster_size", 1)
+            if size < len(members):
+                return f"the JetStream cluster of {node.name} has {size} of {count(len(members), 'node')}"
+        return ""
+
+    def leader_of(self, stream: str) -> Node:
+        for node in filter(Node.alive, self.nodes):
+            page = pages.fetch(node.monitor, "jsz?streams=1&stream-leader-only=1") or {}
+            if any(s["name"] == stream for account in page.get("account_details", []) for s in account.get("stream_detail", [])):
+                return node
+        raise Problem(f"no running node leads a stream {plain(stream)!r}")
+
+    def kill(self, node: Node) -> None:
+        """As a crash does: the node writes and says nothing more."""
+        if node.process is None or not node.process.signal(signal.SIGKILL):
+            raise Problem(f"{node.name} does not run")
+        node.process.wait_end(START_SECONDS)
+        node.process = None
+        self.save()
 
     def stop(self) -> int:
         """Ends all nodes together; returns how many there were."""

@@ -49,6 +49,7 @@ class LocalNodes:
             for node in nodes:
                 self.start(node)
             self.cluster.wait_mesh()
+            self.cluster.wait_jetstream()
         except BaseException:
             self.close()
             raise

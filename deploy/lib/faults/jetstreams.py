@@ -1,17 +1,22 @@
-"""Which nodes have JetStream. Troupe does not replicate, so its JetStream must be the only one in a cluster, whatever the domains."""
+"""Which nodes have JetStream, and which of them replicate with each other."""
 
 from dataclasses import dataclass
 
 from .address import FAILURES, Address, connect
 from .pages import fetch
 
-REMEDY = ("Troupe does not replicate streams: each of these nodes would answer requests and keep streams of its own. Move the "
-          "streams to one node and switch JetStream off on the others first")
+REMEDY = ("They are not one JetStream cluster of Troupe nodes, as far as their /jsz shows, and Troupe joins none of nats-server: "
+          "docs/rolling-upgrade.md has the steps")
 
 
 @dataclass(frozen=True)
 class JetStream:
     of_troupe: bool
+    server: str
+    members: frozenset[str] = frozenset()  # of its meta group, by their server names
+
+    def replicates_with(self, other: "JetStream") -> bool:
+        return self.of_troupe and other.of_troupe and other.server in self.members
 
 
 def jetstream_of(address: Address, monitor: str | None) -> JetStream | None:
@@ -22,10 +27,15 @@ def jetstream_of(address: Address, monitor: str | None) -> JetStream | None:
     except FAILURES:
         info = {}
     of_troupe = str(info.get("go", "")).startswith("troupe")
+    server = str(info.get("server_name", ""))
     page = fetch(monitor, "jsz")
     if not isinstance(page, dict):
-        return JetStream(of_troupe) if info.get("jetstream") else None
-    return JetStream(of_troupe) if isinstance(page.get("config"), dict) and not page.get("disabled") else None
+        return JetStream(of_troupe, server) if info.get("jetstream") else None
+    if not isinstance(page.get("config"), dict) or page.get("disabled"):
+        return None
+    meta = page.get("meta_cluster") or {}
+    names = [meta.get("leader"), *(replica.get("name") for replica in meta.get("replicas") or [])]
+    return JetStream(of_troupe, server, frozenset(filter(None, names)))
 
 
 def survey(addresses: dict[str, Address], monitors: dict[str, str | None]) -> dict[str, JetStream]:
@@ -33,5 +43,5 @@ def survey(addresses: dict[str, Address], monitors: dict[str, str | None]) -> di
 
 
 def sharing(name: str, nodes: dict[str, JetStream]) -> list[str]:
-    """The other nodes with JetStream, if this one has it."""
-    return [other for other in nodes if other != name] if name in nodes else []
+    """The other nodes with a JetStream apart from this one's, if it has one."""
+    return [other for other in nodes if other != name and not nodes[name].replicates_with(nodes[other])] if name in nodes else []

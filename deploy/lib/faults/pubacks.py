@@ -92,7 +92,7 @@ def numbered_answer(message: bytes) -> tuple[int, dict[str, Any]]:
 
 
 class AckedStream:
-    """A file stream that exists from `start` to `remove`. Its publishers end with the workload."""
+    """A file stream, with three replicas where that can be had, that exists from `start` to `remove`. Its publishers end with the workload."""
 
     def __init__(self, load: Workload, rate: float) -> None:
         self.load = load
@@ -101,22 +101,28 @@ class AckedStream:
         self.exists = False
 
     def start(self) -> None:
-        config = {"name": self.name, "subjects": [f"{self.load.prefix}.j.*"], "storage": "file", "max_age": MAX_AGE}
         try:
-            self.through_any_node(lambda client: self.ask(client, "CREATE", [config]), 2)
+            self.through_any_node(self.create, 2)
         except Unavailable as e:
-            raise Problem(f"the stream for PubAcks cannot be created: {e}. One node has to have JetStream for this account; "
+            raise Problem(f"the stream for PubAcks cannot be created: {e}. A node has to have JetStream for this account; "
                           "`deploy/cluster --jetstream` starts such a cluster") from None
         self.exists = True
         for storer in self.storers:
             storer.start()
+
+    def create(self, client: RawClient) -> None:
+        config = {"name": self.name, "subjects": [f"{self.load.prefix}.j.*"], "storage": "file", "max_age": MAX_AGE}
+        try:
+            self.ask(client, "CREATE", [{**config, "num_replicas": 3}])
+        except Unavailable:
+            self.ask(client, "CREATE", [config])
 
     def wait_for_pubacks(self) -> None:
         end = time.monotonic() + FLOW_SECONDS
         while silent := [storer.node for storer in self.storers if not storer.acknowledged_at]:
             if time.monotonic() > end:
                 raise Problem(f"publishers at {', '.join(silent)} get no PubAck from the stream {self.name} in {FLOW_SECONDS} s: "
-                              "is the store full, or the node with JetStream out of their reach?")
+                              "is the store full, or JetStream out of their reach?")
             time.sleep(TICK)
 
     def tally(self) -> Tally:
@@ -128,7 +134,7 @@ class AckedStream:
             lost = self.through_any_node(self.lost, FLOW_SECONDS)
         except Unavailable as e:
             raise Problem(f"lost PubAcks cannot be counted, because the stream {self.name} cannot be read: {e}. "
-                          "The node with JetStream has to run at the end") from None
+                          "A majority of the nodes with JetStream has to run at the end") from None
         return Tally(sum(len(storer.sequences) for storer in self.storers), sum(1 for _ in self.promises()), lost,
                      max((b - a for a, b in itertools.pairwise(times)), default=0.0))
 

@@ -53,7 +53,7 @@ class LocalUpgrade:
     def try_out(self, node: Node) -> None:
         """Whether the new version takes the node's configuration, before the node is touched."""
         server = self.after[node.name]
-        if node.jetstream and is_nats_server(server):
+        if node.jetstream and is_nats_server(server) and not is_nats_server(node.server):
             raise Problem(f"nothing was changed: {node.name} has JetStream, and {server} is nats-server, which cannot read its streams. "
                           f"Name Troupe as the --server of {node.name}")
         try:
