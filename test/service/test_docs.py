@@ -2,9 +2,11 @@
 
 A block that begins with a comment naming a file (`# my.conf`) is that file. Every document gets a node and a folder of
 its own, and another node where it says `troupe -c my.conf`; what it exports holds for all that follows. Clocks and durations may differ, `...` stands for anything, on a line or as one for any number of lines.
+`deploy/cluster` starts its nodes on free ports, which then stand for 4222 and up. `wait` waits for the commands that end with `&`.
 """
 
 import glob
+import json
 import os
 import re
 import shlex
@@ -76,20 +78,32 @@ class Document:
             if target:
                 os.symlink(target, os.path.join(tools, name))
         self.env = {**os.environ, "PATH": tools + os.pathsep + os.environ["PATH"], "HOME": self.folder}
-        self.env.pop("XDG_CONFIG_HOME", None)
+        for name in ("XDG_CONFIG_HOME", "XDG_STATE_HOME", "NATS_URL"):
+            self.env.pop(name, None)
+        self.background = []
         self.waiting = []  # (process, command, what it shows)
 
     def serve(self, *args):
         self.server = Server(*args, monitor=True, cwd=self.folder)
         self.case.addCleanup(self.server.kill)
+        self.ports = {"4222": self.server.port, "8222": self.server.monitor_port}
+
+    def serve_cluster(self, command):
+        """Returns what the command has printed."""
+        self.case.addCleanup(lambda: self.start("deploy/cluster stop").communicate(timeout=60))
+        printed = self.start(f"{command} --port 0 --server troupe").communicate(timeout=60)[0]
+        with open(os.path.join(self.folder, ".local/state/troupe/cluster/cluster.json"), encoding="utf-8") as f:
+            for i, node in enumerate(json.load(f)["nodes"]):
+                self.ports |= {str(4222 + i): node["port"], str(8222 + i): node["monitor_port"]}
+        return printed
 
     def local(self, command):
         command = command.replace("build/release/troupe", "troupe")
-        command = command.replace("127.0.0.1:8222", f"127.0.0.1:{self.server.monitor_port}")
-        return re.sub(r"127\.0\.0\.1([: ])4222", rf"127.0.0.1\g<1>{self.server.port}", command)
+        command = re.sub(r"(?<![\w./])deploy/", f"{ROOT}/deploy/", command)
+        return re.sub(r"(?<=127\.0\.0\.1[: ])[48]22\d\b", lambda port: str(self.ports.get(port[0], port[0])), command)
 
     def start(self, command):
-        env = {**self.env, "NATS_URL": f"nats://127.0.0.1:{self.server.port}"}
+        env = {"NATS_URL": f"nats://127.0.0.1:{self.ports['4222']}", **self.env}
         return subprocess.Popen(["bash", "-c", self.local(command)], cwd=self.folder, env=env, text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
@@ -107,7 +121,7 @@ class Document:
         wait_until(lambda: self.subscriptions() > before, f"{command} to subscribe", 30)
 
     def there_is(self, program):
-        return program == "export" or shutil.which(program, path=self.env["PATH"])
+        return program in ("export", "for", "wait") or shutil.which(program, path=self.env["PATH"])
 
     def run(self):
         """How many commands were run."""
@@ -124,7 +138,15 @@ class Document:
                 count += 1
                 if command.startswith("export "):
                     for variables in (self.env, os.environ):
-                        variables.update(os.path.expandvars(word).split("=", 1) for word in shlex.split(command)[1:])
+                        variables.update(os.path.expandvars(word).split("=", 1) for word in shlex.split(self.local(command))[1:])
+                elif command.startswith("deploy/cluster --"):
+                    self.check(command, shown, self.serve_cluster(command))
+                elif command.endswith("&"):
+                    self.background.append(self.start(command[:-1]))
+                    self.case.addCleanup(self.background[-1].kill)
+                elif command == "wait":
+                    while self.background:
+                        self.background.pop().communicate(timeout=60)
                 elif NODE.match(command):
                     self.end_waiting()
                     self.serve("-c", NODE.match(command)[1])
@@ -151,8 +173,9 @@ class Documents(unittest.TestCase):
             name = os.path.relpath(path, ROOT)
             with self.subTest(document=name):
                 with open(path, encoding="utf-8") as f:
-                    if "```console\n" not in f.read():
-                        continue
+                    text = f.read()
+                if "```console\n" not in text or (" &\n" in text and not CLI):  # those loop until `nats` succeeds
+                    continue
                 ran[name] = Document(self, path).run()
         print(ran, file=sys.stderr)
         for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting"):
