@@ -16,6 +16,21 @@ foreach(path IN LISTS wire_modules)
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
+# The JetStream modules once more, on three nodes with three replicas.
+set(replicated jetstream jetstream_api jetstream_accounts stream_publishing consumers consumers_push backup)
+set(replicated_thorough stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags)
+foreach(name IN LISTS replicated replicated_thorough)
+  add_test(NAME wire.replicated.${name}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --replicated)
+  set(labels wire)
+  if(name IN_LIST replicated_thorough)
+    list(APPEND labels thorough)
+  endif()
+  set_tests_properties(wire.replicated.${name} PROPERTIES
+                       TIMEOUT 300 LABELS "${labels}" SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+  troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+endforeach()
+
 # These measure time, so each takes two of ctest's slots. They start first, or they would get them only at the end.
 set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})

@@ -71,7 +71,7 @@ class BackupCase(AccountCase):
             client.api("STREAM.DELETE.S")
 
     def leftovers(self) -> list[str]:
-        return glob.glob(self.store + "/troupe/streams/*")
+        return glob.glob(self.store + "/**/troupe/streams/*", recursive=True)
 
 
 class RoundTrips(BackupCase):
@@ -116,7 +116,7 @@ class RoundTrips(BackupCase):
         self.a.c.fence().send(pub(first.split()[3].decode(), ""))
         self.assertIsNone(code(restore(self.b, {**CONFIG, "name": "T"}, Asker.parts(first)[1] + chunks(self.a))))
         self.node.kill()
-        self.assertEqual(self.server_with(USUAL, self.store).json("/jsz")["messages"], 5000)
+        self.assertEqual(self.user(self.server_with(USUAL, self.store), "B").api("STREAM.INFO.T")["state"]["messages"], 5000)
 
     def test_a_source_goes_on_where_it_was(self) -> None:
         self.a.create("O")

@@ -54,6 +54,8 @@ class Side:
         if "error" not in answer:
             self.unacked[name] = {}
             del answer["created"], answer["ts"], answer["config"]["metadata"]["_nats.ver"]
+            if self.a.c.replicas > 1:
+                del answer["cluster"]
         return answer
 
     def fetch(self, name: str) -> Any:

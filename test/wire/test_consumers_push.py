@@ -173,7 +173,9 @@ class Traces(ConsumerCase):
     def entry(self, **headers: str) -> dict:
         events = self.reader()
         events.c.send(hpub("s.a", header(Nats_Trace_Dest=events.inbox, **headers), ""))
-        (found,) = [e for e in events.document()["events"] if e["type"] == "js"]
+        while not (entries := [e for e in events.document()["events"] if e["type"] == "js"]):
+            pass  # each node on the way sends its own
+        (found,) = entries
         return {k: v for k, v in found.items() if k not in ("type", "ts")}
 
     def test_a_trace_tells_what_the_stream_does(self) -> None:

@@ -3,15 +3,18 @@
 import unittest
 from typing import Any
 
-from harness import Server, connect_line, wait_until
+from harness import wait_until
 from harness.account_server import AccountServer
 from harness.cluster_case import ClusterCase
 from harness.jetstream import Asker
-from harness.jetstream_accounts import AccountCase, accounts, code
-from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
+from harness.jetstream_accounts import AccountCase, TokenAsker, accounts, code
+from harness.nkeys import ACCOUNT, Key, Operator
 from harness.reload_case import troupe_only
+from harness.three_nodes import is_replicated
 
 ON = "jetstream: enabled\n"
+# An account's limits count each replica. A cluster without room has no peers for the stream.
+COPIES, NO_ROOM = (3, 10005) if is_replicated() else (1, 10047)
 
 
 def creating(client: Asker, name: str, **config: Any) -> int | None:
@@ -20,7 +23,8 @@ def creating(client: Asker, name: str, **config: Any) -> int | None:
 
 class Configured(AccountCase):
     def test_limits_of_an_account(self) -> None:
-        a = self.user(self.server_with(ON + accounts(A="jetstream { max_mem: 1000, max_file: 2000, max_streams: 2 }")), "A")
+        limits = f"jetstream {{ max_mem: {1000 * COPIES}, max_file: {2000 * COPIES}, max_streams: 2 }}"
+        a = self.user(self.server_with(ON + accounts(A=limits)), "A")
         self.assertEqual(creating(a, "M", storage="memory", max_bytes=1001), 10028)
         self.assertEqual(creating(a, "F", max_bytes=2001), 10047)
         a.create("M", storage="memory", max_bytes=600)
@@ -28,7 +32,7 @@ class Configured(AccountCase):
         self.assertEqual(creating(a, "X"), 10027)
         self.assertEqual([code(a.publish("F", "x" * 900)) for _ in range(3)], [None, None, 10002])
         info = a.api("INFO")
-        self.assertEqual([info[key] for key in ("storage", "reserved_memory", "streams")], [1862, 600, 2])
+        self.assertEqual([info[key] for key in ("storage", "reserved_memory", "streams")], [1862 * COPIES, 600 * COPIES, 2])
         a.api("STREAM.DELETE.F")
         wait_until(lambda: a.api("INFO")["storage"] == 0, "the space of the deleted stream")
 
@@ -36,14 +40,14 @@ class Configured(AccountCase):
         server = self.server_with("jetstream { max_mem: 1000, max_file: 1000 }\n" + accounts(A=ON, B=ON))
         a, b = self.user(server, "A"), self.user(server, "B")
         a.create("S", max_bytes=600)
-        self.assertEqual([creating(b, "S", max_bytes=size) for size in (401, 300)], [10047, None])
+        self.assertEqual([creating(b, "S", max_bytes=size) for size in (401, 300)], [NO_ROOM, None])
         self.assertEqual([code(a.api("STREAM.UPDATE.S", {"name": "S", "max_bytes": size})) for size in (701, 700)], [10047, None])
 
     def test_33_37_huge_numbers(self) -> None:
         a = Asker(self, self.server_with(ON))
         a.create("S", max_bytes=1000)
-        self.assertEqual(creating(a, "T", max_bytes=2**63 - 1), 10047)
-        for replicas in (-1, 2, 2**62):
+        self.assertEqual(creating(a, "T", max_bytes=2**63 - 1), NO_ROOM)
+        for replicas in (-1, COPIES + 1, 2**62):
             self.assertIsNotNone(creating(a, "T", num_replicas=replicas))
         self.assertEqual([len(a.api("STREAM.LIST", {"offset": n})["streams"]) for n in (-2**63, 2**63 - 1)], [1, 0])
 
@@ -51,14 +55,6 @@ class Configured(AccountCase):
         user = "authorization { users: [{user: G, password: p}] }\n"
         for others, expected in [(accounts(), None), (accounts(A=""), 10039)]:
             self.assertEqual(code(self.user(self.server_with(ON + user + others), "G").api("INFO")), expected)
-
-
-class TokenAsker(Asker):
-    def __init__(self, case: AccountCase, server: Server, account: Key) -> None:
-        user, self.c, self.n = Key(USER), case.raw(server), 0
-        signature = user.sign_text(self.c.read_info()["nonce"])
-        self.c.send(connect_line(jwt=user_jwt(account, user), sig=signature, headers=True, no_responders=True))
-        self.c.send("SUB _INBOX.a.> 1\r\n")
 
 
 class Claimed(ClusterCase, AccountCase):

@@ -28,6 +28,12 @@ class Answers(AccountCase):
                            ("CONSUMER.CREATE.X.c", consumer), ("CONSUMER.DURABLE.CREATE.X.c", consumer)]:
             with self.subTest(call):
                 self.assertEqual((code(a.api(call, body)), code(plain.api(call, body))), (10059, 10039))
+        self.assertEqual([code(c.api(call)) for c in (plain, system) for call in ("INFO", "STREAM.NAMES")], [10039] * 4)
+        for call in ("CONSUMER.MSG.NEXT.X.c", "DIRECT.GET.X", "DIRECT.GET.X.key"):
+            self.assertTrue(a.ask("$JS.API." + call)[0].startswith(b"NATS/1.0 503"), call)
+
+    def test_calls_that_need_a_cluster(self) -> None:
+        a = self.user(self.server_with(USUAL), "A")
         for call, kind in [("STREAM.LEADER.STEPDOWN.X", "stream_leader_stepdown"), ("STREAM.PEER.REMOVE.X", "stream_remove_peer"),
                            ("STREAM.PEER.EVACUATE.X", "stream_evacuate_peer"), ("STREAM.CANCEL_MOVE.X", "stream_cancel_move"),
                            ("CONSUMER.LEADER.STEPDOWN.X.c", "consumer_leader_stepdown"),
@@ -35,9 +41,6 @@ class Answers(AccountCase):
             with self.subTest(call):
                 answer = a.api(call)
                 self.assertEqual((code(answer), answer["type"]), (10010, f"io.nats.jetstream.api.v1.{kind}_response"))
-        self.assertEqual([code(c.api(call)) for c in (plain, system) for call in ("INFO", "STREAM.NAMES")], [10039] * 4)
-        for call in ("CONSUMER.MSG.NEXT.X.c", "DIRECT.GET.X", "DIRECT.GET.X.key"):
-            self.assertTrue(a.ask("$JS.API." + call)[0].startswith(b"NATS/1.0 503"), call)
 
     @troupe_only
     def test_one_answer_while_streams_come_and_go(self) -> None:
@@ -45,7 +48,7 @@ class Answers(AccountCase):
         owner, clients = self.user(server, "A"), [self.listener(server, "A", f"r{i}.*") for i in range(3)]
         for turn in range(60):
             name = f"S{turn // 2 % 5}"
-            call, body = ("DELETE", "") if turn % 2 else ("CREATE", json.dumps({"name": name}))
+            call, body = ("DELETE", "") if turn % 2 else ("CREATE", json.dumps({"name": name, "num_replicas": owner.c.replicas}))
             owner.c.send(pub(f"$JS.API.STREAM.{call}.{name}", body, "_INBOX.a.x"))
             for n in range(10):
                 for i, c in enumerate(clients):

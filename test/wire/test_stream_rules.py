@@ -6,6 +6,7 @@ import unittest
 from harness.consumers import LONG, MS, SECOND, ConsumerCase
 from harness.jetstream import header
 from harness.server import is_troupe, run_binary, server_binary
+from harness.three_nodes import is_replicated
 
 only_troupe = unittest.skipUnless(is_troupe(server_binary()), "nats-server 2.15.3 differs")
 
@@ -58,7 +59,7 @@ class Streams(ConsumerCase):
         config = self.a.create("S")
         answers = [config, self.a.api("STREAM.UPDATE.S", config["config"]), self.a.api("STREAM.LIST")["streams"][0],
                    self.a.api("STREAM.INFO.S")]
-        self.assertEqual(["cluster" in one for one in answers], [False, False, False, True])
+        self.assertEqual(["cluster" in one for one in answers], [is_replicated()] * 3 + [True])
 
     def test_the_subject_of_a_rollup_is_a_filter(self) -> None:
         self.stream("ab", allow_rollup_hdrs=True)

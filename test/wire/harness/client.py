@@ -14,6 +14,8 @@ __all__ = ["Closed", "RawClient", "connect_line", "hmsg", "hpub", "msg", "pub"]
 class RawClient(raw_client.RawClient):
     """What the tests ask of a connection. The deadline is the tests' patience unless told."""
 
+    replicas = 1  # of the streams that an `Asker` creates through it
+
     def __init__(self, port, host="127.0.0.1", deadline=None, auto_pong=True, rcvbuf=None, sock=None):
         deadline = default_deadline() if deadline is None else deadline
         sock = _connected(port, host, deadline, rcvbuf) if rcvbuf is not None else sock
@@ -79,7 +81,11 @@ class RawClient(raw_client.RawClient):
     def fence(self):
         """PING and exactly PONG: everything sent before is processed and nothing else came."""
         self.send("PING\r\n").expect("PONG\r\n")
+        self.after_fence()
         return self
+
+    def after_fence(self):
+        """Nothing is left to wait for on a single server."""
 
     def read_to_fence(self):
         """PING; all ops that come before its PONG."""
@@ -88,6 +94,7 @@ class RawClient(raw_client.RawClient):
         while True:
             op = self.read_op(end)
             if op == b"PONG\r\n":
+                self.after_fence()
                 return ops
             ops.append(op)
 

@@ -40,8 +40,8 @@ class Reader:
     def __init__(self, case: WireCase, server: Server, subject: str = "", queue: str = "", **connect: Any) -> None:
         self.inbox = subject or f"_INBOX.reader.{next(_inboxes)}"
         self.c = case.client(server, headers=True, no_responders=True, **connect)
-        self.c.send(f"SUB {self.inbox} {queue} 1\r\nPING\r\n")
-        self.early = list(iter(self.c.read_op, b"PONG\r\n"))
+        self.c.send(f"SUB {self.inbox} {queue} 1\r\n")
+        self.early = self.c.read_to_fence()
 
     def pull(self, consumer: str = "S.C", api: str = "$JS.API", **request: Any) -> "Reader":
         self.c.send(pub(f"{api}.CONSUMER.MSG.NEXT.{consumer}", json.dumps({"batch": 1, **request}), self.inbox))

@@ -3,8 +3,9 @@
 import json
 from typing import Any
 
-from .client import RawClient
+from .client import RawClient, connect_line
 from .jetstream import Asker, StreamCase
+from .nkeys import USER, Key, user_jwt
 from .server import Server
 
 
@@ -24,9 +25,17 @@ def next_json(client: RawClient) -> tuple[str, Any]:
     return op.split()[1].decode(), json.loads(Asker.parts(op)[1])
 
 
+class TokenAsker(Asker):
+    def __init__(self, case: StreamCase, server: Server, account: Key) -> None:
+        user, self.c, self.n = Key(USER), case.raw(server), 0
+        signature = user.sign_text(self.c.read_info()["nonce"])
+        self.c.send(connect_line(jwt=user_jwt(account, user), sig=signature, headers=True, no_responders=True))
+        self.c.send("SUB _INBOX.a.> 1\r\n")
+
+
 class AccountCase(StreamCase):
     def server_with(self, config: str, store: str | None = None, binary: str | None = None) -> Server:
-        server = Server("-sd", store or self.folder(), config=config, monitor=True, binary=binary)
+        server = self.launch(config, store, binary, monitor=True)
         self.addCleanup(lambda: server.stop() if server.alive() else server.kill())
         return server
 

@@ -51,7 +51,7 @@ def expect(suite, entries):
             continue
         if entry.skip:
             name = test.id().rsplit(".", 1)[1]
-            setattr(test, name, unittest.skip(f"not yet: {entry.reason}")(lambda: None))
+            setattr(test, name, unittest.skip(entry.reason)(lambda: None))
         else:
             test.__unittest_expecting_failure__ = True
 
@@ -67,4 +67,4 @@ def say(result, entries):
     for reason in sorted({reason for _, reason in result.skipped}):
         print(f"skipped: {reason} ({sum(r == reason for _, r in result.skipped)} of {result.testsRun})", flush=True)
     for test in result.unexpectedSuccesses:
-        print(f"PASSES NOW: {test.id()}\n  It is in not_yet.txt ({entries[test.id()].reason}): remove its line.", flush=True)
+        print(f"PASSES NOW: {test.id()}\n  It is listed as a test that must fail ({entries[test.id()].reason}): remove its line.", flush=True)
