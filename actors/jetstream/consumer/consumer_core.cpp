@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "actors/jetstream/consumer/wait_start.hpp"
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/ack_body.hpp"
@@ -36,9 +37,14 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
     : host_(host), log_(log), number_(from.number), name_(from.name), created_(from.created),
       config_(std::move(config)), ledger_(log, from.number, from.state, host.clock),
       cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(steady(now)) {
-  // A crash may have kept the removal of a message and lost its ack.
-  for (const message& m : from.state.pending)
+  const std::int64_t latest_start = undelayed_start(now);
+  for (const message& m : from.state.pending) {
+    // A crash may have kept the removal of a message and lost its ack.
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
+    // A clock that was ahead of this one must not prolong the wait.
+    else if (m.time > latest_start && is_undelayed_start(m.time))
+      ledger_.restart_wait(m, steady(latest_start));
+  }
   if (config_.replay == replay_policy::original) pace_.replay_until(host.store.totals().last);
   apply_config(now);
   // The log forgets a start behind the end of the stream.
@@ -196,12 +202,12 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
     acknowledge(seq, now, is_doubtful);
     events(now).terminated(named, said.argument);
   } else if (said.kind == ack_kind::progress && pending != nullptr) {
-    ledger_.restart_wait(*pending, steady(now));
+    ledger_.restart_wait(*pending, steady(undelayed_start(now)));
   } else if (said.kind == ack_kind::nak && pending != nullptr) {
     events(now).naked(named);
     if (said.delay > 0ns) {
       const auto usual = ledger_.pending().wait_after(pending->deliveries);
-      ledger_.restart_wait(*pending, later_by(steady(now), *said.delay - usual));
+      ledger_.restart_wait(*pending, steady(delayed_start(later_by(now, *said.delay - usual))));
     } else {
       redeliver(*pending, now);
     }
@@ -515,7 +521,7 @@ void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::u
     ledger_.deliver_without_ack(seq);
     host_.release(seq);
   } else {
-    ledger_.deliver(seq, deliveries, steady_now);
+    ledger_.deliver(seq, deliveries, steady(undelayed_start(now)));
     ledger_.pending().stamp(seq, stored_at);
   }
   if (!config_.is_push()) return pulls_.served(bytes, steady_now);
