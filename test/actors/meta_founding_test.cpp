@@ -42,7 +42,7 @@ TEST_CASE("founding: the lowest id founds first, and each other node gives those
   SECTION("the third") {
     f.hears(1);
     f.hears(2);
-    due += 1s;
+    due += 4s;
   }
   CHECK_FALSE(f.founds_at(1s));
   CHECK_FALSE(f.founds_at(due - 1ms));

@@ -9,7 +9,9 @@ namespace {
 /// Others dial a node without routes, so it cannot know when all are there.
 constexpr std::chrono::seconds wait_without_routes{10};
 /// The ready node with the lowest id founds; each other one gives those before it this much time.
-constexpr std::chrono::milliseconds settle_time{50}, time_per_rank{500};
+/// It is more than six beats: a node that has founded unheard, or is paused and will found when it
+/// wakes, counts as down by then and is awaited.
+constexpr std::chrono::milliseconds settle_time{50}, time_per_rank{2000};
 
 std::string comma_list(const std::vector<std::string>& names) {
   std::string out;
