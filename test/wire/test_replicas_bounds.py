@@ -1,0 +1,65 @@
+"""A JetStream cluster in trouble stays within bounds of memory and work, and tries again what has failed."""
+
+import pathlib
+import shutil
+import signal
+import time
+
+from harness.account_server import AccountServer
+from harness.client import pub
+from harness.jetstream_accounts import TokenAsker
+from harness.nkeys import ACCOUNT, Key, Operator
+from harness.replica_case import ON, ReplicaCase
+from harness.server import wait_until
+
+
+class Bounds(ReplicaCase):
+    def test_a_leader_without_a_quorum_holds_few_answers(self) -> None:
+        self.form()
+        leader = self.stream(allow_direct=True)
+        a = self.at(leader)
+        a.store("s.a", "x" * 500_000)
+        before = leader.server.json("/varz")["mem"]
+        for node in self.others(leader):
+            node.server.signal(signal.SIGSTOP)
+        a.c.send(pub("s.a", "uncommitted") + pub("$JS.API.DIRECT.GET.S", '{"seq":1}', "nobody") * 400).fence()
+        for _ in range(50):  # each fence gives the stream a turn
+            a.c.fence()
+        self.assertLess(leader.server.json("/varz")["mem"] - before, 60 << 20)
+
+    def test_the_lead_does_not_race_between_replicas_without_files(self) -> None:
+        nodes = self.form(ON + "debug: true\n")
+        a = self.at(self.stream())
+        for node in nodes:
+            streams = pathlib.Path(node.store, "troupe", "streams")
+            wait_until(lambda s=streams: list(s.glob("*/consumers.log")), "the files of the replica")
+            shutil.rmtree(streams)
+
+        def has_failed() -> bool:
+            a.c.send(pub("s.a", "x" * 500_000) + pub("$JS.API.STREAM.PURGE.S", "")).fence()  # that needs a new segment
+            return all("writing failed" in node.server.log() for node in nodes)
+
+        def elections() -> int:
+            return nodes[0].server.log().count("> S' has the leader")
+
+        wait_until(has_failed, "the failure of all replicas")
+        before, began = elections(), time.monotonic()
+        wait_until(lambda: elections() >= before + 8, "hand-overs")
+        self.assertGreater(time.monotonic() - began, 0.5)
+
+    def test_a_failed_fetch_of_an_account_is_repeated(self) -> None:
+        operator, account = Operator(), Key(ACCOUNT)
+        limits = {"mem_storage": -1, "disk_storage": -1, "streams": -1, "consumer": -1}
+        web = AccountServer({operator.system.public: operator.system_jwt, account.public: operator.account(account, limits)})
+        self.addCleanup(web.close)
+        nodes = self.form(f'{ON}operator: {operator.jwt}\nsystem_account: {operator.system.public}\nresolver: URL("{web.url}")\n')
+        a = TokenAsker(self, nodes[0].server, account)
+        a.create("S", subjects=["s"], num_replicas=3)
+        a.publish("s", "x")
+        self.cluster.stop()
+        claims, asked = web.accounts.pop(account.public), web.count(account.public)
+        for node in nodes:
+            node.start()
+        wait_until(lambda: web.count(account.public) >= asked + 6, "a fetch of each node for its store, and one for the catalog")
+        web.accounts[account.public] = claims
+        wait_until(lambda: sum(node.server.json("/jsz")["messages"] for node in nodes) == 3, "all replicas, without a login")
