@@ -41,6 +41,20 @@ enum class rare_path : uint8_t {
   message_delete,
   redelivery,
   stream_delete,
+  stream_update,
+  stream_created_again,
+  // replication
+  shifting_majority,
+  damaged_log,
+  step_down,
+  meta_step_down,
+  failover,
+  meta_failover,
+  reopening,
+  transfer,
+  fault_in_transfer,
+  catalog_transfer,
+  doubt,
 };
 
 inline constexpr std::array rare_path_names{
@@ -76,6 +90,19 @@ inline constexpr std::array rare_path_names{
     "the deletion of a message was confirmed",
     "a message was delivered again",
     "the deletion of a stream was confirmed",
+    "the update of a stream was confirmed",
+    "a deleted stream was created again",
+    "a node that lagged met one that had forgotten",
+    "a node's log was damaged",
+    "a stream's leader stepped down",
+    "the meta leader stepped down",
+    "a stream got another leader",
+    "the meta group got another leader",
+    "a deposed leader opened its files again",
+    "a replica copied its stream",
+    "a fault hit a transfer",
+    "a node copied the catalog",
+    "a replica was in doubt",
 };
 
 class path_counts {

@@ -192,6 +192,8 @@ void simulated_server::accept(simulated_end& end) {
 }
 
 routing::shard_actor& simulated_server::shard(reactor_index r, size_t account) const {
+  if (account == simulated_system_account)
+    return context_->accounts->get(shards_->system_account)->shard(r);
   return context_->accounts->get(simulated_accounts.at(account))->shard(r);
 }
 

@@ -21,6 +21,8 @@ class cluster_simulation;
 /// One that goes by the pool, and one that may have a route of its own. With two reactors each has
 /// its link shard on another.
 inline constexpr std::array<const char*, 2> simulated_accounts{"$G", "B"};
+/// Stands for the system account where an index of those is expected.
+inline constexpr size_t simulated_system_account = simulated_accounts.size();
 
 inline std::string host_of_node(size_t node) { return "node" + std::to_string(node); }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/replica/replica_rules.hpp"
 #include "protocol/jetstream/request_body.hpp"
 
 namespace troupe::jetstream {
@@ -122,6 +123,7 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
     pass(r, leader, r->route.purpose);
     return true;
   }
+  if (!rules_in_force.confirms_absence) search->current_at = meta_->applied();
   if (search->current_at && meta_->applied() >= *search->current_at) {
     if (stream && replica_of(*stream) != raft::node_id{}) return false;
     const auto why = check_request_body(r->what, r->request->body, r->strictness, true);

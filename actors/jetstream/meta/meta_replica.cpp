@@ -227,6 +227,7 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
     loaded_ = at.index;
     changes_.is_all = true;
     member_.install(at, members, {});
+    log::info("JetStream has copied the catalog from the meta leader");
   };
   context_.order(save_catalog{snapshot, context_.back_to<result<void>>(alive_, then)});
 }

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/replica/replica_rules.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -45,6 +47,7 @@ void reconciler::plan() {
   next.files_sound_after =
       member.is_in_doubt() ? raft::log_index{UINT64_MAX} : member.sound_since();
   next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
+  if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
   next.wants_unlisted =
       std::exchange(wants_unlisted_, false) || (offer_ && !offer_->streams.empty());
   next.done = context_.back_to<plan_outcome>(

@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -135,8 +136,8 @@ void replica_follower::hold(commit_unit unit) {
       state = {member.applied(), p_.files.marks(), std::exchange(has_erasure_, false), false};
   }
   // A transfer brings committed changes only.
-  units_.add(std::move(unit), member.is_receiving() ? raft::log_index{} : member.applied().index,
-             state);
+  const bool waits = !member.is_receiving() && rules_in_force.holds_units;
+  units_.add(std::move(unit), waits ? member.applied().index : raft::log_index{}, state);
 }
 
 bool replica_follower::on_written(const commit_unit& unit) {

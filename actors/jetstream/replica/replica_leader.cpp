@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/replica/replica_rules.hpp"
 #include "protocol/invariant.hpp"
 
 namespace troupe::jetstream {
@@ -100,7 +101,7 @@ void replica_leader::seal() {
     const raft::log_position proposed = member.propose_applied(std::move(body));
     invariant(proposed == at);
   } else {
-    if (log_.needs_round()) end.round = member.begin_round();
+    if (log_.needs_round() && rules_in_force.confirms_answers) end.round = member.begin_round();
     if (g_.files.has_consumer_changes()) log_.touch_log(now);
   }
   end.after = member.applied().index;
@@ -113,7 +114,9 @@ void replica_leader::release() {
   const nanos now = s_.turns.home().now();
   const bool took_deliveries = log_.takes_deliveries();
   s_.bus.hold_in(nullptr);
-  while (const auto turn = log_.take_ready(member.committed(), member.confirmed_round(), now)) {
+  const raft::log_index committed =
+      rules_in_force.holds_output ? member.committed() : member.last().index;
+  while (const auto turn = log_.take_ready(committed, member.confirmed_round(), now)) {
     s_.service.send(turn->answers);
     turn->messages.for_each([this](const held_message& m) { s_.bus.release(m, this); });
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
 #include "protocol/jetstream/advisory.hpp"
@@ -225,7 +226,11 @@ void stream_replica::check_leader() {
 void stream_replica::stop_leading() {
   successor_.reset();
   drained_by_ = nanos::max();
-  if (!leader_->is_clean()) return drop_files();
+  if (!leader_->is_clean() && rules_in_force.reopens_files) {
+    log::info("{}: this replica has ceased to lead before a commit, and opens its files again",
+              label_of(s_.setup));
+    return drop_files();
+  }
   leader_.reset();
   files_->follow();
   s_.turns.soon();

@@ -3,25 +3,46 @@
 #include <algorithm>
 #include <utility>
 
+#include "test/sim/jetstream/replica_checker.hpp"
+#include "test/storage/faulty_file_system.hpp"
+
 using namespace std::chrono_literals;
 
 namespace troupe::test {
 
-fault_injector::fault_injector(cluster_simulation& world, bool may_wipe) : world_(world) {
+fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape& shape)
+    : world_(world), shape_(shape), losses_(shape.nodes) {
   using enum rare_path;
   std::vector<rare_path> all{kill,          power_cut, crash_in_disk_call, crash_in_disk_call,
                              clean_restart, pause,     clock_step,         slow_disk};
   if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
-  if (may_wipe) all.push_back(empty_disk);
+  if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
 }
 
-void fault_injector::strike() {
+void fault_injector::strike() { strike(world_.below(world_.servers.size())); }
+
+void fault_injector::on_transfer(size_t node) {
+  if (has_ended_ || kinds_.empty() || transfer_faults_left_ == 0 || world_.below(2) == 0) return;
+  --transfer_faults_left_;
+  ++world_.paths[rare_path::fault_in_transfer];
+  end_after(world_.up_to(25ms), [this, node] { world_.below(2) == 0 ? strike(node) : strike(); });
+}
+
+void fault_injector::end() {
+  // A node that has just come back begins its transfers a moment later.
+  const nanos aftermath = shape_.replicas > 1 ? 100ms : 0ms;
+  do
+    world_.run_until(std::max(world_.time, calm_from_ + aftermath));
+  while (world_.time < calm_from_);
+  has_ended_ = true;
+}
+
+void fault_injector::strike(size_t node) {
   if (kinds_.empty()) return;
   // Shorter than any timeout, or longer than a failover after silence.
   const nanos duration = world_.up_to(world_.below(2) == 0 ? 100ms : 4s);
-  const size_t node = world_.below(world_.servers.size());
   if (world_.servers[node]) begin(kinds_[world_.below(kinds_.size())], node, duration);
 }
 
@@ -36,11 +57,14 @@ void fault_injector::end_after(nanos duration, std::function<void()> mend) {
 }
 
 void fault_injector::restart_after(nanos duration, size_t node) {
+  restarted_by_ = std::max(restarted_by_, world_.time + duration);
   end_after(duration, [this, node, life = world_.servers[node].get()] {
     if (life != nullptr && life->is_up()) world_.kill(node);
     if (world_.servers[node]) return;
     world_.trace(host_of_node(node), "starts");
+    if (shape_.is_in_memory) ++losses_[node];
     world_.start(node);
+    if (forgetful_.contains(node)) look_for_doubt(node, 25);
   });
 }
 
@@ -49,33 +73,47 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   simulated_host& host = world_.hosts[node];
   if (kind == rare_path::crash_in_disk_call) return crash_in_disk_call(node, duration);
   if (kind == rare_path::power_cut) return cut_power(node, duration);
+  if (kind == rare_path::empty_disk) return wipe(node, duration);
+  if (kind == rare_path::damaged_log) return damage_log(node, duration);
+  if (kind == rare_path::shifting_majority) return shift_majority(node, duration);
+  if ((kind == rare_path::kill || kind == rare_path::clean_restart) && !may_restart(node)) return;
   note(kind, node);
   switch (kind) {
   case rare_path::kill:
     world_.kill(node);
-    return restart_after(duration, node);
-  case rare_path::empty_disk:
-    std::erase(kinds_, kind);
-    world_.kill(node);
-    host.disk = simulated_disk{world_.below(UINT64_MAX)};
     return restart_after(duration, node);
   case rare_path::clean_restart:
     server.finish_streams();
     stop_cleanly(server);
     return restart_after(duration, node);
   case rare_path::pause:
-    server.process.pause();
-    return end_after(duration, [&server] { server.process.resume(); });
+    return pause(server, duration);
   case rare_path::clock_step:
-    // Short, since a step back across a restart prolongs the ack waits.
-    host.wall_offset = world_.up_to(4s) - 2s;
+    host.wall_offset = (world_.up_to(4s) - 2s) * (world_.below(2) == 0 ? 1 : 1000);
     return;
   case rare_path::slow_disk:
     host.disk_delay = world_.up_to(400ms);
+    calm_from_ =
+        std::max(calm_from_, world_.time + duration + 8 * host.disk_delay); // its last step
     return end_after(duration, [&host] { host.disk_delay = simulated_host::usual_disk_delay; });
   default:
     return part(kind, node, duration);
   }
+}
+
+/// Half of the time it wakes up behind a silent partition, and takes itself for a leader still.
+void fault_injector::pause(simulated_server& server, nanos duration) {
+  const bool is_cut_off = shape_.replicas > 1 && world_.below(2) == 0;
+  if (is_cut_off) duration = std::max<nanos>(duration, 2200ms); // the others elect leaders
+  server.process.pause();
+  end_after(duration, [&server] { server.process.resume(); });
+  if (!is_cut_off) return;
+  end_after(duration, [this, node = server.node] { on_stale_node(node); });
+  for (size_t other = 0; other < shape_.nodes; ++other) {
+    world_.stall(server.node, other);
+    world_.stall(other, server.node);
+  }
+  end_after(duration + world_.up_to(1500ms), [this] { world_.heal(); });
 }
 
 /// Of this node, and half of the time of others too.
@@ -83,6 +121,7 @@ void fault_injector::cut_power(size_t node, nanos duration) {
   const uint64_t others = world_.below(2) == 0 ? 0 : world_.below(UINT64_MAX);
   for (size_t one = 0; one < world_.servers.size(); ++one) {
     if (one != node && (others >> one & 1) == 0) continue;
+    if (!may_restart(one)) continue;
     note(rare_path::power_cut, one);
     world_.cut_power(one);
     restart_after(one == node ? duration : world_.up_to(duration), one);
@@ -91,6 +130,7 @@ void fault_injector::cut_power(size_t node, nanos duration) {
 
 /// Between a write and its sync, where no event ends.
 void fault_injector::crash_in_disk_call(size_t node, nanos duration) {
+  if (!may_restart(node)) return;
   restart_after(duration, node);
   world_.hosts[node].disk.crash_after(world_.below(16), [this, node] {
     note(rare_path::crash_in_disk_call, node);
@@ -119,6 +159,65 @@ void fault_injector::part(rare_path kind, size_t node, nanos duration) {
     if (is_one_way != coin) world_.stall(other, node);
   }
   end_after(duration, [this] { world_.heal(); });
+}
+
+// -- nodes that forget ----------------------------------------------------------------------------
+
+bool fault_injector::may_forget(size_t node) {
+  if (!is_any_restarting() && check_health(world_, shape_).empty()) {
+    was_healthy_ = true;
+    forgetful_.clear();
+  }
+  if (was_healthy_ && forgetful_.size() < (shape_.replicas - 1) / 2) forgetful_.insert(node);
+  return forgetful_.contains(node);
+}
+
+void fault_injector::wipe(size_t node, nanos duration) {
+  if (!may_forget(node)) return;
+  note(rare_path::empty_disk, node);
+  world_.kill(node);
+  world_.hosts[node].disk = simulated_disk{world_.below(UINT64_MAX)};
+  ++losses_[node];
+  restart_after(duration, node);
+}
+
+void fault_injector::damage_log(size_t node, nanos duration) {
+  if (!may_forget(node)) return;
+  note(rare_path::damaged_log, node);
+  world_.cut_power(node);
+  restart_after(duration, node);
+  storage::test::faulty_file_system& files = world_.hosts[node].disk.files();
+  std::vector<std::string> parts = files.paths();
+  std::erase_if(parts, [](const std::string& path) { return path.find("/log/") == path.npos; });
+  if (!parts.empty()) files.flip(parts[world_.below(parts.size())], world_.below(UINT64_MAX));
+}
+
+/// One node misses some writes. Then a second one forgets them, while a third is cut off.
+void fault_injector::shift_majority(size_t lagging, nanos duration) {
+  const size_t size = world_.servers.size(), step = 1 + world_.below(size - 1);
+  const size_t forgetting = (lagging + step) % size;
+  const size_t knowing = (lagging + 1 + (step + world_.below(size - 2)) % (size - 1)) % size;
+  if (!may_forget(forgetting)) return;
+  note(rare_path::shifting_majority, lagging);
+  isolate(lagging, duration);
+  end_after(duration, [this, forgetting, knowing] {
+    wipe(forgetting, world_.up_to(10ms));
+    isolate(knowing, 1s + world_.up_to(3s));
+  });
+}
+
+void fault_injector::isolate(size_t node, nanos duration) {
+  for (size_t other = 0; other < world_.servers.size(); ++other)
+    world_.part(node, other, false);
+  end_after(duration, [this] { world_.heal(); });
+}
+
+void fault_injector::look_for_doubt(size_t node, int times) {
+  world_.after(10ms, [this, node, times] {
+    if (!world_.servers[node] || times == 0) return;
+    if (has_replica_in_doubt(*world_.servers[node])) ++world_.paths[rare_path::doubt];
+    else look_for_doubt(node, times - 1);
+  });
 }
 
 } // namespace troupe::test

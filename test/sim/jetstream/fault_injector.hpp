@@ -2,24 +2,46 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <set>
 #include <vector>
 
 #include "test/sim/cluster_simulation.hpp"
+#include "test/sim/jetstream/jetstream_shape.hpp"
 
 namespace troupe::test {
 
 class fault_injector {
 public:
-  /// `may_wipe`: the streams have replicas enough to lose one disk. A seed has some of the kinds of
-  /// faults only, so that each kind also meets itself.
-  fault_injector(cluster_simulation& world, bool may_wipe);
+  /// A seed has some of the kinds of faults only, so that each kind also meets itself.
+  fault_injector(cluster_simulation& world, const jetstream_shape& shape);
 
   /// Begins a fault, or none.
   void strike();
+  /// A transfer has begun on this node. A few of them meet a fault.
+  void on_transfer(size_t node);
+  /// Lets the simulation run until all faults are over. No further one begins.
+  void end();
   /// All faults so far are over by then, and all servers run.
   nanos calm_from() const { return calm_from_; }
+  bool is_any_restarting() const { return world_.time <= restarted_by_; }
+  /// How often the node has lost its streams.
+  size_t losses_of(size_t node) const { return losses_.at(node); }
+
+  /// A node has woken up from a long pause, and does not know yet that it is cut off.
+  std::function<void(size_t node)> on_stale_node = [](size_t) {};
 
 private:
+  void strike(size_t node);
+  /// Only a minority of any group may have forgotten something and not yet have caught up.
+  bool may_forget(size_t node);
+  bool may_restart(size_t node) { return !shape_.is_in_memory || may_forget(node); }
+  void wipe(size_t node, nanos duration);
+  void damage_log(size_t node, nanos duration);
+  void shift_majority(size_t lagging, nanos duration);
+  void isolate(size_t node, nanos duration);
+  void pause(simulated_server& server, nanos duration);
+  void look_for_doubt(size_t node, int times);
   void begin(rare_path kind, size_t node, nanos duration);
   void cut_power(size_t node, nanos duration);
   void crash_in_disk_call(size_t node, nanos duration);
@@ -31,8 +53,13 @@ private:
   void note(rare_path kind, size_t node);
 
   cluster_simulation& world_;
+  const jetstream_shape& shape_;
   std::vector<rare_path> kinds_;
-  nanos calm_from_{};
+  std::set<size_t> forgetful_;
+  std::vector<size_t> losses_;
+  nanos calm_from_{}, restarted_by_{};
+  size_t transfer_faults_left_ = 3;
+  bool was_healthy_ = false, has_ended_ = false;
 };
 
 } // namespace troupe::test

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "test/catch.hpp"
+#include "test/sim/jetstream/catalog_checker.hpp"
 
 namespace troupe::test {
 namespace {
@@ -100,6 +101,22 @@ TEST_CASE("history checker: acks hold, and only they empty a work queue", "[jets
   CHECK(verdict_on(h) == "");
   h.acks.pop_back();
   CHECK(verdict_on(h) == "a message was lost");
+}
+
+TEST_CASE("catalog checker: answers follow the confirmed orders", "[jetstream]") {
+  using enum catalog_history::action;
+  const auto holds = [](std::vector<catalog_history::step> later) {
+    later.insert(later.begin(), {create, 1, {1, 2}});
+    return check_catalog({"s", later}).empty();
+  };
+  CHECK(holds({{leader_read, 1, {3, 4}}}));
+  CHECK(!holds({{read, 0, {3, 4}}}));
+  CHECK(!holds({{create, 2, {3, 4}}}));
+  CHECK(!holds({{update, 2, {3, 4}}, {leader_read, 1, {5, 6}}}));
+  CHECK(holds({{remove, 0, {3}}, {read, 1, {5, 6}}, {read, 0, {7, 8}}}));
+  CHECK(!holds({{remove, 0, {3}}, {read, 0, {5, 6}}, {read, 1, {7, 8}}}));
+  CHECK(holds({{remove, 0, {3, 4}}, {leader_read, 1, {5, 6}}}));
+  CHECK(!holds({{remove, 0, {3, 4}}, {read, 1, {5, 6}}}));
 }
 
 } // namespace troupe::test

@@ -14,15 +14,21 @@ namespace {
 
 // As clients know them, and not taken from the product.
 constexpr uint64_t consumer_not_found = 10014, message_not_found = 10037, stream_not_found = 10059,
-                   wrong_last_sequence = 10071;
+                   stream_name_in_use = 10058, wrong_last_sequence = 10071;
 constexpr size_t jetstream_account = 1; // of `simulated_accounts`
 constexpr nanos publish_again_after = 250ms;
 
+std::string stream_json(const std::string& name, const std::string& more) {
+  return fmt::format(R"({{"name":"{0}","subjects":["{0}.*"]{1}}})", name, more);
+}
+
 } // namespace
 
-jetstream_client::jetstream_client(client_commons& commons, size_t number, nanos timeout)
-    : connection(commons.world, number, jetstream_account, timeout), commons_(commons),
-      world_(commons.world) {}
+jetstream_client::jetstream_client(client_commons& commons, size_t number, nanos timeout,
+                                   bool is_system)
+    : connection(commons.world, number, is_system ? simulated_system_account : jetstream_account,
+                 timeout),
+      commons_(commons), world_(commons.world) {}
 
 // -- requests -------------------------------------------------------------------------------------
 
@@ -67,22 +73,49 @@ jetstream_client::api_answer jetstream_client::call_on(const stream_history& str
 
 // -- streams and consumers ------------------------------------------------------------------------
 
-bool jetstream_client::create_stream(const std::string& name, unsigned replicas,
-                                     const std::string& more) {
-  return call("$JS.API.STREAM.CREATE." + name,
-              fmt::format(R"({{"name":"{0}","subjects":["{0}.*"],"num_replicas":{1}{2}}})", name,
-                          replicas, more))
-      .is_ok();
+bool jetstream_client::create_stream(const std::string& name, const std::string& more) {
+  return call("$JS.API.STREAM.CREATE." + name, stream_json(name, more)).is_ok();
 }
 
-bool jetstream_client::delete_stream(const std::string& name) {
-  return call("$JS.API.STREAM.DELETE." + name, {}).is_ok();
-}
-
-std::optional<bool> jetstream_client::has_stream(const std::string& name) {
-  const api_answer answer = call("$JS.API.STREAM.INFO." + name, {});
-  if (!answer.is_ok() && answer.error != stream_not_found) return std::nullopt;
+bool jetstream_client::order(catalog_history& stream, catalog_history::action what,
+                             const std::string& more) {
+  using enum catalog_history::action;
+  const size_t which = stream.steps.size();
+  const uint64_t label = what == remove ? catalog_history::absent : which + 1;
+  stream.steps.push_back({what, label, {++commons_.clock}});
+  const std::string limits = fmt::format(R"(,"max_msgs":{})", label);
+  const api_answer answer =
+      what == remove ? call("$JS.API.STREAM.DELETE." + stream.name, {})
+                     : call((what == create ? "$JS.API.STREAM.CREATE." : "$JS.API.STREAM.UPDATE.")
+                                + stream.name,
+                            stream_json(stream.name, more + limits));
+  if (answer.is_ok()) stream.steps[which].span.ended = answer.span.ended;
+  // A refusal does not end the order: it may have taken effect before an earlier one did.
+  if (answer.error == stream_not_found)
+    stream.steps.push_back({read, catalog_history::absent, answer.span});
+  if (answer.error == stream_name_in_use)
+    stream.steps.push_back({read, catalog_history::any_label, answer.span});
   return answer.is_ok();
+}
+
+bool jetstream_client::look_up(catalog_history& stream, bool is_settled) {
+  using enum catalog_history::action;
+  const api_answer answer = call("$JS.API.STREAM.INFO." + stream.name, {});
+  if (answer.error == stream_not_found)
+    stream.steps.push_back({read, catalog_history::absent, answer.span});
+  else if (answer.is_ok() && !answer.text("/cluster/leader").empty())
+    stream.steps.push_back(
+        {is_settled ? read : leader_read, answer.number("/config/max_msgs"), answer.span});
+  else return false;
+  return true;
+}
+
+bool jetstream_client::step_down(const stream_history& stream) {
+  return call_on(stream, "STREAM.LEADER.STEPDOWN", {}).is_ok();
+}
+
+bool jetstream_client::step_down_meta_leader() {
+  return call("$JS.API.META.LEADER.STEPDOWN", {}).is_ok();
 }
 
 bool jetstream_client::create_consumer(const stream_history& stream) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "protocol/json/reader.hpp"
+#include "test/sim/jetstream/catalog_checker.hpp"
 #include "test/sim/jetstream/history.hpp"
 #include "test/sim/jetstream/simulated_connection.hpp"
 
@@ -23,13 +24,18 @@ struct client_commons {
 
 class jetstream_client {
 public:
-  jetstream_client(client_commons& commons, size_t number, nanos timeout);
+  jetstream_client(client_commons& commons, size_t number, nanos timeout, bool is_system);
 
   /// All that return a bool: true if the server has confirmed it.
   /// `more`: further members of the configuration, each with a comma in front.
-  bool create_stream(const std::string& name, unsigned replicas, const std::string& more);
-  bool delete_stream(const std::string& name);
-  std::optional<bool> has_stream(const std::string& name);
+  bool create_stream(const std::string& name, const std::string& more);
+  /// Creates, updates or removes it. Each order is sent once, and has a label of its own.
+  bool order(catalog_history& stream, catalog_history::action what, const std::string& more);
+  /// `is_settled`: the leader of a deleted stream has had the time to end.
+  bool look_up(catalog_history& stream, bool is_settled);
+  bool step_down(const stream_history& stream);
+  /// For the system account.
+  bool step_down_meta_leader();
   /// The stream's one durable pull consumer.
   bool create_consumer(const stream_history& stream);
 

@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "test/sim/jetstream/fault_injector.hpp"
 #include "test/sim/jetstream/history_checker.hpp"
+#include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/jetstream/workload.hpp"
 #include "test/storage/faulty_file_system.hpp"
 
@@ -17,11 +20,14 @@ using namespace std::chrono_literals;
 namespace troupe::test {
 namespace {
 
-constexpr size_t bursts = 6;
+constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 1> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 4> logged_paths{{
+    {"opens its files again", rare_path::reopening},
+    {"has copied the stream", rare_path::transfer},
+    {"has copied the catalog", rare_path::catalog_transfer},
     {"of an interrupted write", rare_path::torn_write},
 }};
 /// Any other error in a log fails the run: none of the faults damages a file or breaks an
@@ -35,7 +41,7 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   sizes.segment_bytes = size_t{1024} << world.below(4);
   sizes.recent_bytes = size_t{256} << world.below(8);
   sizes.journal_bytes = uint64_t{4096} << world.below(3);
-  sizes.log_part_bytes = uint64_t{8192} << world.below(3);
+  sizes.log_part_bytes = uint64_t{2048} << world.below(4);
   sizes.spare_step_bytes = 4096;
   for (const size_t node : all) {
     const bool has_jetstream = node < shape.jetstream_nodes;
@@ -49,11 +55,17 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   }
 }
 
-void watch_logs(cluster_simulation& world) {
-  world.on_log = [&world](size_t node, config::log_level level, std::string_view text) {
+void watch_logs(cluster_simulation& world, fault_injector& faults) {
+  world.on_log = [&world, &faults, elected = std::set<std::string>()](
+                     size_t node, config::log_level level, std::string_view text) mutable {
     const auto is_in_text = [text](std::string_view part) { return text.find(part) != text.npos; };
     for (const auto& [part, path] : logged_paths)
       if (is_in_text(part)) ++world.paths[path];
+    if (is_in_text("new stream leader for 'B > log'") && !elected.emplace(text).second)
+      ++world.paths[rare_path::failover];
+    if (is_in_text("metadata leader") && !elected.emplace(text).second)
+      ++world.paths[rare_path::meta_failover];
+    if (is_in_text("is behind the log")) faults.on_transfer(node);
     if (level >= config::log_level::error && std::ranges::none_of(expected_errors, is_in_text))
       world.fail(host_of_node(node) + " has logged: " + std::string(text));
   };
@@ -79,53 +91,106 @@ void await_clients(cluster_simulation& world, const workload& clients, nanos unt
     world.fail("without faults, clients wait in vain for " + clients.awaited());
 }
 
-void play(cluster_simulation& world, workload& clients, fault_injector& faults) {
+/// Fails with the violation that is still there at that time.
+void await_check(cluster_simulation& world, nanos until,
+                 const std::function<std::string()>& check) {
+  while (world.fault.empty()) {
+    const std::string violation = check();
+    if (violation.empty()) return;
+    if (world.time >= until) return world.fail("without faults, " + violation);
+    world.run_until(world.time + 100ms);
+  }
+}
+
+/// No order removes the three lasting streams, so no node may drop its replica of one.
+class kept_streams {
+public:
+  void check(cluster_simulation& world, const workload& clients, const fault_injector& faults,
+             const jetstream_shape& shape) {
+    if (faults.is_any_restarting()) return; // a server that stops lists no streams
+    for (size_t node = 0; node < shape.jetstream_nodes; ++node) {
+      std::set<std::string> now = streams_on(*world.servers[node]);
+      now.erase(clients.passing.name);
+      std::set<std::string>& before = seen_[{node, faults.losses_of(node)}];
+      if (!std::ranges::includes(now, before))
+        world.fail(host_of_node(node) + " has removed a stream without an order");
+      before = std::move(now);
+    }
+  }
+
+private:
+  std::map<std::pair<size_t, size_t>, std::set<std::string>> seen_;
+};
+
+void play_faults(cluster_simulation& world, workload& clients, fault_injector& faults,
+                 const jetstream_shape& shape) {
+  kept_streams kept;
   clients.set_up();
-  if (world.below(4) == 0) world.after(world.up_to(50ms), [&faults] { faults.strike(); });
-  world.run_until(50ms);
-  await_clients(world, clients, std::max(world.time, faults.calm_from()) + recovery_time);
+  // A cluster takes longer to form, and to create the streams.
+  const nanos forming = shape.jetstream_nodes > 1 ? 500ms : 50ms;
+  if (world.below(4) == 0) world.after(world.up_to(forming), [&faults] { faults.strike(); });
+  world.run_until(forming);
+  while (world.time < faults.calm_from() && !clients.is_idle())
+    world.run_until(world.time + 50ms);
+  await_clients(world, clients, world.time + recovery_time);
+  const size_t bursts = shape.jetstream_nodes > 1 ? 2 + world.below(most_bursts - 1) : most_bursts;
+  const size_t most_faults = world.below(4) == 0 ? 4 : 2;
   for (size_t burst = 0; burst < bursts && world.fault.empty(); ++burst) {
+    kept.check(world, clients, faults, shape);
     clients.burst();
-    for (uint64_t count = world.below(3); count > 0; --count)
+    for (uint64_t count = world.below(most_faults + 1); count > 0; --count)
       world.after(world.up_to(20ms), [&faults] { faults.strike(); });
     world.run_until(world.time + 20ms + world.up_to(world.below(2) == 0 ? 100ms : 3s));
   }
-  if (!world.fault.empty()) return;
-  world.run_until(std::max(world.time, faults.calm_from()));
+  faults.end();
+  kept.check(world, clients, faults, shape);
+}
+
+void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
+               const jetstream_shape& shape) {
   // Each client's operations are limited in number, and each in time.
   await_clients(world, clients, world.time + 2min);
   if (!world.fault.empty()) return;
+  const nanos recovered_by = std::max(world.time + 3s, calm_from + recovery_time);
   clients.probe();
-  await_clients(world, clients, std::max(world.time + 3s, faults.calm_from() + recovery_time));
+  await_clients(world, clients, recovered_by);
+  await_check(world, recovered_by, [&] { return check_meta_leader(world, shape); });
+  await_check(world, recovered_by + recovery_time, [&] { return check_health(world, shape); });
   if (!world.fault.empty()) return;
   clients.read_back();
   await_clients(world, clients, world.time + recovery_time);
+  if (shape.jetstream_nodes == 1) return;
+  await_check(world, world.time + recovery_time, [&] { return compare_reports(world, shape); });
+  world.run_until(world.time + 300ms); // for the files
 }
 
 } // namespace
 
 run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
                                    const jetstream_shape& shape) {
-  cluster_simulation world(system, seed);
+  cluster_simulation world(system, seed, shape.jetstream_nodes > 1 && seed % 2 == 0 ? 1 : 2);
   world.is_logged = world.is_logged || shape.is_logged;
   add_jetstream_servers(world, shape);
-  watch_logs(world);
   if (shape.sabotage) shape.sabotage(world);
-  workload clients(world, shape.replicas);
-  fault_injector faults(world, shape.replicas >= 3);
+  workload clients(world, shape);
+  fault_injector faults(world, shape);
+  faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
+  watch_logs(world, faults);
   for (size_t node = 0; node < shape.nodes; ++node)
     world.start(node);
 
-  play(world, clients, faults);
+  play_faults(world, clients, faults, shape);
+  if (world.fault.empty()) play_calm(world, clients, faults.calm_from(), shape);
+  if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)
     if (world.fault.empty()) world.fail(check_history(stream));
   count_paths(world, clients);
 
   clients.give_up();
-  world.run_until(std::max(world.time, faults.calm_from()));
   world.run_until([&] { return clients.is_idle(); }, nanos::max());
   for (size_t node = 0; node < shape.nodes; ++node)
     world.kill(node);
+  if (world.fault.empty() && shape.replicas > 1) world.fail(compare_files(world, shape));
   world.shut_down();
   run_outcome outcome;
   outcome.fault = world.fault;

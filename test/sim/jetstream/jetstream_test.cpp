@@ -1,6 +1,8 @@
+#include <array>
 #include <set>
 #include <vector>
 
+#include "actors/jetstream/replica/replica_rules.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
@@ -12,18 +14,38 @@ namespace troupe::test {
 namespace {
 
 constexpr uint64_t usual_jetstream_seeds = TROUPE_SIM_SEEDS * 5 / 2;
+constexpr size_t most_failures = 20;
+
+const jetstream_shape three_replicas{.nodes = 3, .jetstream_nodes = 3, .replicas = 3};
+const jetstream_shape three_in_memory{
+    .nodes = 3, .jetstream_nodes = 3, .replicas = 3, .is_in_memory = true};
 
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
-  std::vector<rare_path> paths{kill,           power_cut,      crash_in_disk_call,
-                               clean_restart,  pause,          clock_step,
-                               slow_disk,      second_segment, unanswered_write_stored,
-                               duplicate,      failed_compare, purge,
-                               message_delete, redelivery,     stream_delete};
+  std::vector<rare_path> paths{kill,
+                               power_cut,
+                               crash_in_disk_call,
+                               clean_restart,
+                               pause,
+                               clock_step,
+                               slow_disk,
+                               unanswered_write_stored,
+                               duplicate,
+                               failed_compare,
+                               purge,
+                               message_delete,
+                               redelivery,
+                               stream_delete,
+                               stream_update,
+                               stream_created_again};
+  if (!shape.is_in_memory) paths.push_back(second_segment);
   // Otherwise too few faults hit a disk for a short search.
-  if (shape.jetstream_nodes == shape.nodes) paths.push_back(torn_write);
+  if (shape.nodes == 1) paths.push_back(torn_write);
   if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition});
-  if (shape.replicas >= 3) paths.push_back(empty_disk);
+  if (shape.jetstream_nodes > 1) paths.insert(paths.end(), {meta_step_down, meta_failover});
+  if (shape.replicas >= 3)
+    paths.insert(paths.end(), {empty_disk, damaged_log, shifting_majority, step_down, failover,
+                               reopening, transfer, fault_in_transfer, catalog_transfer, doubt});
   return paths;
 }
 
@@ -31,21 +53,33 @@ void search_seeds(jetstream_shape shape, uint64_t usual_seeds) {
   actor_fixture actors;
   seed_search search("JETSTREAM", usual_seeds);
   shape.is_logged = search.only != 0;
-  for (uint64_t seed = search.first; seed <= search.last; ++seed) {
-    INFO("JETSTREAM_SEED=" << seed);
+  size_t failures = 0;
+  for (uint64_t seed = search.first; seed <= search.last && failures < most_failures; ++seed) {
     const run_outcome outcome = run_jetstream_scenario(actors.sys, seed, shape);
-    if (!outcome.fault.empty()) FAIL(outcome.fault);
     search.reached.add(outcome.paths);
+    if (outcome.fault.empty()) continue;
+    ++failures;
+    FAIL_CHECK("JETSTREAM_SEED=" << seed << ": " << outcome.fault);
   }
-  search.check_reached(paths_of(shape));
+  // Under sanitizers a cluster gets too few seeds for all paths.
+  const bool is_short = shape.jetstream_nodes > 1 && search.last - search.first < 49;
+  if (failures == 0 && !is_short) search.check_reached(paths_of(shape));
 }
 
 /// The violation of the first seed that fails.
-std::string first_violation(const jetstream_shape& shape) {
+std::string first_violation(const jetstream_shape& shape, uint64_t seeds = 50) {
   actor_fixture actors;
-  std::string found;
-  for (uint64_t seed = 1; seed <= 50 && found.empty(); ++seed)
-    found = run_jetstream_scenario(actors.sys, seed, shape).fault;
+  for (uint64_t seed = 1; seed <= seeds; ++seed)
+    if (const std::string found = run_jetstream_scenario(actors.sys, seed, shape).fault;
+        !found.empty())
+      return found + " (seed " + std::to_string(seed) + ')';
+  return {};
+}
+
+std::string violation_without(bool jetstream::replica_rules::*rule, const jetstream_shape& shape) {
+  jetstream::rules_in_force.*rule = false;
+  std::string found = first_violation(shape, 1000);
+  jetstream::rules_in_force = {};
   return found;
 }
 
@@ -59,12 +93,53 @@ TEST_CASE("simulated JetStream: so does the only node with JetStream among three
   search_seeds({.nodes = 3}, TROUPE_SIM_SEEDS);
 }
 
+TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][replicas]") {
+  search_seeds(three_replicas, TROUPE_SIM_SEEDS * 3 / 2);
+}
+
+TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas]") {
+  search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 3}, TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: five replicas", "[jetstream][replicas]") {
+  search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 5}, TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: three replicas in memory", "[jetstream][replicas]") {
+  search_seeds(three_in_memory, TROUPE_SIM_SEEDS * 3 / 4);
+}
+
+TEST_CASE("simulated JetStream: one replica in a cluster", "[jetstream][replicas]") {
+  search_seeds({.nodes = 3, .jetstream_nodes = 3}, TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas", "[jetstream]") {
+  using rules = jetstream::replica_rules;
+  SECTION("holds_output") { CHECK(violation_without(&rules::holds_output, three_replicas) != ""); }
+  SECTION("confirms_answers") {
+    // It takes a hundred seeds, which is too long under sanitizers.
+    if (TROUPE_SIM_SEEDS >= 100)
+      CHECK(violation_without(&rules::confirms_answers, three_replicas) != "");
+  }
+  SECTION("holds_units") { CHECK(violation_without(&rules::holds_units, three_replicas) != ""); }
+  SECTION("reopens_files") {
+    CHECK(violation_without(&rules::reopens_files, three_replicas) != "");
+  }
+  SECTION("doubts_new_replicas") {
+    CHECK(violation_without(&rules::doubts_new_replicas, three_in_memory) != "");
+  }
+  SECTION("confirms_absence") {
+    CHECK(violation_without(&rules::confirms_absence, three_replicas) != "");
+  }
+}
+
 TEST_CASE("simulated JetStream: a seed repeats each answer at the same time", "[jetstream]") {
   actor_fixture actors;
   const auto digests = [&] {
     std::set<uint64_t> all;
+    const std::array<jetstream_shape, 3> shapes{{{}, {.nodes = 3}, three_replicas}};
     for (uint64_t seed = 1; seed <= 12; ++seed)
-      all.insert(run_jetstream_scenario(actors.sys, seed, {.nodes = 1 + seed % 2 * 2}).digest);
+      all.insert(run_jetstream_scenario(actors.sys, seed, shapes.at(seed % 3)).digest);
     return all;
   };
   const std::set<uint64_t> first = digests();

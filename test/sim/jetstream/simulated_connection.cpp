@@ -103,6 +103,9 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
   if (places_.at(std::stoul(std::string(sub.sid()))).server->process.is_dead) return true;
   const size_t to = std::stoul(std::string(m.subject.substr(m.subject.rfind('.') + 1)));
   world_.add_to_digest(m.payload);
+  // A new leader wakes the pulls that it has heard of, also those that have ended since.
+  if (m.headers().find("409 Leadership Change") != std::string_view::npos)
+    ++requests_.at(to).answers_left;
   on_answer(to, received_message{std::string(m.shown_subject()), std::string(m.reply),
                                  std::string(m.payload.substr(m.headers().size())),
                                  parse_header_status(m.headers()).has_value()});

@@ -31,8 +31,10 @@ public:
   bool is_busy() const { return program_ && !program_->is_done(); }
 
   void sleep(nanos time);
-  /// From now on it uses only this node.
-  void stick_to(size_t node) { only_node_ = node; }
+  /// From now on it uses only this node; nothing: any.
+  void stick_to(std::optional<size_t> node) { only_node_ = node; }
+  /// The next request takes a new connection.
+  void reconnect() { wants_reconnect_ = true; }
   /// More than `most_answers` answers fail the run, whenever they come.
   void send(const std::string& subject, const std::string& body, const std::string& headers = {},
             size_t most_answers = 1);

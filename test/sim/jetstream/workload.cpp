@@ -20,23 +20,32 @@ enum client_role : uint8_t {
   other_worker,
   reader,
   janitor,
+  catalog_writer,
+  catalog_reader,
+  stream_operator,
+  system_operator,
   role_count,
 };
 
-constexpr size_t most_passing_streams = 2, publish_attempts = 4;
+constexpr size_t publish_attempts = 4;
+/// Leaves room for the calls under way and for the last one.
+constexpr size_t most_catalog_steps = catalog_history::most_steps - 8;
 
 } // namespace
 
-workload::workload(cluster_simulation& world, unsigned replicas)
+workload::workload(cluster_simulation& world, const jetstream_shape& shape)
     : streams{{{.name = "log", .has_consumer = true},
                {.name = "keys", .most_per_subject = 1 + world.below(2)},
                {.name = "queue", .is_work_queue = true, .has_consumer = true}}},
-      world_(world), replicas_(replicas), commons_{world} {
+      world_(world), shape_(shape),
+      storage_(fmt::format(R"(,"num_replicas":{},"storage":"{}")", shape.replicas,
+                           shape.is_in_memory ? "memory" : "file")),
+      commons_{world} {
   for (stream_history& stream : streams)
-    stream.has_one_replica = replicas == 1;
+    stream.has_one_replica = shape.replicas == 1;
   for (size_t role = 0; role < role_count; ++role)
-    clients_.emplace_back(commons_, role,
-                          200ms + world.up_to(world.below(4) == 0 ? 2500ms : 500ms));
+    clients_.emplace_back(commons_, role, 200ms + world.up_to(world.below(4) == 0 ? 2500ms : 500ms),
+                          role == system_operator);
 }
 
 bool workload::is_idle() const {
@@ -61,7 +70,7 @@ void workload::set_up() {
                       nanos(24h).count(), stream.most_per_subject,
                       stream.is_work_queue ? "workqueue" : "limits");
       insist(client, "the creation of " + stream.name,
-             [&] { return client.create_stream(stream.name, replicas_, more); });
+             [&] { return client.create_stream(stream.name, storage_ + more); });
       if (stream.has_consumer)
         insist(client, "the creation of the consumer of " + stream.name,
                [&] { return client.create_consumer(stream); });
@@ -81,6 +90,20 @@ void workload::burst() {
         operate(client, role);
     });
   }
+}
+
+void workload::read_through(size_t node) {
+  jetstream_client& client = clients_[stream_operator];
+  if (!is_set_up_ || client.connection.is_busy()) return;
+  client.connection.start([this, &client, node] {
+    client.connection.stick_to((node + 1) % shape_.nodes);
+    for (stream_history& stream : streams)
+      client.publish(stream, stream.name + ".probe", 1);
+    client.connection.stick_to(node);
+    for (stream_history& stream : streams)
+      client.read_info(stream);
+    client.connection.stick_to(std::nullopt);
+  });
 }
 
 std::string workload::subject_in(const stream_history& stream) {
@@ -105,6 +128,12 @@ void workload::operate(jetstream_client& client, size_t role) {
     client.consume(role == log_consumer ? log_ : queue_, 1 + world_.below(3), true);
   } else if (role == janitor) {
     tend(client);
+  } else if (role == catalog_writer || role == catalog_reader) {
+    if (passing.steps.size() >= most_catalog_steps || world_.below(2) == 0) return;
+    if (role == catalog_writer) change_catalog(client);
+    else client.look_up(passing, false);
+  } else if (role == stream_operator || role == system_operator) {
+    step_down(client, role);
   } else if (world_.below(3) == 0) {
     client.read_info(streams.at(world_.below(streams.size())));
   } else {
@@ -114,23 +143,39 @@ void workload::operate(jetstream_client& client, size_t role) {
 }
 
 void workload::tend(jetstream_client& client) {
-  const uint64_t sequence = known_sequence(log_), choice = world_.below(6);
-  if (choice == 0) return create_or_delete(client);
+  const uint64_t sequence = known_sequence(log_), choice = world_.below(5);
   if (sequence == 0) return client.connection.sleep(5ms);
   if (choice == 1) client.purge(log_, 1 + world_.below(sequence));
   else client.delete_message(log_, sequence);
 }
 
-/// Each order is sent once: a repeated one could take effect after a later one.
-void workload::create_or_delete(jetstream_client& client) {
-  if (!passing_.empty() && passing_.back().must_exist && world_.below(4) != 0) {
-    passing_stream& stream = passing_.back();
-    stream.must_exist = false;
-    stream.must_be_gone = client.delete_stream(stream.name);
-    if (stream.must_be_gone) ++world_.paths[rare_path::stream_delete];
-  } else if (passing_.size() < most_passing_streams) {
-    passing_.push_back({"passing" + std::to_string(passing_.size())});
-    passing_.back().must_exist = client.create_stream(passing_.back().name, replicas_, {});
+void workload::change_catalog(jetstream_client& client) {
+  using enum catalog_history::action;
+  const bool is_sensible = world_.below(8) != 0;
+  const auto what = may_exist_ != is_sensible ? create : world_.below(2) == 0 ? update : remove;
+  const bool is_confirmed = client.order(passing, what, storage_);
+  if (what != update) may_exist_ = what == create;
+  if (!is_confirmed) return;
+  if (what == update) ++world_.paths[rare_path::stream_update];
+  if (what == remove) ++world_.paths[rare_path::stream_delete];
+  if (what == create && was_deleted_) ++world_.paths[rare_path::stream_created_again];
+  was_deleted_ = was_deleted_ || what == remove;
+  client.connection.reconnect();
+  if (world_.below(2) == 0) {
+    client.look_up(passing, false);
+  } else {
+    client.connection.send(passing.name + ".a", "passing");
+    client.connection.receive();
+  }
+}
+
+void workload::step_down(jetstream_client& client, size_t role) {
+  if (shape_.jetstream_nodes == 1 || world_.below(6) != 0) return;
+  client.connection.sleep(world_.up_to(20ms));
+  if (role == system_operator) {
+    if (client.step_down_meta_leader()) ++world_.paths[rare_path::meta_step_down];
+  } else if (client.step_down(streams.at(world_.below(streams.size())))) {
+    ++world_.paths[rare_path::step_down];
   }
 }
 
@@ -160,13 +205,7 @@ void workload::read_back() {
       insist(client, "a read of " + stream.name,
              [&] { return client.read_info(stream) && client.read_all(stream); });
     }
-    for (const passing_stream& stream : passing_)
-      insist(client, "the info of " + stream.name, [&] {
-        const std::optional<bool> exists = client.has_stream(stream.name);
-        if (exists && (*exists ? stream.must_be_gone : stream.must_exist))
-          world_.fail("a confirmed creation or deletion was undone: stream " + stream.name);
-        return exists.has_value();
-      });
+    insist(client, "the info of " + passing.name, [&] { return client.look_up(passing, true); });
   });
 }
 

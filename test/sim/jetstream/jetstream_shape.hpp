@@ -1,0 +1,21 @@
+// The cluster and the streams of a search.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+
+namespace troupe::test {
+
+class cluster_simulation;
+
+struct jetstream_shape {
+  size_t nodes = 1;
+  size_t jetstream_nodes = 1; // the first ones
+  unsigned replicas = 1;
+  bool is_in_memory = false; // needs three replicas or more
+  bool is_logged = false;    // faults, requests, answers and the servers' logs go to standard error
+  /// Called before the servers start: to show that the checkers notice a broken rule.
+  std::function<void(cluster_simulation&)> sabotage{};
+};
+
+} // namespace troupe::test
