@@ -151,8 +151,11 @@ void stream_replica::read_notes() {
     if (!note) {
       log::warn("{}: a malformed note of {} is ignored", label_of(s_.setup),
                 tools_.name_of(one.from));
-    } else if (const auto* pulls = std::get_if<pulls_note>(&*note)) {
-      if (one.from == member_.leader()) pulls_.on_note(*pulls);
+    } else if (auto* pulls = std::get_if<pulls_note>(&*note)) {
+      // A leader's last notes may arrive in the turn that ends its term. They only add, since a
+      // newer list may be here already.
+      if (one.from != member_.leader()) pulls->is_complete = false;
+      pulls_.on_note(*pulls);
     } else if (std::holds_alternative<head_request>(*note)
                || std::holds_alternative<slice_request>(*note)) {
       if (member_.is_leader()) sender_.on_request(one.from, std::move(*note));

@@ -55,7 +55,7 @@ class NatsTool(unittest.TestCase):
             for command in ("stream add S --subjects S --replicas 3 --defaults", "kv add keys --replicas 3", "object add files --replicas 3",
                             "consumer add S pull --pull --defaults", "consumer add S push --target pushed --ack explicit --wait 2s --defaults"):
                 self.nats(command)
-            commands = {"ordered": "sub --stream S --all --raw", "push": "consumer sub S push --raw", "watch": "kv watch keys"}
+            commands = {"ephemeral": "sub --stream S --all --raw", "push": "consumer sub S push --raw", "watch": "kv watch keys"}
             self.readers = [self.home / name for name in commands]
             for reader in self.readers:
                 self.launch(commands[reader.name], reader)
