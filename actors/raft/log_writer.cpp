@@ -64,7 +64,7 @@ void log_writer::write(storage::log_write what, write_callback done) {
 }
 
 void log_writer::read(group_id group, log_index from, std::size_t most_bytes,
-                      std::function<void(result<std::vector<log_entry>>)> done) {
+                      const std::function<void(result<std::vector<log_entry>>)>& done) {
   const auto is_stopped = [this] {
     const std::lock_guard lock{mutex_};
     return is_stopped_;

@@ -44,7 +44,7 @@ public:
   /// Durable entries from `from` on: at least one, and no more once they have `most_bytes`.
   /// `not_found`: the log has dropped them.
   void read(group_id group, log_index from, std::size_t most_bytes,
-            std::function<void(result<std::vector<log_entry>>)> done);
+            const std::function<void(result<std::vector<log_entry>>)>& done);
   /// Several times a second: confirms the last frame, retires parts, looks for room.
   void tick();
   log_health health() const;

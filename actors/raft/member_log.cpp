@@ -18,7 +18,7 @@ membership members_in(const log_entry& entry) {
 
 } // namespace
 
-member_log::member_log(storage::stored_group stored, storage::checkpoint_record first,
+member_log::member_log(const storage::stored_group& stored, storage::checkpoint_record first,
                        const safety_rules& rules)
     : rules_(rules), vote_(stored.vote), checkpoint_(stored.checkpoint.value_or(std::move(first))) {
   committed_ = checkpoint_.at.index;

@@ -19,7 +19,7 @@ namespace troupe::raft {
 class member_log {
 public:
   /// `first` counts if `stored` has no checkpoint. `rules` outlives it.
-  member_log(storage::stored_group stored, storage::checkpoint_record first,
+  member_log(const storage::stored_group& stored, storage::checkpoint_record first,
              const safety_rules& rules);
 
   const log_tail& tail() const { return tail_; }

@@ -20,8 +20,9 @@ struct raft_network::parts {
 raft_network::raft_network(network_setup setup) : parts_(std::make_unique<parts>()) {
   driver_pool& drivers = *setup.drivers;
   parts_->state = std::make_shared<network_state>(std::move(setup), incarnation{random_seed() | 1});
-  for (reactor_index r = 0; r < drivers.size(); ++r) {
-    const port_handle port = spawn_pinned<port_actor, caf::lazy_init>(drivers.at(r), parts_->state);
+  for (unsigned r = 0; r < drivers.size(); ++r) {
+    const port_handle port = spawn_pinned<port_actor, caf::lazy_init>(
+        drivers.at(static_cast<reactor_index>(r)), parts_->state);
     parts_->ports.push_back(
         {port, static_cast<port_actor*>(caf::actor_cast<caf::abstract_actor*>(port))});
   }

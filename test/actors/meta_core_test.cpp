@@ -160,6 +160,10 @@ TEST_CASE("meta core: the catalog is incomplete while a node that is up may have
   f.core.on_view(f.view);
   CHECK_FALSE(f.core.is_complete());
   SECTION("it offers") { f.core.on_offer(raft::node_id{2}, {}); }
+  SECTION("it is overdue") {
+    f.view.overdue = nodes({2});
+    f.core.on_view(f.view);
+  }
   SECTION("it goes down") {
     f.view.nodes[1].is_up = false;
     f.core.on_view(f.view);

@@ -1,6 +1,7 @@
 #include "actors/jetstream/manager/assigned_streams.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <map>
 #include <mutex>
 #include <utility>
@@ -26,18 +27,34 @@ bool awaits_claims(const stream_catalog& local, const stream_assignment& stream)
          && is_public_nkey(stream.account, nkey_role::account);
 }
 
+/// The meta actor waits for `done`, so an exception has to become an outcome.
+template <class Outcome, class F>
+void finish_order(const std::function<void(Outcome)>& done, Outcome failed, F work) {
+  try {
+    failed = work();
+  } catch (const std::exception& e) {
+    log::error("JetStream manager: {}", e.what());
+  }
+  done(std::move(failed));
+}
+
 } // namespace
 
 void assigned_streams::carry_out(const local_order& order) {
-  if (const auto* domain = std::get_if<open_domain>(&order)) return domain->done(open(*domain));
-  if (const auto* plan = std::get_if<apply_plan>(&order)) return plan->done(apply(*plan));
+  const error thrown{errc::unavailable, "the manager has failed; see the log"};
+  if (const auto* domain = std::get_if<open_domain>(&order))
+    return finish_order(domain->done, result<stored_meta>(thrown), [&] { return open(*domain); });
+  if (const auto* plan = std::get_if<apply_plan>(&order))
+    return finish_order(plan->done, plan_outcome{{}, {}, true}, [&] { return apply(*plan); });
   if (const auto* asked = std::get_if<report_node>(&order))
-    return asked->done(report(asked->wanted));
+    return finish_order(asked->done, node_report{}, [&] { return report(asked->wanted); });
   const auto& save = std::get<save_catalog>(order);
-  node_storage& store = *parts_.storage;
-  save.done(storage::replace_file(
-      *store.disk, catalog_path(),
-      storage::encode_sealed_file(catalog_magic, encode_snapshot(save.snapshot), store.keys)));
+  finish_order(save.done, result<void>(thrown), [&] {
+    node_storage& store = *parts_.storage;
+    return storage::replace_file(
+        *store.disk, catalog_path(),
+        storage::encode_sealed_file(catalog_magic, encode_snapshot(save.snapshot), store.keys));
+  });
 }
 
 // The domain.

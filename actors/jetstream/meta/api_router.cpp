@@ -56,7 +56,7 @@ void api_router::refuse_all() {
 // The meta leader.
 
 void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
-                            call_port::on_reply then) {
+                            const call_port::on_reply& then) {
   const auto shared = std::make_shared<const call_body>(std::move(call));
   if (meta_leader() != raft::node_id{}) return call_leader(r, shared, may_repeat, then);
   later({r,

@@ -48,7 +48,8 @@ public:
   void to_stream(const routed_ptr& r);
   /// Calls `then` with the leader's reply once this node's catalog has its entry; else answers
   /// 10008. `may_repeat`: the call does no harm if the leader has carried it out before.
-  void ask_leader(const routed_ptr& r, call_body call, bool may_repeat, call_port::on_reply then);
+  void ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
+                  const call_port::on_reply& then);
   /// Tries `attempt` now and again and again, until it is true or the request's time is up.
   void await(const routed_ptr& r, std::function<bool()> attempt, std::function<void()> give_up);
   void pass(const routed_ptr& r, raft::node_id to, request_purpose purpose);

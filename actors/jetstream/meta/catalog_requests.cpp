@@ -142,7 +142,8 @@ void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
 }
 
 /// The answer waits until the stream takes no more messages.
-void catalog_requests::remove(const routed_ptr& r, const change_call& call, std::string response) {
+void catalog_requests::remove(const routed_ptr& r, const change_call& call,
+                              const std::string& response) {
   routing::account_ptr in;
   {
     const std::lock_guard lock(local_.mutex);

@@ -37,7 +37,7 @@ private:
   void configure(const routed_ptr& r, const caller& of);
   void check_consumers(const routed_ptr& r, const change_call& call, const stream_config& next);
   void propose(const routed_ptr& r, const change_call& call);
-  void remove(const routed_ptr& r, const change_call& call, std::string response);
+  void remove(const routed_ptr& r, const change_call& call, const std::string& response);
   void restore(const routed_ptr& r, const caller& of);
   void list(const routed_ptr& r);
   void list_infos(const routed_ptr& r, std::span<const std::string> names, const api_page& page);

@@ -91,17 +91,21 @@ void meta_core::on_offer(raft::node_id from, offer_call offer) {
   adopt();
 }
 
+bool meta_core::awaits_offer(const heard_node& node) const {
+  return node.is_up && !catalog_.nodes().at(node.id).has_offered
+         && std::ranges::count(view_.overdue, node.id) == 0;
+}
+
 bool meta_core::is_complete() const {
-  return !view_.has_joining_node && std::ranges::all_of(view_.nodes, [&](const heard_node& heard) {
-    return !heard.is_up || catalog_.nodes().at(heard.id).has_offered;
+  return !view_.has_joining_node && std::ranges::none_of(view_.nodes, [&](const heard_node& heard) {
+    return awaits_offer(heard);
   });
 }
 
 void meta_core::adopt() {
   if (view_.has_joining_node) return;
   for (const heard_node& heard : view_.nodes)
-    if (heard.is_up && !catalog_.nodes().at(heard.id).has_offered && !offers_.contains(heard.id))
-      return;
+    if (awaits_offer(heard) && !offers_.contains(heard.id)) return;
   const std::map<raft::node_id, offer_call> offers = std::exchange(offers_, {});
   std::map<std::pair<std::string, std::string>, std::vector<const offered_stream*>> copies;
   for (const auto& [from, offer] : offers)
@@ -130,7 +134,7 @@ stream_registry::rules meta_core::rules_for(const change_call& call,
   stream_registry::rules by;
   by.account = call.limits;
   by.server = call.server;
-  by.in_cluster.emplace();
+  by.in_cluster = stream_registry::rules::others{};
   const jetstream_limits& limits = call.limits;
   if (limits.max_streams <= 0 && limits.max_memory < 0 && limits.max_storage < 0) return by;
   const std::int64_t replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);

@@ -21,6 +21,8 @@ struct domain_view {
   std::vector<heard_node> nodes;
   bool has_joining_node = false; // up, and without a domain so far
   std::string unique_tag;
+  /// The leader has waited long enough for their offers: one sick node must not stop the API.
+  std::vector<raft::node_id> overdue{};
 };
 
 class meta_core {
@@ -44,6 +46,7 @@ public:
 
 private:
   void propose(const catalog_command& command);
+  bool awaits_offer(const heard_node& node) const;
   void adopt();
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
   call_reply update(const change_call& call);

@@ -217,18 +217,19 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
   // A leader that has not applied all yet: this node's streams may be newer than its catalog.
   if (snapshot.at.index < loaded_ || snapshot.at.index < member_.applied().index) return;
   is_saving_ = true;
-  const auto then = [this, at = snapshot.at, members = snapshot.members,
-                     next = std::make_shared<meta_catalog>(std::move(*theirs))](result<void> how) {
-    is_saving_ = false;
-    if (!how) return log::error("JetStream cannot store its catalog: {}", how.error().context);
-    catalog_ = std::move(*next);
-    for (const auto& [id, node] : catalog_.nodes())
-      context_.tools.set_name(id, node.name);
-    loaded_ = at.index;
-    changes_.is_all = true;
-    member_.install(at, members, {});
-    log::info("JetStream has copied the catalog from the meta leader");
-  };
+  const auto then =
+      [this, at = snapshot.at, members = snapshot.members,
+       next = std::make_shared<meta_catalog>(std::move(*theirs))](const result<void>& how) {
+        is_saving_ = false;
+        if (!how) return log::error("JetStream cannot store its catalog: {}", how.error().context);
+        catalog_ = std::move(*next);
+        for (const auto& [id, node] : catalog_.nodes())
+          context_.tools.set_name(id, node.name);
+        loaded_ = at.index;
+        changes_.is_all = true;
+        member_.install(at, members, {});
+        log::info("JetStream has copied the catalog from the meta leader");
+      };
   context_.order(save_catalog{snapshot, context_.back_to<result<void>>(alive_, then)});
 }
 

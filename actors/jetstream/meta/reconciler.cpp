@@ -25,7 +25,7 @@ void reconciler::plan() {
   catalog_changes changes = meta_.take_changes();
   if (context_.now() >= plan_at_) {
     plan_at_ = nanos::max();
-    changes.is_all = true;
+    changes.is_all = wants_unlisted_ = true;
   }
   if (!changes.is_all && changes.streams.empty() && !wants_unlisted_) return;
   const meta_catalog& catalog = meta_.catalog();

@@ -40,7 +40,7 @@ result<storage::search_result> transfer_receiver::advance(storage::replica_files
                                                           const storage::apply_listener& listener) {
   using outcome = storage::search_result::outcome;
   if (slice_) {
-    const auto step = files.apply_slice(slice_->bytes, progress_, listener);
+    auto step = files.apply_slice(slice_->bytes, progress_, listener);
     if (!step || step->what != outcome::none) return step;
     next_ = slice_->next;
     slice_.reset();
