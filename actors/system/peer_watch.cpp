@@ -84,6 +84,13 @@ void peer_watch::warn_of_second_jetstream(const remote_word& word) {
   if (!word.jetstream || now < warn_again_ || !policy->options->jetstream) return;
   // A leaf node with a domain of its own is a separate JetStream by design.
   if (word.domain != policy->options->js.domain) return;
+  // Most servers of another cluster have no gateway connection to this very one.
+  const config::server_options& options = *policy->options;
+  if ((options.leafnodes.port == 0 && options.leafnodes.remotes.empty())
+      || std::ranges::count(options.gateway.gateways, word.cluster,
+                            &config::remote_gateway_options::name)
+             != 0)
+    return;
   const link_census_ptr census = context_->census();
   if (std::ranges::count(census->jetstream_peers, word.server_id,
                          &observe::jetstream_peer::server_id)

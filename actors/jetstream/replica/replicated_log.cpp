@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::chrono::milliseconds ack_entry_delay{20};
 /// A slow reader gets so much more before its consumer hears of it.
-constexpr std::size_t most_held_bytes = 4 << 20;
+constexpr std::size_t most_held_bytes = 1 << 20;
 
 /// Without PubAcks: the bound on unwritten messages covers these.
 std::size_t held_bytes_of(const turn_output& turn) {
