@@ -181,6 +181,12 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
                                  && reply.empty();
     return changes_nothing ? ack_outcome::done : ack_outcome::needs_read;
   }
+  // The removal needs the subject. If it came later than a committed ack, a crash or a failover in
+  // between would leave the job in its queue for good.
+  if (host_.is_work_queue && (!reply.empty() || host_.settings.logs_all) && ledger_.is_unacked(seq)
+      && said.kind != ack_kind::nak && said.kind != ack_kind::progress
+      && would_wait(host_.store.read(seq)))
+    return ack_outcome::needs_read;
   // It may be valid, so it counts for its message; it may be foreign, so it touches no other.
   const bool is_doubtful = verdict == ack_verdict::unknown && path == ack_path::by_leaf;
   const message* pending = ledger_.pending().find(seq);

@@ -36,6 +36,7 @@ struct consumer_host {
   /// Later messages may still be lost in a crash, so consumers do not get them.
   stream_seq committed{};
   nuid ids{};
+  bool is_work_queue = false;
 };
 
 } // namespace troupe::jetstream

@@ -25,6 +25,7 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
                                  port,
                                  [this](stream_seq seq) { release(seq); },
                                  stream.store().totals().last} {
+  host_.is_work_queue = stream.config().retention == retention_policy::workqueue;
   stream_.store().observe(this);
   stream_.set_interest([this](std::string_view subject) {
     return !offline_.empty() || by_filter_.any_of(subject, [](consumer_core*) { return true; });
