@@ -362,7 +362,7 @@ constexpr option_row blocks[] = {
     {"jetstream", "extension_hint", text, "", restart, unbuilt, "will_extend or no_extend."},
     {"jetstream", "limits", map, "", live, built, "Limits.", "jetstream_limits"},
     {"jetstream", "tpm", map, "", restart, unbuilt_security, "Key from a TPM.", "tpm"},
-    {"jetstream", "unique_tag", text, "", restart, built, "Tag that keeps replicas apart."},
+    {"jetstream", "unique_tag", text, "", live, built, "Tag that keeps replicas apart."},
     {"jetstream", "max_outstanding_catchup", bytes, "64MB", restart, unbuilt,
      "Bytes on the way in a catch-up."},
     {"jetstream", "max_buffered_size", bytes, "128MB", restart, built, "Bytes waiting per stream."},

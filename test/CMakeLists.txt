@@ -58,8 +58,12 @@ function(troupe_unit_tests folder)
   if(TROUPE_FUZZ)
     target_compile_options(${name} PRIVATE -fno-sanitize=fuzzer-no-link)
   endif()
+  set(timeout 300)
+  if(folder STREQUAL sim)
+    set(timeout 900) # hundreds of seeds in one test, beside five other tests
+  endif()
   set(discovery TEST_PREFIX "${TROUPE_TEST_PREFIX}" EXTRA_ARGS ${TROUPE_CATCH_ARGS}
-      PROPERTIES LABELS unit TIMEOUT 300)
+      PROPERTIES LABELS unit TIMEOUT ${timeout})
   if(folder MATCHES "sim|scarcity")
     list(APPEND discovery COST ${TROUPE_WAITING_TEST})
   endif()

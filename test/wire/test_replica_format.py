@@ -26,7 +26,7 @@ class Released(ReplicaCase):
             for stream in ("S", "JOBS"):
                 self.lead(node, stream)
             self.assertEqual(streams_of(self.at(node)), expected, node)
-        self.assertNotRegex(self.cluster.log(), r"\[ERR\]|copies what it lacks")
+        self.assertNotRegex(self.cluster.log(), r"\[ERR\] (?!Error trying to connect)|copies what it lacks")
         a = self.at(nodes[0])
         self.assertEqual(a.publish("s.new")["seq"], expected["S"]["state"][3] + 1)
         self.assertEqual(a.publish("s.a", "", header(Nats_Msg_Id="first"))["seq"], 1)

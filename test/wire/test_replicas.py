@@ -170,6 +170,24 @@ class Placement(ReplicaCase):
         too_many = {"stream_name": "T0", "config": {"durable_name": "C", "num_replicas": 3}}
         self.assertEqual(code(self.at(nodes[1]).api("CONSUMER.CREATE.T0.C", too_many)), 10126)
 
+    def test_unique_tag_by_reload(self) -> None:
+        zones = [f'server_tags: ["az:{zone}"]\n' for zone in "aab"]
+        nodes = self.plan(tags + ON for tags in zones)
+        self.cluster.start()
+        self.stream("BEFORE")
+        for node, tags in zip(nodes, zones, strict=True):
+            node.reload(tags + 'jetstream { unique_tag: "az:" }\n')
+        a, names = self.at(nodes[0]), (f"X{n}" for n in range(10_000))
+
+        def is_refused() -> bool:
+            name = next(names)
+            answer = a.api(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3, "storage": "memory"})
+            return "error" in answer and reason(answer) == (10005, "no suitable peers for placement, server tag not unique")
+
+        wait_until(is_refused, "the meta leader to apply the tag")
+        self.stream("APART", 2)
+        self.assertIn("n2", [self.group("APART")["leader"], self.group("APART")["replicas"][0]["name"]])
+
     def test_streams_and_leaders_are_spread(self) -> None:
         nodes = self.form()
         self.assertCountEqual([self.stream(f"A{n}", 1) for n in range(6)], nodes * 2)
