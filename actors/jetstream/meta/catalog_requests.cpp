@@ -227,6 +227,7 @@ void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::stri
         else if (offline.erase(one.name) > 0) by_name[one.name] = one.info;
       }
     std::vector<std::string> infos;
+    infos.reserve(by_name.size());
     for (auto& [name, info] : by_name)
       infos.push_back(std::move(info));
     r->respond(stream_list_response_of(infos, page, offline));
