@@ -1,4 +1,4 @@
-// What monitoring is told of a node's part in its JetStream cluster.
+// A node's state in its JetStream cluster, for monitoring.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What a leader knows of one follower, and what it sends to it next.
+// Tracks one follower's progress, and chooses the leader's next append to it.
 //
 // Pure. While it *probes*, it sends beats until one matches the follower's log. Otherwise it sends
 // entries without waiting for acks. A beat names the last entry sent, so a refusal shows each loss.
@@ -12,7 +12,7 @@
 
 namespace troupe::raft {
 
-/// What the leader says in each append.
+/// The leader's fields in each append.
 struct leader_facts {
   log_index held_by_all{};
   std::uint64_t round = 0;

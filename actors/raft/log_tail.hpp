@@ -1,4 +1,4 @@
-// What a member knows of its log without reading it: the terms of all entries, and the newest
+// The part of a member's log that stays in memory: the terms of all entries, and the newest
 // entries themselves. Older entries cost 16 bytes a term.
 //
 // Pure.

@@ -1,4 +1,4 @@
-// What the parts of `raft_core` share: who the member is, its log, and the effects of the turn.
+// The shared state of `raft_core`'s parts: the member's id, its log, and the effects of the turn.
 //
 // Pure.
 #pragma once

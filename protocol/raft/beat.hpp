@@ -18,7 +18,7 @@ namespace troupe::raft {
 inline constexpr std::size_t most_peers = 1024, most_node_tags = 1024;
 inline constexpr std::size_t most_beat_bytes = std::size_t{128} * 1024;
 
-/// What a node says of itself in its beats.
+/// A node's description of itself in its beats.
 struct node_facts {
   std::string name, cluster;
   std::vector<std::string> tags;

@@ -1,4 +1,4 @@
-// What the records of the node's log amount to: each group's vote and checkpoint, and the places of
+// The state that the log's records build: each group's vote and checkpoint, and the places of
 // its entries. A start and a commit apply records in the same way.
 //
 // Pure. An entry costs about 100 bytes.

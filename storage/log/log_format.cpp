@@ -71,7 +71,7 @@ bool keeps_body(const record& one) {
          || (is_entry(one) && raft::entry_kind{one.detail} == raft::entry_kind::members);
 }
 
-/// What a seal covers besides the body.
+/// The associated data of a seal.
 std::string_view seal_context(const char* head) { return {head + 8, record_head_bytes - 8}; }
 
 std::string_view stored_body(const record& one, std::string_view bytes) {

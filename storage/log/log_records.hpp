@@ -1,4 +1,4 @@
-// What a Raft group writes to the node's log, and what it finds there at its start.
+// A Raft group's writes to the node's log, and its stored state at a start.
 #pragma once
 
 #include <cstdint>

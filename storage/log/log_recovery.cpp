@@ -10,7 +10,7 @@
 namespace troupe::storage {
 namespace {
 
-/// What stands where a frame may begin.
+/// The finding at an offset where a frame may begin.
 enum class slot_state : uint8_t { frame, zeros, torn, flawed, cut_short };
 
 /// The recovery table, for the slots behind the last valid head of the log. An earlier slot needs

@@ -36,7 +36,7 @@ public:
   /// `unavailable` for a newer format, `unauthorized` if no key fits. Damage is no error.
   static result<std::unique_ptr<node_log>> open(file_system& files, log_options options);
 
-  /// What the start has found and done, for the server's log.
+  /// The findings and repairs of the start, for the server's log.
   const std::vector<std::string>& notes() const { return directory_.notes; }
   /// This start has found damage. Each group that the log knows, and `raft::meta_group` in any
   /// case, now has a durable checkpoint in doubt, and the entries that follow it without a gap.

@@ -11,7 +11,7 @@
 
 namespace troupe::jetstream {
 
-/// What the node that gets a request is to do with it.
+/// Tells the receiving node how to serve a request.
 enum class request_purpose : std::uint8_t {
   as_asked,
   alone,       // its manager serves it, as on a node without a cluster

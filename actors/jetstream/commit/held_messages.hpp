@@ -38,10 +38,8 @@ public:
       added.sizes[n++] = static_cast<std::uint32_t>(part.size());
       text_.append(part);
     }
-    has_deliveries_ = has_deliveries_ || m.kind == output_kind::delivery;
   }
   bool empty() const { return heads_.empty(); }
-  bool has_deliveries() const { return has_deliveries_; }
   std::size_t bytes() const { return text_.size(); }
 
   /// The views live during the call, and the body follows the headers in memory.
@@ -68,7 +66,6 @@ private:
   };
   std::string text_;
   std::vector<head> heads_;
-  bool has_deliveries_ = false;
 };
 
 } // namespace troupe::jetstream

@@ -24,7 +24,7 @@ public:
   void serve(const routed_ptr& r);
 
 private:
-  /// What the node's configuration and the claims say of the caller's account.
+  /// The limits of the caller's account, from the configuration or its claims.
   struct caller {
     account_share share;
     jetstream_server_limits server;

@@ -14,7 +14,7 @@
 
 namespace troupe::jetstream {
 
-/// What the store has of the meta group.
+/// The stored state of the meta group.
 struct stored_meta {
   storage::stored_group group;
   std::optional<catalog_snapshot> snapshot; // nothing: the file is missing or damaged

@@ -54,7 +54,7 @@ struct removals_done {
 using catalog_command =
     std::variant<catalog_node, stream_assignment, stream_removal, removals_done>;
 
-/// What the streams of a node ask of it.
+/// The replicas and reservations of one node.
 struct node_load {
   std::int64_t streams = 0, groups = 0, first_peer_of = 0;
   std::int64_t reserved_memory = 0, reserved_storage = 0;

@@ -1,4 +1,4 @@
-// What the parts of the meta actor share. Thread: reactor 0.
+// The shared context of the meta actor's parts. Thread: reactor 0.
 #pragma once
 
 #include <functional>

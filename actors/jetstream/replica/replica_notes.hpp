@@ -1,4 +1,4 @@
-// What the replicas of a stream tell each other beside the log, and what a replica keeps in its
+// The messages between a stream's replicas beside the log, and the state in a replica's
 // checkpoint.
 //
 // Pure. The decoders are safe on any bytes.
