@@ -7,20 +7,16 @@
 #include "protocol/raft/names.hpp"
 
 namespace troupe::raft {
-namespace {
-
-constexpr std::size_t lanes_of_a_node = 256;
-
-} // namespace
 
 port_actor::peer_flow::peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home)
     : id(node), gauges(std::move(shared)),
       window(gauges->under_way, home.pool().size(), gauges->reactors), queue(home.buffers()) {}
 
 const std::string& port_actor::peer_flow::subject(lane_number lane) {
-  if (subjects.size() <= value(lane)) subjects.resize(value(lane) + 1);
-  std::string& known = subjects[value(lane)];
-  if (known.empty()) known = lane_subject(id, lane);
+  subjects.resize(window.channels());
+  const std::size_t its_reactor = value(lane) % subjects.size();
+  std::string& known = subjects[its_reactor];
+  if (known.empty()) known = lane_subject(id, static_cast<lane_number>(its_reactor));
   return known;
 }
 
@@ -42,8 +38,7 @@ port_actor::behavior_type port_actor::make_behavior() {
 
 void port_actor::open() {
   if (bus_.is_stopped()) return;
-  for (std::size_t lane = home().index(); lane < lanes_of_a_node; lane += home().pool().size())
-    bus_.subscribe(lane_subject(self(), static_cast<lane_number>(lane)));
+  bus_.subscribe(lane_subject(self(), static_cast<lane_number>(home().index())));
   bus_.shard().send_interest();
 }
 

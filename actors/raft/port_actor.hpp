@@ -62,7 +62,7 @@ private:
     send_window window;
     piece_queue queue;
     std::map<reactor_index, reassembly> inbound; // by the peer's reactor
-    std::vector<std::string> subjects;           // by lane, made when first needed
+    std::vector<std::string> subjects;           // by its reactor, made when first needed
     bool is_up = false, is_back = false;
   };
 
