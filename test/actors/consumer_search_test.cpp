@@ -282,6 +282,24 @@ TEST_CASE("consumer search: a work queue compares a new consumer only with those
   CHECK(b.f.code_of(b.create("Y", R"("filter_subject":"y")")) == 0);
 }
 
+TEST_CASE("consumer search: a work queue confirms an ack only together with its removal") {
+  search_bench b(retention_policy::workqueue);
+  b.fill(100);
+  b.create("C", R"("description":"all")");
+  consumer_core& worker = *b.set->find("C");
+  REQUIRE(b.pull(worker, 100).size() == 100);
+  REQUIRE(b.store().commit_here());
+  int postponed = 0;
+  for (uint64_t seq = 1; seq <= 100; ++seq) {
+    const std::string subject = "$JS.ACK.S.C.1." + std::to_string(seq) + ".1.1.0";
+    b.store().rest(); // now and then the next read has to wait
+    while (worker.on_ack(subject, "reply", "", b.f.now) == ack_outcome::needs_read)
+      ++postponed;
+    REQUIRE_FALSE(b.store().contains(stream_seq{seq}));
+  }
+  CHECK(postponed > 0);
+}
+
 TEST_CASE("filter index: it agrees with a test of each filter, in a few steps") {
   std::mt19937 random(1);
   const auto some = [&](bool is_filter) {
