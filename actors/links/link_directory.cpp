@@ -11,6 +11,7 @@
 #include "actors/routing/account_actor.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/line_word.hpp"
 
 namespace troupe::links {
 
@@ -26,6 +27,15 @@ struct remote_server {
       return !link->role().carries || link->role().carries(account);
     });
     return it == links.rend() ? nullptr : *it;
+  }
+  /// nats-server has no such request.
+  void ask_for_interest(std::string_view account) const {
+    server_link* const link = link_for(account);
+    if (link == nullptr || !link->role().is_troupe
+        || link->role().kind == link_kind::inbound_gateway || !is_line_word(account))
+      return;
+    if (!link->role().account.empty()) account = {};
+    link->send(pace_line({pace_signal::kind::ask_for_interest}, account, false));
   }
   void join(link_shard& shard) const {
     member& self = shard.member_of(*this, *links.front());
@@ -121,6 +131,7 @@ void link_directory::end(const std::string& name, const std::weak_ptr<routing::a
   if (it == accounts_.end() || it->second.account != account.lock()) return;
   dismiss(it->second);
   accounts_.erase(it);
+  has_dropped_interest_ = true;
 }
 
 /// A reload may have removed an account and added it again; the word of its end is on its way.
@@ -147,8 +158,11 @@ link_shard& link_directory::add_account(const routing::account_ptr& account) {
   });
   caf::anon_send(caf::actor_cast<routing::account_handle>(account->actor()),
                  routing::link_shard_started{handle});
-  for (const auto& server : spanning_)
+  for (const auto& server : spanning_) {
     server->join(*shard);
+    // Reloads add an account to one server after the other, and each announces its interest once.
+    if (has_dropped_interest_) server->ask_for_interest(account->name());
+  }
   return *shard;
 }
 
@@ -196,6 +210,7 @@ bool link_directory::relocate(server_link& link, std::string_view account, bool 
 bool link_directory::on_interest(server_link& link, const peer_op& change) {
   if (locate(link, change.account, true))
     return link.entry_->shard->change_interest(*link.entry_->sender, link, change);
+  has_dropped_interest_ = true;
   log::debug("Unknown account {} for remote subject {}", go_quote(change.account),
              go_quote(change.subject));
   return true;
@@ -255,6 +270,12 @@ void link_directory::repeat(const server_link& link) {
   for_each_shard(server, [&](link_shard& shard) {
     if (member* const who = shard.find_member(server)) shard.interest().attach(*who, who->link);
   });
+}
+
+void link_directory::repeat(server_link& link, std::string_view account) {
+  if (is_leaf_connection(link.role().kind) || !locate(link, account, false)) return;
+  member& who = *link.entry_->sender;
+  link.entry_->shard->interest().attach(who, who.link);
 }
 
 // -- monitoring -----------------------------------------------------------------------------------

@@ -73,6 +73,8 @@ public:
   /// Sends all interest again, since the other server now takes more of it. An optimistic gateway
   /// hears none, and joins the accounts that are new instead.
   void repeat(const server_link& link);
+  /// The same in one account, for a route or a gateway that has asked for it.
+  void repeat(server_link& link, std::string_view account);
 
   /// The accounts in which the link may have interest, by name and from `first` on, until `visit`
   /// returns false.
@@ -107,6 +109,8 @@ private:
   uint32_t last_number_ = 0;
   size_t unsettled_ = 0;          // link shards
   size_t announced_accounts_ = 0; // made for other servers, before any of their users was here
+  /// Interest of other servers was dropped, since its account was unknown or has ended.
+  bool has_dropped_interest_ = false;
 };
 
 } // namespace troupe::links

@@ -56,6 +56,8 @@ void link_pacing::on_signal(const pace_signal& signal, std::string_view account,
     return;
   case release_flow:
     return flows_.release(signal.number);
+  case ask_for_interest:
+    return; // the link's proxy answers it
   }
 }
 

@@ -238,6 +238,8 @@ link_pacing& link_proxy::pacing() {
 void link_proxy::take_pace_signal(const peer_op& message) {
   const std::optional<pace_signal> signal = read_pace_signal(message);
   if (!signal || !role().is_troupe) return;
+  if (signal->what == pace_signal::kind::ask_for_interest)
+    return directory_.repeat(*this, message.account);
   pacing().on_signal(*signal, message.account, backlog(), home_.now());
   publisher_ = pacing().peers().current_number();
   haste_ = pacing().peers().current_haste();

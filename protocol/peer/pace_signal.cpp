@@ -24,6 +24,8 @@ std::string signal_text(const pace_signal& s) {
     return signal_text('!', {s.number, static_cast<uint32_t>(s.notice.what), s.notice.reader});
   case signal_kind::ask_for_names:
     return signal_text('?', {0});
+  case signal_kind::ask_for_interest:
+    return signal_text('=', {0});
   case signal_kind::renewal:
     return signal_text('+', {flow_count});
   case signal_kind::hold_flow:
@@ -73,6 +75,7 @@ std::optional<pace_signal> read_pace_signal(const peer_op& message) {
     return pace_signal{
         signal_kind::notice, n[0], haste::none, {static_cast<pace_order>(n[1]), n[2]}};
   if (count != 1) return std::nullopt;
+  if (mark == '=') return pace_signal{signal_kind::ask_for_interest};
   if (mark == '?') return pace_signal{signal_kind::ask_for_names};
   if (mark == '+' && n[0] == flow_count) return pace_signal{signal_kind::renewal};
   if ((mark != '+' && mark != '-') || n[0] >= flow_count) return std::nullopt;

@@ -5,11 +5,12 @@
 //
 //   @NAME HASTE         the next messages are of this publisher; "@0 0" ends them
 //   !NAME ORDER READER  a `pace_notice` for that publisher, but no `stall`
+//   =0                  the sender has just got this account: repeat its interest
 //   ?0                  a reader has to hold publishers without names: name all
 //   +256                all holds of the sender are still wanted
 //   +FLOW, -FLOW        hold and release, for servers that name no publishers
 //
-// The first two name their account. The others concern the whole link.
+// The first three name their account. The others concern the whole link.
 #pragma once
 
 #include <algorithm>
@@ -32,7 +33,15 @@ inline constexpr uint32_t flow_count = 256;
 inline constexpr uint32_t publisher_name_bound = uint32_t{1} << 18;
 
 struct pace_signal {
-  enum class kind : uint8_t { publisher, notice, ask_for_names, renewal, hold_flow, release_flow };
+  enum class kind : uint8_t {
+    publisher,
+    notice,
+    ask_for_names,
+    renewal,
+    hold_flow,
+    release_flow,
+    ask_for_interest
+  };
 
   kind what = kind::renewal;
   uint32_t number = 0;       // a publisher's name, or a flow
@@ -59,7 +68,8 @@ std::string pace_line(const pace_signal& signal, std::string_view account, bool 
 std::optional<pace_signal> read_pace_signal(const peer_op& message);
 /// Of a message to `pace_subject`: whether it has to stay in order with its account's messages.
 inline bool is_signal_of_account(const peer_op& message) {
-  return message.payload.starts_with('@') || message.payload.starts_with('!');
+  return message.payload.starts_with('@') || message.payload.starts_with('!')
+         || message.payload.starts_with('=');
 }
 
 } // namespace troupe

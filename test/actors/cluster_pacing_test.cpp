@@ -279,7 +279,7 @@ TEST_CASE("pace signal: one server reads what the other writes, and nothing else
   for (const pace_signal signal :
        {pace_signal{signal_kind::hold_flow, 0}, pace_signal{signal_kind::release_flow, 255},
         pace_signal{signal_kind::renewal}, pace_signal{signal_kind::ask_for_names},
-        pace_signal{signal_kind::publisher},
+        pace_signal{signal_kind::publisher}, pace_signal{signal_kind::ask_for_interest},
         pace_signal{signal_kind::publisher, 256, haste::forced},
         pace_signal{signal_kind::notice, 300, {}, {pace_order::lag, UINT32_MAX}}})
     CHECK(read_pace_signal(parsed_signal(pace_line(signal, "A", false))) == signal);

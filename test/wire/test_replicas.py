@@ -109,6 +109,22 @@ class Answers(ReplicaCase):
 
 
 @troupe_only
+class Subscriptions(ReplicaCase):
+    def test_an_account_that_reloads_add_node_by_node(self) -> None:
+        def config(*names: str) -> str:
+            return ON + "accounts {" + "".join(f"{n} {{ jetstream: enabled, users: [{{user: {n}, password: p}}] }}\n" for n in names) + "}"
+
+        nodes = self.form(config("A"))
+        for node in nodes:
+            node.reload(config("A", "B"))
+        self.login = {"user": "B", "pass": "p"}
+        self.at(nodes[0]).insist("$JS.API.STREAM.CREATE.S", {"name": "S", "num_replicas": 3})
+        self.lead(nodes[0])
+        for node in nodes:
+            self.assertEqual(code(self.at(node).api("STREAM.MSG.GET.S", {"seq": 1})), 10037)
+
+
+@troupe_only
 class Links(ReplicaCase):
     def check_failover(self, far: Server, entry: Node, api: str = "$JS.API") -> Caller:
         """A client of that server uses a replicated stream, whose leader ends."""
