@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::routing {
@@ -30,8 +31,10 @@ void shard_core::changed(std::string_view subject, bool literal) {
 /// Interest in a filter began or ended. Wildcard filters are never watched.
 void shard_core::note_event(std::string_view subject, std::string_view queue, bool present) {
   try {
+    if (is_handover_group(queue)) queue = {};
     std::string key = interest_watch::key_of(subject, queue);
-    if (watch_.watches(key)) events_.push_back({std::move(key), present});
+    if (watch_.watches(key))
+      events_.push_back({std::move(key), present || index_.wanted_exactly(subject, queue)});
   } catch (const std::bad_alloc&) {
     events_lost_ = true;
   }
@@ -254,7 +257,10 @@ uint64_t shard_core::register_notification(std::string_view subject, std::string
   if (!shape.valid || !shape.literal || !notify) return 0;
   const bool present = index_.wanted_exactly(subject, queue);
   std::string key = interest_watch::key_of(subject, queue);
-  const uint64_t id = watch_.add(key, notify);
+  // Plain subscriptions and handover groups begin and end apart, under one key.
+  const uint64_t id = watch_.add(std::move(key), [notify, known = present](bool now) mutable {
+    if (std::exchange(known, now) != now) notify(now);
+  });
   notify(present);
   return id;
 }

@@ -143,9 +143,9 @@ public:
   // --- notifications -----------------------------------------------------------------------
 
   /// Calls `notify` at once with whether there is interest, local or remote, in exactly the literal
-  /// (subject, queue), and then whenever that changes. Wildcard filters do not count. Returns an id
-  /// for clear_notification, 0 if the subject has wildcards or `notify` is empty. The callback
-  /// comes after the change is complete and may use the shard.
+  /// (subject, queue), and then whenever that changes. Wildcard filters do not count; a handover
+  /// group counts as no queue. Returns an id for clear_notification, 0 if the subject has wildcards
+  /// or `notify` is empty. The callback comes after the change is complete and may use the shard.
   uint64_t register_notification(std::string_view subject, std::string_view queue,
                                  std::function<void(bool)> notify);
   /// False if there is no such registration.

@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::routing {
@@ -451,9 +452,14 @@ bool subject_index::may_look_at_last_token(std::string_view subject) const {
 bool subject_index::wanted_exactly(std::string_view literal, std::string_view queue) const {
   const uint32_t id = find_child(root, literal, key(root, literal));
   if (id == 0) return false;
-  if (queue.empty()) return nodes_[id].wanted_plain();
-  const uint32_t group_id = find_group(id, queue);
-  return group_id != 0 && groups_[group_id].wanted();
+  if (!queue.empty()) {
+    const uint32_t group_id = find_group(id, queue);
+    return group_id != 0 && groups_[group_id].wanted();
+  }
+  const node& n = nodes_[id];
+  for (uint32_t g = n.branch == 0 ? 0 : branch_of(n).first_group; g != 0; g = groups_[g].next)
+    if (groups_[g].wanted() && is_handover_group(queue_name(groups_[g]))) return true;
+  return n.wanted_plain();
 }
 
 void subject_index::prefetch_links(const subscription* sub) const {

@@ -198,7 +198,7 @@ public:
     return find_child(root, subject, key(root, subject_hash)) != 0;
   }
 
-  // A filter without wildcards, exactly.
+  // A filter without wildcards, exactly. A handover group counts as a plain subscription.
   bool wanted_exactly(std::string_view literal, std::string_view queue) const;
 
   void subject_of(const subscription& sub, std::string& out) const { put_subject(sub.node_, out); }

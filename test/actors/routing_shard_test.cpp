@@ -249,6 +249,19 @@ TEST_CASE("notifications tell of the first and the last exact interest, local or
   CHECK(heard == std::vector{0, 1, 0, 1});
 }
 
+TEST_CASE("to notifications a handover group is a plain subscription") {
+  shard_core shard(0);
+  shard.apply(1, change("foo", "_sys_.1", 1));
+  std::vector<int> heard;
+  shard.register_notification("foo", "", [&](bool present) { heard.push_back(present); });
+  shard.unsubscribe(shard.subscribe(nullptr, "foo", "", "1"));
+  shard.unsubscribe(shard.subscribe(nullptr, "foo", "_sys_.2", "2"));
+  CHECK(heard == std::vector{1});
+  shard.forget(1);
+  shard.subscribe(nullptr, "foo", "_sys_.1", "3");
+  CHECK(heard == std::vector{1, 0, 1});
+}
+
 TEST_CASE("a bulk removal notifies once, and the callback may use the shard") {
   shard_core shard(0);
   std::vector<subscription*> subs;

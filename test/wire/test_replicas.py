@@ -123,6 +123,23 @@ class Subscriptions(ReplicaCase):
         for node in nodes:
             self.assertEqual(code(self.at(node).api("STREAM.MSG.GET.S", {"seq": 1})), 10037)
 
+    def test_a_stream_that_stores_acks_leaves_them_to_its_consumer_too(self) -> None:
+        a = self.at(self.form()[0])
+        a.create("S", subjects=["s", "$JS.ACK.>"], no_ack=True, num_replicas=3)
+        a.consumer(filter_subject="s")
+        a.c.send(pub("s"))
+        a.c.send(pub(self.reader(self.others()[1]).pull().next().reply, "+ACK"))
+        wait_until(lambda: a.api("CONSUMER.INFO.S.C")["ack_floor"]["consumer_seq"] == 1, "the ack")
+        self.assertEqual(a.bodies(), {1: b"", 2: b"+ACK"})
+
+    def test_a_push_consumer_delivers_into_a_stream(self) -> None:
+        a = self.at(self.form()[0])
+        for name in "ST":
+            a.create(name, num_replicas=3)
+        a.publish("S", "x")
+        a.consumer(deliver_subject="T", ack_policy="none")
+        wait_until(lambda: a.bodies("T") == {1: b"x"}, "the delivery")
+
 
 @troupe_only
 class Links(ReplicaCase):

@@ -28,7 +28,8 @@ consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* too
                                consumer_core* core, client_id id)
     : pinned(cfg), tools_(*tools), core_(core), id_(id),
       subscriptions_(
-          tools->bus, [this](const routing::message& m) { on_message(m); }, tools->bus.queue()),
+          tools->bus, [this](const routing::message& m) { on_message(m); },
+          tools->bus.consumer_queue()),
       alarm_(home(), [this] { wake(); }) {}
 
 consumer_actor::behavior_type consumer_actor::make_behavior() {

@@ -21,15 +21,18 @@ namespace troupe::jetstream {
 
 class stream_bus final : public stream_port {
 public:
-  /// `queue`: the group in which the stream and its consumers subscribe; may be empty.
+  /// `queue`: the group in which the stream subscribes; may be empty.
   stream_bus(routing::account& account, stream_turns& turns, client_id id, std::string queue = {})
-      : account_(account), turns_(turns), id_(id), queue_(std::move(queue)) {}
+      : account_(account), turns_(turns), id_(id), queue_(std::move(queue)),
+        consumer_queue_(queue_.empty() ? std::string() : queue_ + ".c") {}
 
   const std::string& account_name() const { return account_.name(); }
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }
   std::string_view queue() const { return queue_; }
+  /// Another group than the stream's, whose subjects may cover the acks and pulls of its consumers.
+  std::string_view consumer_queue() const { return consumer_queue_; }
   bool has_leaf_connections() const { return account_.leafs() + account_.leafs_elsewhere() > 0; }
 
   bool has_interest(std::string_view subject) const override;
@@ -66,7 +69,7 @@ private:
   routing::account& account_;
   stream_turns& turns_;
   client_id id_;
-  std::string queue_;
+  std::string queue_, consumer_queue_;
   held_messages* held_ = nullptr;
   std::function<void(std::string_view)> on_pull_;
   std::vector<notice> notices_;
