@@ -81,19 +81,40 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
                                  account->name()));
   if (served.account) return;
   served.account = account;
+  std::ranges::for_each(subscribe_to_api(*account), keep);
+}
+
+std::vector<routing::subscription*> api_gate::subscribe_to_api(routing::account& in) {
   const std::string queue = is_clustered() ? api_queue_group(front_.identity().domain) : "";
-  if (account->is_system())
-    return keep(shard.subscribe(this, system_gate_filter, queue, account->name()));
-  for (const std::string_view filter : gate_filters)
-    keep(shard.subscribe(this, filter, queue, account->name()));
+  std::vector<routing::subscription*> made;
+  const auto add = [&](std::string_view filter) {
+    if (auto* const sub = in.shard(home_.index()).subscribe(this, filter, queue, in.name()))
+      made.push_back(sub);
+  };
+  if (in.is_system()) add(system_gate_filter);
+  else std::ranges::for_each(gate_filters, add);
+  return made;
+}
+
+void api_gate::set_extra_weight(std::size_t weight) {
+  for (auto& [name, served] : accounts_)
+    weigh(served, weight);
+}
+
+void api_gate::weigh(served_account& in, std::size_t extra) {
+  while (in.extras.size() < extra)
+    in.extras.push_back(subscribe_to_api(*in.account));
+  for (; in.extras.size() > extra; in.extras.pop_back())
+    in.account->shard(home_.index()).unsubscribe_all(in.extras.back());
 }
 
 bool api_gate::is_clustered() const { return front_.identity().node != raft::node_id{}; }
 
 void api_gate::forget(const std::string& account) {
   const auto gone = accounts_.extract(account);
-  if (gone)
-    gone.mapped().account->shard(home_.index()).unsubscribe_all(gone.mapped().subscriptions);
+  if (!gone) return;
+  weigh(gone.mapped(), 0);
+  gone.mapped().account->shard(home_.index()).unsubscribe_all(gone.mapped().subscriptions);
 }
 
 void api_gate::close() {

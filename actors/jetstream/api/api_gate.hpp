@@ -58,6 +58,9 @@ public:
   void serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters);
   void forget(const std::string& account);
   void close();
+  /// Joins the API's queue group so many more times in each account. A server without a gate sends
+  /// requests to the one whose weight grew last, even while that one is silent.
+  void set_extra_weight(std::size_t weight);
   /// Releases `token` when this turn's interest has left for the other reactors.
   void hold_until_turn_end(std::shared_ptr<void> token);
 
@@ -81,7 +84,8 @@ private:
   struct served_account {
     routing::account_ptr account;
     std::shared_ptr<api_counters> counters;
-    std::vector<routing::subscription*> subscriptions; // their sid is the account's name
+    std::vector<routing::subscription*> subscriptions;       // their sid is the account's name
+    std::vector<std::vector<routing::subscription*>> extras; // for each unit of extra weight
     bool takes_forwarded = false;
     std::map<std::string, api_target*, std::less<>> streams;
   };
@@ -89,6 +93,8 @@ private:
   void at_turn_end() override;
   bool has_interest(routing::account& in, std::string_view subject) const;
   bool is_clustered() const;
+  std::vector<routing::subscription*> subscribe_to_api(routing::account& in);
+  void weigh(served_account& in, std::size_t extra);
   bool take_forwarded(const served_account& in, const routing::message& m);
   void enter_cluster(api_request_ptr request, const api_subject& what);
   api_target* target_of(const api_request& request, const api_subject& what) const;

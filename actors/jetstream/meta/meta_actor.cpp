@@ -54,6 +54,7 @@ private:
   bool is_overdue(const raft::peer_state& peer);
   void follow(founding_step step);
   void open(raft::domain_id domain, bool founds);
+  void attract_requests();
   void report();
 
   const meta_setup setup_;
@@ -74,6 +75,7 @@ private:
   std::string failure_;
   std::map<raft::node_id, nanos> awaited_since_;                // up, while this node leads
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
+  std::size_t extra_weight_ = 0;                                // of the gate on this reactor
   nanos survey_at_{}, open_at_{}, warn_at_{};
   bool is_awake_ = false, is_opening_ = false, is_forced_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
@@ -215,6 +217,7 @@ void meta_actor::survey() {
   if (!is_opening_) follow(founding_->step(founding_of(*links, own), home().now()));
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
+  attract_requests();
   report();
 }
 
@@ -300,6 +303,19 @@ void meta_actor::open(raft::domain_id domain, bool founds) {
     survey();
   };
   context_.order(open_domain{domain, founds, context_.back_to<result<stored_meta>>(alive_, then)});
+}
+
+/// Draws the requests of servers without JetStream away from a silent node, whose routes may stay
+/// open for minutes. Only the leader does so: a node that is cut off would draw them too.
+void meta_actor::attract_requests() {
+  std::size_t down = 0;
+  if (meta_ && meta_->member().is_leader())
+    for (const raft::node_id voter : meta_->member().members().voters)
+      if (voter != context_.port.self() && !context_.port.is_up(voter)) ++down;
+  if (std::exchange(extra_weight_, down) != down)
+    setup_.front->gate_at(home().index()).post([down](api_gate& gate) {
+      gate.set_extra_weight(down);
+    });
 }
 
 void meta_actor::report() {
