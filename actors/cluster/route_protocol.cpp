@@ -8,14 +8,15 @@
 #include "actors/auth/signature.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 class route_filter final : public links::link_filter {
 public:
-  route_filter(route_permissions_ptr rules, api_border border)
-      : rules_(std::move(rules)), border_(border) {}
+  route_filter(route_permissions_ptr rules, api_border border, bool is_troupe)
+      : rules_(std::move(rules)), border_(border), is_troupe_(is_troupe) {}
 
   bool is_restricted() const override { return rules_ || border_ != api_border::open; }
   bool may_announce(std::string_view filter) const override {
@@ -29,6 +30,8 @@ public:
     return !rules_ || rules_->imports(subject);
   }
   bool keeps_interest(std::string_view filter, std::string_view) const override {
+    // A route brings only the interest of its own server: here that of a client or a leaf node.
+    if (!is_troupe_ && is_private_subject(filter)) return false;
     return links::may_cross_outward(border_, filter, {}) && (!rules_ || rules_->exports(filter));
   }
   bool takes_interest(peer_op& change) override {
@@ -41,6 +44,7 @@ public:
 private:
   route_permissions_ptr rules_;
   api_border border_;
+  bool is_troupe_;
 };
 
 /// Nobody signs it, but nats-server sends one.
@@ -119,8 +123,18 @@ void route_protocol::answered() {
   connection().report(parts_.supervisor, route_pong{connection().id()});
 }
 
+/// A private message from nats-server is a client's, unless a gateway may have brought it there.
+void route_protocol::deliver(const peer_op& message) {
+  if (is_private_subject(message.subject) && !core_.is_troupe()
+      && parts_.rules->topology.self.gateway_url.empty())
+    return;
+  if (links::may_cross_inward(border_, message.subject)) connection().take_message(message);
+}
+
 links::filter_maker route_protocol::filter() const {
-  return [this] { return std::make_unique<route_filter>(parts_.rules->permissions, border_); };
+  return [this] {
+    return std::make_unique<route_filter>(parts_.rules->permissions, border_, core_.is_troupe());
+  };
 }
 
 void route_protocol::on(const route_admission_ptr& admission) {

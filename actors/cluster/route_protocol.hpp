@@ -99,9 +99,7 @@ private:
   void news(const peer_info& info) override;
   void answered() override;
   void change_interest(const peer_op& change) override { connection().take_interest(change); }
-  void deliver(const peer_op& message) override {
-    if (links::may_cross_inward(border_, message.subject)) connection().take_message(message);
-  }
+  void deliver(const peer_op& message) override;
   uint64_t random(uint64_t bound) override { return connection().random_below(bound); }
 
   std::string label() const override { return connection().label("rid"); }

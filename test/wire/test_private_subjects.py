@@ -36,7 +36,7 @@ def to_fence(wire: RawClient) -> bytes:
 class Guards(LeafCase):
     def setUp(self) -> None:
         self.target = self.hub(more=ACCOUNTS + self.cluster("west"))
-        self.peer = self.route_peer(self.target).join()
+        self.peer = self.route_peer(self.target).join(go="troupe 1", troupe_jetstream="off")
         for account in ("A", "SYS"):
             self.peer.wire.send(f"RS+ {account} $NRG.T.>\r\nRS+ {account} end\r\n")
         self.peer.lines_to_fence()
@@ -98,6 +98,21 @@ class Guards(LeafCase):
         self.assertIn(b"next", api.c.read_op())
         self.assertEqual(api.api("INFO")["streams"], 1)
         self.nothing_left(api.c)
+
+    def test_the_clients_of_a_nats_server_neither_get_nor_send(self) -> None:
+        go = self.route_peer(self.target).join()
+        go.wire.send("RS+ SYS $NRG.T.>\r\n")
+        go.lines_to_fence()
+        received = []
+        watcher = self.user(self.target, "a").send("SUB end 1\r\n").fence()
+        for peer in (go, self.peer):
+            peer.wire.send(f"RMSG A {PRIVATE} 0\r\n\r\nRMSG A end 0\r\n\r\n")
+            watcher.read_op()
+            received.append(next(r["in_msgs"] for r in self.target.json("/routez")["routes"] if r["remote_name"] == peer.name))
+        self.assertEqual(received, [1, 2])
+        self.peer.lines_to_fence()
+        self.peer.line_with("RMSG SYS $NRG.T.beat.")
+        self.assertEqual([line for line in go.lines_to_fence() if line.startswith(b"RMSG SYS $NRG.T.")], [])
 
     def test_a_leaf_connection_sends_nothing(self) -> None:
         for name in ("a", "sys"):
