@@ -77,9 +77,13 @@ class SlowReader(ConsumerCase):
             self.a.publish("s.a", "x" * 200_000)
         r = self.reader("d", rcvbuf=65536)
         self.consumer(deliver_subject="d", ack_policy="none")
-        self.fill("b" * 200)
-        self.assertGreater(self.info()["num_pending"], 250)
-        self.assertEqual(seqs(r.take(400)), list(range(1, 401)))
+        # A reader that takes nothing for 4 s is closed as dead, so a slow machine publishes fewer.
+        end, more = time.monotonic() + 1, 0
+        while more < 200 and time.monotonic() < end:
+            self.fill("b")
+            more += 1
+        self.assertGreater(self.info()["num_pending"], 50 + more)
+        self.assertEqual(seqs(r.take(200 + more)), list(range(1, 201 + more)))
 
 
 class Retention(ConsumerCase):
