@@ -98,6 +98,41 @@ class BesideNatsServer(Case):
 
 
 @troupe_only
+class WithoutALink(Case):
+    """Servers that hear of each other's JetStream in the system account alone."""
+
+    def test_those_of_a_super_cluster_replicate_and_log_no_error(self) -> None:
+        ports = {"west": free_port(), "east": free_port()}
+        listed = ", ".join(f'{{name: {name}, url: "nats://127.0.0.1:{port}"}}' for name, port in ports.items())
+
+        def start(name: str, cluster: str, port: int, *routes: Server, more: str = "") -> Server:
+            return self.enterContext(Server(monitor=True, config=(
+                f'server_name: {name}\n{SYSTEM}system_account: "$SYS"\n{self.jetstream()}{more}\n'
+                f'cluster {{ name: {cluster}, listen: "127.0.0.1:-1", routes: {json.dumps([s.ports["cluster"][0] for s in routes])} }}\n'
+                f'gateway {{ name: {cluster}, listen: "127.0.0.1:{port}", gateways: [{listed}] }}')))
+
+        w0, e0 = start("w0", "west", ports["west"]), start("e0", "east", ports["east"])
+        wait_until(lambda: all(s.json("/gatewayz")["outbound_gateways"] for s in (w0, e0)), "the gateways")
+        w1, e1 = start("w1", "west", -1, w0, more='leafnodes { listen: "127.0.0.1:-1" }'), start("e1", "east", -1, e0)
+        for server in (w1, e1):
+            system = Asker(self, server, user="sys", **{"pass": "p"})
+            subject = f"$SYS.REQ.SERVER.{server.json('/varz')['server_id']}.STATSZ"
+            wait_until(lambda a=system, s=subject: a.publish(s)["statsz"]["active_servers"] == 4, "word of all servers")
+            wait_until(lambda s=server: s.http("/healthz")[0] == 200, "a vote in the meta group")
+        self.served(w1).create("S", num_replicas=2, placement={"cluster": "east"})
+        self.assertEqual(Asker(self, w1).publish("S")["seq"], 1)
+        self.assertNotIn("NOT replicated", w1.log() + e1.log())
+
+    def test_a_leaf_node_in_the_same_domain_is_an_error(self) -> None:
+        port = free_port()
+        common = SYSTEM + 'system_account: "$SYS"\n'
+        hub = self.enterContext(Server(config=f'{common}{self.jetstream()}leafnodes {{ listen: "127.0.0.1:{port}" }}'))
+        self.enterContext(Server(config=f'{common}{self.jetstream()}'
+                                        f'leafnodes {{ remotes: [{{url: "nats://sys:p@127.0.0.1:{port}", account: "$SYS"}}] }}'))
+        hub.wait_log("Give each side of a leaf connection")
+
+
+@troupe_only
 class AtTheWire(Case):
     def join(self, server: Server, **info: object) -> tuple[RoutePeer, dict[str, object], list[bytes]]:
         """The peer, the server's INFO, and its interest in the API."""
