@@ -1,6 +1,7 @@
 #include "actors/raft/election.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "actors/raft/quorum.hpp"
 
@@ -10,6 +11,7 @@ namespace {
 constexpr core_time campaign_step = std::chrono::milliseconds{50};
 constexpr core_time wait_for_present_leader = std::chrono::milliseconds{100};
 constexpr core_time wait_for_preferred_leader = std::chrono::milliseconds{500};
+constexpr core_time longest_wait_for_winners_disk = std::chrono::seconds{2};
 
 } // namespace
 
@@ -36,7 +38,7 @@ core_time election::retry_delay() {
 
 void election::rest() {
   abandon();
-  due_ = never;
+  due_ = voted_at_ = never;
   awaited_ = {};
   attempts_ = 0;
   is_needed_ = false;
@@ -57,7 +59,18 @@ bool election::may_campaign() const {
   return context_.is_up(context_.self) && (members.is_voter(context_.self) || is_needed_);
 }
 
+// The candidate's time runs from when the vote leaves. The winner is silent until its own vote is
+// durable, and the time of this member's write is the estimate for that.
+bool election::awaits_own_vote(core_time now) {
+  if (voted_at_ == never) return false;
+  if (!context_.log.has_kept_promises()) return true;
+  const core_time took = now - std::exchange(voted_at_, never);
+  due_ += took + std::min(took, longest_wait_for_winners_disk);
+  return false;
+}
+
 void election::advance(node_id gone, core_time now) {
+  if (awaits_own_vote(now)) return;
   if (due_ == never) due_ = now + stagger(gone);
   if (awaited_ != node_id{} && !context_.is_up(awaited_)) {
     awaited_ = {};
@@ -143,6 +156,7 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
     if (!may_vote_for(from, message.sender)) return answer;
     context_.log.set_vote({message.term, from, message.sender});
     pre_votes_.clear();
+    voted_at_ = now;
     due_ = now + 4 * campaign_step + stagger(from) + retry_delay();
   } else if (pre_votes_.empty() || theirs > ours || from < context_.self) {
     // Of two that ask at once, one yields, or they would split the vote.

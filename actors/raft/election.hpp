@@ -17,7 +17,7 @@ public:
   /// The first pre-vote waits for `preferred`, or without one for the word of a present leader.
   election(member_context& context, node_id preferred, core_time now);
 
-  core_time deadline() const { return due_; }
+  core_time deadline() const { return voted_at_ == never ? due_ : never; }
   bool has_won() const { return is_quorum(votes_); }
 
   /// While a leader is alive.
@@ -48,6 +48,7 @@ private:
   bool may_campaign() const;
   core_time stagger(node_id gone) const;
   core_time retry_delay();
+  bool awaits_own_vote(core_time now);
   void poll(core_time now);
   void open(ballots& granted, bool is_pre, bool is_forced);
   void ask_learners(bool is_pre);
@@ -56,7 +57,8 @@ private:
   member_context& context_;
   ballots pre_votes_, votes_;
   core_time due_ = never;
-  node_id awaited_{}; // the preferred leader, until the first pre-vote
+  core_time voted_at_ = never; // for another member, while that vote is being written
+  node_id awaited_{};          // the preferred leader, until the first pre-vote
   unsigned attempts_ = 0;
   bool is_needed_ = false; // it has refused a candidate whose log is older
   std::minstd_rand random_;

@@ -56,6 +56,24 @@ TEST_CASE("raft group: a new leader serves 150 ms after the old one is gone", "[
   }
 }
 
+TEST_CASE("raft group: slow disks cost an election two syncs, and no further term", "[raft]") {
+  const core_time sync = GENERATE(300ms, 1500ms);
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    toy_group group{{.voters = seed % 2 == 0 ? 3U : 5U}, seed};
+    group.start_voters();
+    group.options.sync = sync;
+    group.options.least_sync = sync * 3 / 4;
+    const bool hands_over = seed % 4 < 2;
+    if (hands_over) REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+    else group[1].crash();
+    group[1].turn();
+    INFO("seed " << seed);
+    REQUIRE(serves_within(group, 2 * sync + 100ms, 1));
+    CHECK(group[2].log().term() == term_number{2});
+    CHECK((!hands_over || group.leader() == 3));
+  }
+}
+
 TEST_CASE("raft group: a silent leader is replaced although its node is up", "[raft]") {
   toy_group group;
   group.start_voters();

@@ -30,6 +30,7 @@ struct toy_options {
   safety_rules rules{};
   group_limits limits{};
   core_time delay = 1ms, sync = 1ms, noticing = 1ms; // each is drawn up to this
+  core_time least_sync{};                            // at most `sync`
   unsigned loss = 0, repeats = 0, stragglers = 0;    // of 1,000 messages
 };
 

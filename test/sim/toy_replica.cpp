@@ -155,14 +155,16 @@ void toy_replica::carry_out(core_effects effects) {
 
 void toy_replica::sync_next() {
   if (writes_.empty() || holds_disk || std::exchange(is_syncing_, true)) return;
-  later(group_.up_to(group_.options.sync), [this, count = 1 + group_.below(2 * writes_.size())] {
-    is_syncing_ = false;
-    for (std::size_t i = 0; i < count && !writes_.empty() && !holds_disk; ++i) {
-      disk.apply(writes_.front());
-      writes_.pop_front();
-      core->on_written();
-    }
-  });
+  const core_time least = group_.options.least_sync;
+  later(least + group_.up_to(group_.options.sync - least),
+        [this, count = 1 + group_.below(2 * writes_.size())] {
+          is_syncing_ = false;
+          for (std::size_t i = 0; i < count && !writes_.empty() && !holds_disk; ++i) {
+            disk.apply(writes_.front());
+            writes_.pop_front();
+            core->on_written();
+          }
+        });
 }
 
 void toy_replica::release_disk() {
