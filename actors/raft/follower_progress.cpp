@@ -25,6 +25,10 @@ bool follower_progress::is_following(const member_context& context) const {
   return is_active(context) && acked_ != log_index{} && !is_in_doubt_ && !is_receiving_;
 }
 
+bool follower_progress::may_lead(const member_context& context) const {
+  return is_active(context) && !is_receiving_ && context.log.members().is_voter(node_);
+}
+
 void follower_progress::probe_from(log_index next) {
   next_ = next;
   is_probing_ = true;

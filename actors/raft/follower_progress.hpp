@@ -33,6 +33,8 @@ public:
   bool is_active(const member_context& context) const;
   /// It is active, has said that it is sound, and takes entries.
   bool is_following(const member_context& context) const;
+  /// It is an active voter that waits for no transfer. It may not have answered yet.
+  bool may_lead(const member_context& context) const;
   bool needs_doubt_entry() const { return is_in_doubt_ && doubt_ends_at_ == log_index{}; }
   core_time deadline() const { return std::min(beat_at_, commit_at_); }
 

@@ -63,6 +63,10 @@ void group_member::advance() {
     if (!send(what)) core_.on_unsent(what, now());
   for (const read_order& order : effects.reads)
     read(order);
+  if (effects.late_successor != node_id{})
+    log::warn("{} keeps its leader: peer {} has not taken over in time. Repeat the step-down when "
+              "that replica is current",
+              label_, to_text(effects.late_successor));
   port_.home().timers().arm(timer_, core_.deadline());
   if (leader() == known_leader_) return;
   known_leader_ = leader();

@@ -126,9 +126,9 @@ public:
   /// it has caught up. The wish ends with its lead, and a follower ignores it. A leader that is not
   /// wanted hands over, and its successor has to remove it.
   void want_voters(std::vector<node_id> voters);
-  /// Hands the lead to `to`, or if that is none to the most current voter, once that has the whole
-  /// log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s. False: there is no
-  /// such voter.
+  /// Hands the lead to `to`, or if that is none to the most current voter, once that is sound and
+  /// has the whole log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s.
+  /// False: there is no such voter with `may_lead`.
   bool hand_over(node_id to);
 
   // Transfers: the owners of leader and follower exchange the state by notes.

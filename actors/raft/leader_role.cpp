@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "actors/raft/quorum.hpp"
@@ -217,12 +218,12 @@ void leader_role::change_members(core_time now) {
 
 bool leader_role::hand_over(node_id to, core_time now) {
   const auto rank = [&](const follower_progress& follower) {
-    return std::pair{is_wanted(follower.node()), follower.acked()};
+    return std::tuple{follower.is_following(context_), is_wanted(follower.node()),
+                      follower.acked()};
   };
   const follower_progress* best = nullptr;
   for (const follower_progress& follower : followers_)
-    if ((to == node_id{} || to == follower.node()) && follower.is_following(context_)
-        && context_.log.members().is_voter(follower.node())
+    if ((to == node_id{} || to == follower.node()) && follower.may_lead(context_)
         && (best == nullptr || rank(follower) > rank(*best)))
       best = &follower;
   if (best == nullptr) return false;
@@ -233,7 +234,8 @@ bool leader_role::hand_over(node_id to, core_time now) {
 }
 
 void leader_role::decide(core_time now) {
-  if (now >= hand_over_ends_) successor_ = {};
+  if (is_handing_over() && now >= hand_over_ends_)
+    context_.effects.late_successor = std::exchange(successor_, {});
   commit();
   answer_doubts();
   change_members(now);
@@ -245,7 +247,8 @@ void leader_role::send(core_time now) {
     follower.flush(context_, facts, now);
   const follower_progress* successor = find(successor_);
   const log_index last = context_.log.last().index;
-  if (successor == nullptr || successor->acked() < last || context_.log.committed() < last) {
+  if (successor == nullptr || !successor->is_following(context_) || successor->acked() < last
+      || context_.log.committed() < last) {
     next_timeout_now_ = never;
   } else if (next_timeout_now_ == never || now >= next_timeout_now_) {
     context_.send(successor_, timeout_now{});

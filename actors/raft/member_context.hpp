@@ -51,6 +51,7 @@ struct core_effects {
   std::vector<addressed_message> messages;
   std::vector<storage::log_write> writes; // each is answered by `raft_core::on_written`
   std::vector<read_order> reads;
+  node_id late_successor{}; // the hand-over to it has been given up
 };
 
 struct member_context {

@@ -270,6 +270,7 @@ std::vector<peer_status> raft_core::peers() const {
     peer_status status{node, log().members().is_voter(node), context_.is_up(node), 0};
     if (const follower_progress* follower = leader_ ? leader_->find(node) : nullptr) {
       status.is_current = leader_->is_current(*follower);
+      status.may_lead = follower->may_lead(context_);
       status.lag = log().committed() - std::min(log().committed(), follower->acked());
     }
     all.push_back(status);

@@ -26,6 +26,7 @@ struct peer_status {
   bool is_voter = false;
   bool is_current = false; // up, sound, not receiving, and near the leader's commit
   std::uint64_t lag = 0;   // entries; known to the leader only
+  bool may_lead = false;   // `hand_over` takes it; known to the leader only
 };
 
 class raft_core {

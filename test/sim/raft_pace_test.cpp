@@ -99,6 +99,36 @@ TEST_CASE("raft group: a leader hands over, or goes on after a second", "[raft]"
   CHECK(serves_within(group, 20ms));
 }
 
+TEST_CASE("raft group: a hand-over waits for a member that has not opened yet", "[raft]") {
+  toy_group group{{.noticing = 100000h}};
+  if (GENERATE(false, true)) group[3].wipe();
+  group[1].start();
+  group[2].start();
+  REQUIRE(serves_within(group, 50ms));
+  REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+  CHECK_FALSE(serves_within(group, 500ms));
+  group[3].start();
+  CHECK(serves_within(group, 300ms)); // a wiped one knows nobody, and waits for a beat
+  CHECK(group.leader() == 3);
+}
+
+TEST_CASE("raft group: no hand-over goes to a silent or receiving member", "[raft]") {
+  toy_group group{{.noticing = 100000h}};
+  group.start_voters();
+  REQUIRE(group[1].core->peers().at(1).may_lead);
+  if (GENERATE(false, true)) {
+    group[3].crash();
+    group.run(6s);
+  } else {
+    group[3].holds_transfer = true;
+    group[3].core->begin_receiving();
+    group[3].turn();
+    group.run(1100ms);
+  }
+  CHECK_FALSE(group[1].core->peers().at(1).may_lead);
+  CHECK_FALSE(group[1].core->hand_over(node_id{3}, group.time));
+}
+
 TEST_CASE("raft group: the commit index costs a busy group no messages", "[raft]") {
   toy_group group;
   group.start_voters();

@@ -65,7 +65,7 @@ public:
   std::array<bool, toy_nodes + 1> sees_up{};
   std::uint64_t sum = 0;
   std::size_t confirmed_reads = 0;
-  bool is_paused = false, holds_disk = false, holds_commands = false;
+  bool is_paused = false, holds_disk = false, holds_commands = false, holds_transfer = false;
   bool has_whole_state = false; // it receives without need, and may give that up
   bool has_lost_data = false;   // and is not sound again
 

@@ -261,7 +261,7 @@ void toy_replica::ask_for_transfer() {
     sum = sum_in(own);
     later(0ms, [] {});
   }
-  if (!core->needs_transfer() || leader == 0 || group_.time < next_ask_) return;
+  if (!core->needs_transfer() || leader == 0 || holds_transfer || group_.time < next_ask_) return;
   next_ask_ = group_.time + 100ms;
   later(100ms, [] {});
   core->begin_receiving();

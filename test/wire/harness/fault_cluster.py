@@ -115,16 +115,11 @@ class FaultCluster(LocalNodes):
         return str(wait_until(lambda: self.api(call)["cluster"].get("leader"), f"a leader in {call}", PATIENCE))
 
     def lead_at(self, name: str, *streams: str) -> None:
-        """A handover may end in an election that another node wins; it is then repeated."""
-        def handed_over(stream: str) -> bool:
-            if self.leader(stream) != name and name in self.current(stream):
-                self.api(f"STREAM.LEADER.STEPDOWN.{stream}", placement={"preferred": name})
-                with contextlib.suppress(Timeout):
-                    wait_until(lambda: self.leader(stream) == name, "the handover", 5)
-            return self.leader(stream) == name
-
         for stream in streams:
-            wait_until(lambda stream=stream: handed_over(stream), f"{name} to lead {stream}", PATIENCE)
+            wait_until(lambda stream=stream: name in self.current(stream), f"{name} to be current in {stream}", PATIENCE)
+            if self.leader(stream) != name:
+                self.api(f"STREAM.LEADER.STEPDOWN.{stream}", placement={"preferred": name})
+                wait_until(lambda stream=stream: self.leader(stream) == name, f"{name} to lead {stream}", PATIENCE)
 
     def current(self, stream: str) -> set[str]:
         """The leader, and the replicas that have caught up with it."""
