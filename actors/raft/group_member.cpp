@@ -18,7 +18,6 @@ core_setup core_setup_of(member_setup& setup) {
   core.start = incarnation{random_seed() | 1};
   core.has_log = setup.log != nullptr;
   if (core.has_log) core.stored = std::move(setup.stored);
-  core.first.at = setup.first_position;
   core.first.members = std::move(setup.first_members);
   core.first.is_in_doubt = !setup.is_sound;
   core.preferred_leader = setup.preferred_leader;

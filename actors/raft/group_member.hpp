@@ -27,10 +27,9 @@ struct member_setup {
   raft_port* port = nullptr;
   log_writer* log = nullptr; // nullptr: entries are kept in memory only, up to a bound
   storage::stored_group stored;
-  // These three count only if the log has no checkpoint of the group.
-  membership first_members;    // empty: it waits for a leader to tell it
-  log_position first_position; // of the state that the owner has
-  bool is_sound = false;       // it has never been a member before
+  // These two count only if the log has no checkpoint of the group.
+  membership first_members; // empty: it waits for a leader to tell it
+  bool is_sound = false;    // it has never been a member before
   /// In a new group this voter campaigns at once, and again quickly while the others start.
   node_id preferred_leader{};
 };
@@ -113,18 +112,17 @@ public:
   bool may_serve() const { return core_.may_serve(); }
   /// Appends a command that the owner has already carried out, so it counts as applied. Only while
   /// `may_serve`. If the member then ceases to lead before it is committed, the owner must rewind.
+  /// Like `propose` it throws `std::length_error` beyond `group_limits::entry`.
   log_position propose_applied(std::string body);
   /// Appends a command that `next_command` will bring once it is committed. Only while it leads.
   log_position propose(std::string body);
-  /// Bytes of the commands that are not committed.
-  std::uint64_t uncommitted_bytes() const { return core_.uncommitted_bytes(); }
   /// Starts a round of acks, without a write, and returns its number. Once `confirmed_round`
   /// reaches it, this member was still the leader after the call. Only while it leads.
   std::uint64_t begin_round();
   std::uint64_t confirmed_round() const { return core_.confirmed_round(); }
   /// The leader moves the group to these voters, one change at a time; a new one is a learner until
   /// it has caught up. The wish ends with its lead, and a follower ignores it. A leader that is not
-  /// wanted hands over, and its successor has to remove it.
+  /// wanted hands over, and its successor has to remove it. More than `most_members` are ignored.
   void want_voters(std::vector<node_id> voters);
   /// Hands the lead to `to`, or if that is none to the most current voter, once that is sound and
   /// has the whole log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s.
@@ -142,7 +140,8 @@ public:
   /// For the head of a transfer: the members as of an entry from the checkpoint on.
   membership members_at(log_index index) const { return core_.log().history().at(index); }
   /// The owner's files durably have the state as of the committed entry `at`. Later entries that
-  /// continue it stay in the log. False: `at` is before the checkpoint, so it needs a newer state.
+  /// continue it stay in the log. False: `at` is before the checkpoint, so it needs a newer state;
+  /// or no leader can have such a state.
   bool install(log_position at, membership members, std::string state);
 
   // Notes. Those of a node that is no member are dropped, and so are all beyond a bound.

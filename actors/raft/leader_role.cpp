@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <stdexcept>
 #include <tuple>
 #include <utility>
 
@@ -54,7 +55,11 @@ log_position leader_role::append(entry_kind kind, std::string body) {
   return at;
 }
 
+// An entry that no follower can get would block all later ones, for as long as this member leads.
 log_position leader_role::propose(std::string body) {
+  if (body.size() > context_.limits.entry)
+    throw std::length_error("a change of " + std::to_string(body.size())
+                            + " bytes is too large to replicate, and is dropped");
   const log_position at = append(entry_kind::command, std::move(body));
   last_command_ = at.index;
   return at;
@@ -152,7 +157,8 @@ void leader_role::answer_doubts() {
 bool leader_role::want_voters(std::vector<node_id> voters) {
   std::ranges::sort(voters);
   voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-  invariant(voters.size() <= most_members && (voters.empty() || voters.front() != node_id{}));
+  if (voters.size() > most_members || (!voters.empty() && voters.front() == node_id{}))
+    return false;
   return std::exchange(wanted_, voters) != voters;
 }
 

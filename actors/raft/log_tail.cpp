@@ -39,14 +39,10 @@ std::uint64_t log_tail::end_of(log_index index) const {
   return index <= released() ? released_end_ : slots_[first_slot_ + (index - released()) - 1].end;
 }
 
-std::uint64_t log_tail::bytes(log_index after, log_index through) const {
-  return after < through ? end_of(through) - end_of(after) : 0;
-}
-
 std::uint64_t log_tail::weight(log_index after, log_index through) const {
   after = std::max(after, released());
   if (after >= through) return 0;
-  return bytes(after, through) + (through - after) * group_limits::entry_overhead;
+  return end_of(through) - end_of(after) + (through - after) * group_limits::entry_overhead;
 }
 
 void log_tail::append(log_entry entry, std::uint64_t size) {

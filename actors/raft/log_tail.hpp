@@ -37,9 +37,7 @@ public:
 
   /// nullptr unless it is in memory with its body.
   const log_entry* find(log_index index) const;
-  /// Of the commands in (`after`, `through`] that have not been released.
-  std::uint64_t bytes(log_index after, log_index through) const;
-  /// The same with the overhead of each entry.
+  /// The bytes of the unreleased commands in (`after`, `through`], and the overhead of each entry.
   std::uint64_t weight(log_index after, log_index through) const;
   /// Memory has no entry up to here.
   log_index released() const { return last_.index - (slots_.size() - first_slot_); }

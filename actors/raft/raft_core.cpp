@@ -13,6 +13,13 @@ namespace {
 constexpr std::uint64_t longest_term_leap = std::uint64_t{1} << 32;
 constexpr std::size_t most_held_messages = 4 * most_members;
 
+/// The state of a transfer comes in a note, which the codec has not checked. A member that was
+/// never told the members installs its own state with none.
+bool is_possible_state(log_position at, const membership& members, term_number term) {
+  return value(at.index) <= highest_count / 2 && value(at.term) <= value(term) + longest_term_leap
+         && (members == membership{} || decode_members(encode_members(members)));
+}
+
 } // namespace
 
 template <class Body>
@@ -343,10 +350,6 @@ log_position raft_core::propose_applied(std::string body) {
   return applied_;
 }
 
-std::uint64_t raft_core::uncommitted_bytes() const {
-  return log().tail().bytes(log().committed(), log().last().index);
-}
-
 std::uint64_t raft_core::begin_round() {
   invariant(is_leader());
   leader_->set_round(++round_);
@@ -378,6 +381,7 @@ bool raft_core::is_receiving() const {
 
 bool raft_core::install(log_position at, membership members, std::string state, core_time now) {
   const term_number before = log().term();
+  if (!is_possible_state(at, members, before)) return false;
   resign();
   election_.abandon();
   if (!context_.log.install(at, std::move(members), std::move(state))) return false;

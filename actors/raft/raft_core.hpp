@@ -80,7 +80,6 @@ public:
   bool may_serve() const;
   log_position propose(std::string body);
   log_position propose_applied(std::string body);
-  std::uint64_t uncommitted_bytes() const;
   std::uint64_t begin_round();
   std::uint64_t confirmed_round() const { return confirmed_round_; }
   /// False: nothing has changed.

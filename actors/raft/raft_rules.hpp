@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "protocol/raft/envelope.hpp"
+
 namespace troupe::raft {
 
 /// Tests switch a rule off to show that their checkers notice.
@@ -36,6 +38,8 @@ struct group_limits {
   std::uint64_t kept = 16 << 20;   // applied entries in memory, for followers
   std::uint64_t kept_without_log = 64 << 20;
   std::uint64_t unapplied = 64 << 20; // beyond it a follower stops acking
+  /// With the head of its append it is one message of the port.
+  std::uint64_t entry = most_message_bytes - most_piece_bytes;
 };
 
 /// A leader sends to each follower at least once a beat. A large append gets one more beat of

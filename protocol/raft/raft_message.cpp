@@ -12,9 +12,6 @@
 namespace troupe::raft {
 namespace {
 
-/// No count gets here, and no sum of two overflows.
-constexpr std::uint64_t highest_count = std::uint64_t{1} << 62;
-
 template <class T, class Plain>
 concept field_of = std::same_as<std::remove_const_t<T>, Plain>;
 

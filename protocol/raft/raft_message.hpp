@@ -17,6 +17,8 @@
 namespace troupe::raft {
 
 inline constexpr std::size_t most_entries_in_message = 1024, most_members = 1024;
+/// No index or term gets here, and no sum of two overflows.
+inline constexpr std::uint64_t highest_count = std::uint64_t{1} << 62;
 
 /// "I am here, in this term, and do not lead": at a start, and to the leader of an earlier term.
 struct hello {};

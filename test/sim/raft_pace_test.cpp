@@ -175,11 +175,11 @@ TEST_CASE("raft group: a follower stops acking while its owner is behind", "[raf
     group.run(20ms);
   }
   CHECK(serves_within(group, 10s));
-  CHECK(group[1].core->uncommitted_bytes() == 8 * 500);
+  CHECK(group[1].log().last().index == group[1].log().committed() + 8);
   group[2].holds_commands = false;
   group[2].turn();
   group.run(20ms);
-  CHECK(group[1].core->uncommitted_bytes() == 0);
+  CHECK(group[1].log().last().index == group[1].log().committed());
 }
 
 TEST_CASE("raft group: a leader that cannot commit stays and serves the transfer", "[raft]") {

@@ -2,6 +2,8 @@
 // holds with all rules and fails without its own.
 #include <array>
 #include <memory>
+#include <stdexcept>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -295,6 +297,32 @@ TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raf
   CHECK(takes(3, 9, vote_request{{log_index{9}, term_number{9}}, false, false}));
   CHECK(core.is_leader());
   CHECK(p.term() == 1);
+}
+
+TEST_CASE("raft group: an absurd transfer, wish or command changes nothing", "[raft]") {
+  toy_group group{{.limits = {.entry = 100}}};
+  group.start_voters();
+  raft_core& follower = *group[2].core;
+  const log_position at = follower.log().last();
+  for (const membership& members : {membership{ids({1, 2, 2}), {}},
+                                    {ids({0, 1, 2}), {}},
+                                    {ids({1, 2}), ids({2})},
+                                    {{}, ids({2})}})
+    CHECK_FALSE(follower.install(at, members, {}, group.time));
+  for (const log_position beyond :
+       {log_position{log_index{UINT64_MAX}, at.term}, {at.index + 1, term_number{UINT64_MAX}}})
+    CHECK_FALSE(follower.install(beyond, {ids({1, 2, 3}), {}}, {}, group.time));
+
+  raft_core& leader = *group[1].core;
+  std::vector<node_id> crowd;
+  while (crowd.size() <= most_members)
+    crowd.push_back(node_id{crowd.size() + 1});
+  CHECK_FALSE(leader.want_voters(crowd));
+  CHECK_FALSE(leader.want_voters(ids({0, 1})));
+  CHECK_THROWS_AS(leader.propose_applied(std::string(101, 'x')), std::length_error);
+  REQUIRE(group[1].publish(100));
+  group.run(50ms);
+  CHECK(follower.applied().index == at.index + 1);
 }
 
 } // namespace troupe::raft::toy
