@@ -19,7 +19,8 @@ constexpr core_time timeout_now_interval = std::chrono::milliseconds{100};
 } // namespace
 
 // Until a demotion is committed, its learner and a voter that has since forgotten it may have
-// elected another leader.
+// elected another leader. The rest of a pair is no majority either: a learner that is not told
+// would have "all voters" as soon as the other one loses its data.
 template <class Standing>
 std::uint64_t leader_role::reached(const Standing& of) const {
   const member_log& log = context_.log;
@@ -27,6 +28,7 @@ std::uint64_t leader_role::reached(const Standing& of) const {
   for (const node_id learner : log.members().learners)
     if (context_.rules.asks_learners && log.history().at(log.committed()).is_voter(learner))
       by_all = std::min(by_all, of(learner).reached);
+  if (log.members().voters.size() == 1) return by_all;
   return std::max(by_all, reached_by_majority(log.members().voters, of));
 }
 

@@ -274,6 +274,22 @@ TEST_CASE("raft group: a seed fails without any one of the other safety rules", 
   }
 }
 
+TEST_CASE("raft group: one of two voters is not demoted behind its back", "[raft]") {
+  puppets p{{}, 2};
+  p.elect();
+  p.ack(2, p.end());
+  const log_index before = p.one.log().committed();
+  p.one.core->want_voters(ids({1}));
+  p.one.turn();
+  p.run(100ms);
+  REQUIRE(p.one.log().members().voters == ids({1}));
+  CHECK(p.one.log().committed() == before);
+  p.ack(2, before + 1);
+  p.run(100ms);
+  CHECK(p.one.log().members() == membership{ids({1}), {}});
+  CHECK(p.one.log().committed() == p.end());
+}
+
 TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raft]") {
   puppets p{{}};
   p.elect();
