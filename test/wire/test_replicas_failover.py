@@ -173,6 +173,46 @@ class Failover(LossCase):
 
 
 @troupe_only
+class PassedRequests(LossCase):
+    """The node of entry has passed requests to a leader that does not answer."""
+
+    def setUp(self) -> None:
+        self.form()
+        self.old = self.stream()
+        self.via = self.others(self.old)[0]
+        self.at(self.via).store("s.a")
+        self.at(self.via).consumer()
+        self.await_current()
+        self.c = self.client(self.via.server, headers=True).send("SUB r.> 1\r\n")
+        self.old.server.signal(signal.SIGSTOP)
+        wait_until(lambda: all(stat.read_text().rpartition(") ")[2][0] == "T"
+                               for stat in pathlib.Path(f"/proc/{self.old.server.pid}/task").glob("*/stat")), "the pause")
+        calls = {"STREAM.PURGE.S": "", "CONSUMER.DELETE.S.C": "", "STREAM.MSG.GET.S": '{"seq":1}', "CONSUMER.INFO.S.C": ""}
+        self.c.send(b"".join(pub(f"$JS.API.{call}", body, f"r.{call}") for call, body in calls.items()))
+        # The router itself refuses this one, once it has passed on those before it.
+        self.c.send(hpub("$JS.API.STREAM.INFO.S", header(Nats_Required_Api_Level=999), "", "r.last"))
+        self.assertEqual(next_json(self.c)[0], "r.last")
+
+    def check_answers(self) -> None:
+        self.assertEqual({to: code(answer) for to, answer in (next_json(self.c) for _ in range(4))},
+                         {"r.STREAM.PURGE.S": 10008, "r.CONSUMER.DELETE.S.C": 10008, "r.STREAM.MSG.GET.S": None, "r.CONSUMER.INFO.S.C": None})
+
+    def test_a_leader_that_wakes_up_gives_no_second_answer(self) -> None:
+        self.check_answers()
+        self.old.server.signal(signal.SIGCONT)
+        self.cluster.await_health()
+        self.lead(self.old)
+        self.at(self.via).insist("$JS.API.STREAM.INFO.S")  # behind the late answers
+        self.assertEqual(self.c.read_to_fence(), [])
+
+    def test_no_change_is_repeated_after_the_end_of_the_leader(self) -> None:
+        self.old.kill()
+        self.check_answers()
+        state = self.at(self.via).insist("$JS.API.STREAM.INFO.S")["state"]
+        self.assertEqual((state["messages"], state["consumer_count"]), (1, 1))
+
+
+@troupe_only
 class CatchUp(LossCase):
     def setUp(self) -> None:
         self.form("jetstream { max_file: 32MB }\n")  # the log keeps eight parts of 1 MiB

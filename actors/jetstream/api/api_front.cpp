@@ -14,7 +14,7 @@ namespace troupe::jetstream {
 
 api_front::api_front(driver_pool& drivers, client_id id, api_identity identity,
                      const config::jetstream_options& options)
-    : identity_(std::move(identity)), queue_(options) {
+    : identity_(std::move(identity)), queue_(options), awaited_(random_seed()) {
   for (std::size_t r = 0; r < drivers.size(); ++r)
     gates_.push_back(
         std::make_unique<api_gate>(*this, drivers.at(static_cast<reactor_index>(r)), id));
@@ -69,9 +69,7 @@ bool api_front::route_again(api_call call, const api_request_ptr& request) {
 void api_front::respond(const api_request_ptr& request, std::string response) const {
   gate_of(request->producer).post([request, text = std::move(response)](api_gate& gate) {
     gate.record(request, text);
-    if (request->reply.empty()) return;
-    gate.client().publish(*request->account,
-                          {.subject = request->reply, .reply = {}, .headers = {}, .body = text});
+    gate.send_answer(*request, text);
   });
 }
 

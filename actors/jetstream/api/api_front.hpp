@@ -5,12 +5,14 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "actors/jetstream/api/api_gate.hpp"
 #include "actors/jetstream/api/api_queue.hpp"
+#include "actors/jetstream/api/awaited_answers.hpp"
 #include "actors/reactor/driver_pool.hpp"
 
 namespace troupe::jetstream {
@@ -60,6 +62,13 @@ public:
                      stream_action action) const;
   void advise_out_of_space(const std::string& stream) const;
 
+  /// Calls `use(awaited_answers&)` under their lock.
+  template <class F>
+  auto with_awaited(F use) {
+    const std::lock_guard lock(awaited_mutex_);
+    return use(awaited_);
+  }
+
   const api_identity& identity() const { return identity_; }
   api_queue& queue() { return queue_; }
   api_counters& counters() { return counters_; }
@@ -68,6 +77,8 @@ private:
   api_identity identity_;
   api_queue queue_;
   api_counters counters_;
+  std::mutex awaited_mutex_;
+  awaited_answers awaited_;
   std::function<void(const api_request_ptr&)> to_manager_, to_router_;
   std::vector<std::unique_ptr<api_gate>> gates_; // by reactor
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <utility>
 
@@ -76,9 +77,12 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
   const auto keep = [&served](routing::subscription* sub) {
     if (sub != nullptr) served.subscriptions.push_back(sub);
   };
-  if (is_clustered() && served.counters && !std::exchange(served.takes_forwarded, true))
-    keep(shard.subscribe_private(this, forward_subject(front_.identity().node), {},
+  if (is_clustered() && served.counters && !std::exchange(served.takes_forwarded, true)) {
+    const raft::node_id self = front_.identity().node;
+    keep(shard.subscribe_private(this, forward_subject(self), {}, account->name()));
+    keep(shard.subscribe_private(this, answer_subject(self, home_.index(), "*"), {},
                                  account->name()));
+  }
   if (served.account) return;
   served.account = account;
   std::ranges::for_each(subscribe_to_api(*account), keep);
@@ -164,7 +168,8 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // the client's account, and is the one to answer.
   if (in.is_system() && m.producer.is_remote() && find_header(m.headers(), "Nats-Request-Info"))
     return true;
-  if (m.subject.starts_with(raft::subject_prefix)) return take_forwarded(served, m);
+  if (m.subject.starts_with(raft::subject_prefix))
+    return is_answer_subject(m.subject) ? take_answer(served, m) : take_forwarded(served, m);
   const api_subject what = parse_api_subject(m.subject);
   const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
   request_route route;
@@ -197,13 +202,57 @@ void api_gate::enter_cluster(api_request_ptr request, const api_subject& what) {
   await_turn_end();
 }
 
-bool api_gate::forward(raft::node_id to, const api_request& request) const {
-  const request_route& route = request.route;
+bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request) {
+  routing::account& in = *request->account;
+  const request_route& route = request->route;
   const std::string subject = forward_subject(to);
-  const std::string body = encode_forwarded({request.subject, request.headers, request.body,
+  const std::string body = encode_forwarded({request->subject, request->headers, request->body,
                                              route.requester, route.purpose, route.version,
                                              std::max(route.deadline - home_.now(), nanos{})});
-  return client().publish(*request.account, {subject, request.reply, {}, body, true});
+  if (request->reply.empty()) return client().publish(in, {subject, {}, {}, body, true});
+  const auto number = front_.with_awaited(
+      [&](awaited_answers& all) { return all.add(request, to, start, home_.now()); });
+  if (!number) return false;
+  const std::string reply =
+      answer_subject(front_.identity().node, front_.gate_of(request->producer).home().index(),
+                     std::to_string(*number));
+  if (has_interest(in, reply) && client().publish(in, {subject, reply, {}, body, true}))
+    return true;
+  front_.with_awaited([&](awaited_answers& all) { all.take(*number, &in); });
+  return false;
+}
+
+/// The node that has made the answer has counted and audited it.
+bool api_gate::take_answer(const served_account& in, const routing::message& m) {
+  const std::string_view token = m.subject.substr(m.subject.rfind('.') + 1);
+  std::uint64_t number = 0;
+  std::from_chars(token.data(), token.data() + token.size(), number);
+  api_request_ptr request =
+      front_.with_awaited([&](awaited_answers& all) { return all.take(number, in.account.get()); });
+  if (!request) return false;
+  returned_.all.push_back({std::move(request), std::string(m.payload), m.header_bytes});
+  await_turn_end(); // keeps the hook alive
+  home_.flush_early(returned_);
+  return true;
+}
+
+void api_gate::returned_answers::at_turn_end() {
+  for (const answer& one : std::exchange(all, {}))
+    gate.send_answer(*one.request, one.payload, one.header_bytes);
+}
+
+void api_gate::send_answer(const api_request& request, std::string_view payload,
+                           std::int32_t header_bytes) const {
+  if (request.reply.empty()) return;
+  routing::message m;
+  m.subject = request.reply;
+  m.payload = payload;
+  m.header_bytes = header_bytes;
+  m.producer = {home_.index(), id_};
+  m.origin = &client();
+  routing::shard_actor& shard = request.account->shard(home_.index());
+  if (is_answer_subject(m.subject)) shard.publish_private(m);
+  else shard.publish(m, nullptr);
 }
 
 bool api_gate::take_forwarded(const served_account& in, const routing::message& m) {

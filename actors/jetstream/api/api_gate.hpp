@@ -7,7 +7,8 @@
 //
 // On a node that can join a cluster the gates are members of a queue group, so a request enters at
 // one gate of one node. That gate passes it to the stream's gate behind the turn's batches, and
-// from there it goes to the meta actor unless the stream is served here.
+// from there it goes to the meta actor unless the stream is served here. The answer of another node
+// returns through the gate on the client's reactor, and keeps its place among that node's messages.
 //
 // Thread: its reactor; `post` from any.
 #pragma once
@@ -68,8 +69,12 @@ public:
   void attach(const std::string& account, const std::string& stream, api_target* target);
   /// Hands the request to its stream if that is attached here, otherwise to the manager.
   void dispatch(const api_request_ptr& request);
-  /// Outside of matches. False: that node has no gate in the account.
-  bool forward(raft::node_id to, const api_request& request) const;
+  /// Outside of matches. `start`: of that node's process. False: one of the two nodes has no gate
+  /// in the account, or too many requests await their answers.
+  bool forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request);
+  /// Outside of matches.
+  void send_answer(const api_request& request, std::string_view payload,
+                   std::int32_t header_bytes = -1) const;
   /// Counts a response and audits it.
   void record(const api_request_ptr& request, std::string_view response);
   void publish(routing::account& in, const api_advisory& advisory);
@@ -90,12 +95,26 @@ private:
     std::map<std::string, api_target*, std::less<>> streams;
   };
 
+  /// Leave right after the match that has brought them, before the next message.
+  struct returned_answers final : turn_hook {
+    struct answer {
+      api_request_ptr request;
+      std::string payload;
+      std::int32_t header_bytes = -1;
+    };
+    explicit returned_answers(api_gate& owner) : gate(owner) {}
+    void at_turn_end() override;
+    api_gate& gate;
+    std::vector<answer> all;
+  };
+
   void at_turn_end() override;
   bool has_interest(routing::account& in, std::string_view subject) const;
   bool is_clustered() const;
   std::vector<routing::subscription*> subscribe_to_api(routing::account& in);
   void weigh(served_account& in, std::size_t extra);
   bool take_forwarded(const served_account& in, const routing::message& m);
+  bool take_answer(const served_account& in, const routing::message& m);
   void enter_cluster(api_request_ptr request, const api_subject& what);
   api_target* target_of(const api_request& request, const api_subject& what) const;
   void await_turn_end();
@@ -113,6 +132,7 @@ private:
   std::vector<std::shared_ptr<void>> tokens_;
   std::vector<api_request_ptr> entered_;      // in this turn
   std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
+  returned_answers returned_{*this};
   nuid ids_;
   std::uint64_t refused_ = 0; // since the last warning
   nanos warn_again_{};

@@ -42,6 +42,16 @@ public:
     return static_cast<std::uint64_t>(lanes_[0].requests + lanes_[1].requests);
   }
 
+  static std::size_t weight(const api_request& r) {
+    return r.subject.size() + r.reply.size() + r.headers.size() + r.body.size();
+  }
+  static bool is_info(api_call call) {
+    using enum api_call;
+    return call == account_info || call == stream_names || call == stream_list
+           || call == stream_info || call == consumer_names || call == consumer_list
+           || call == consumer_info;
+  }
+
 private:
   static constexpr std::size_t most_bytes = std::size_t{64} << 20;
   struct lane {
@@ -50,16 +60,7 @@ private:
     std::atomic<std::size_t> bytes{0};
   };
 
-  static std::size_t weight(const api_request& r) {
-    return r.subject.size() + r.reply.size() + r.headers.size() + r.body.size();
-  }
-  lane& lane_of(api_call call) {
-    using enum api_call;
-    const bool reads = call == account_info || call == stream_names || call == stream_list
-                       || call == stream_info || call == consumer_names || call == consumer_list
-                       || call == consumer_info;
-    return lanes_[reads ? 1 : 0];
-  }
+  lane& lane_of(api_call call) { return lanes_[is_info(call) ? 1 : 0]; }
 
   std::array<lane, 2> lanes_;
 };

@@ -1,4 +1,5 @@
-// A request to the API as one node passes it to another. Its reply subject is that of the message.
+// A request to the API as one node passes it to another. Its answer goes to the reply subject of
+// the message, which leads back to that node.
 //
 // Pure. The decoder is safe on any bytes.
 #pragma once

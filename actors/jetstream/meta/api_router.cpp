@@ -41,14 +41,44 @@ void api_router::later(waiting what) {
 
 void api_router::advance() {
   const nanos now = context_.now();
-  while (next_due() <= now) {
+  refuse_late(now);
+  while (!waits_.empty() && waits_.begin()->first <= now) {
     waiting one = std::move(waits_.extract(waits_.begin()).mapped());
     if (now >= one.request->route.deadline) one.give_up();
     else if (!one.attempt()) later(std::move(one));
   }
 }
 
+nanos api_router::next_due() const {
+  return std::min(waits_.empty() ? nanos::max() : waits_.begin()->first,
+                  front_.with_awaited([](awaited_answers& all) { return all.next_due(); }));
+}
+
+void api_router::on_peers() {
+  const auto is_gone = [this](raft::node_id node, raft::incarnation start) {
+    const raft::peer_state* peer = context_.port.peer(node);
+    return peer == nullptr || !peer->is_up || peer->start != start;
+  };
+  for (const api_request_ptr& request :
+       front_.with_awaited([&](awaited_answers& all) { return all.take_lost(is_gone); }))
+    if (!may_pass_again(*request)
+        || !front_.route_again(parse_api_subject(request->subject).call, request))
+      refuse_passed(request);
+}
+
+void api_router::refuse_late(nanos now) const {
+  for (const api_request_ptr& request :
+       front_.with_awaited([now](awaited_answers& all) { return all.take_late(now); }))
+    refuse_passed(request);
+}
+
+void api_router::refuse_passed(const api_request_ptr& request) const {
+  front_.respond(request, error_response(parse_api_subject(request->subject).call,
+                                         make_api_error(api_errc::cluster_not_avail)));
+}
+
 void api_router::refuse_all() {
+  refuse_late(nanos::max());
   for (const auto& [due, one] : std::exchange(waits_, {}))
     one.request->refuse(api_errc::cluster_not_avail);
 }
@@ -154,10 +184,12 @@ void api_router::pass(const routed_ptr& r, raft::node_id to, request_purpose pur
   next->route = r->route;
   next->route.purpose = purpose;
   if (to == context_.port.self())
-    return r->front.gate_of(r->account(), r->what.stream).post([next](api_gate& gate) {
+    return front_.gate_of(r->account(), r->what.stream).post([next](api_gate& gate) {
       gate.dispatch(next);
     });
-  if (!r->front.gate_at(context_.port.home().index()).forward(to, *next))
+  const raft::peer_state* peer = context_.port.peer(to);
+  api_gate& gate = front_.gate_at(context_.port.home().index());
+  if (peer == nullptr || !gate.forward(to, peer->start, next))
     later({r,
            [this, r] {
              to_stream(r);

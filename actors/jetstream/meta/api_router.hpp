@@ -2,7 +2,8 @@
 //
 // A stream's calls go to its leader, in the client's account and so behind its publishes. A node
 // that does not lead after all routes the request again; none is repeated that may have had an
-// effect. "Stream not found" is answered from a catalog that the meta leader has confirmed.
+// effect. The answer comes back through this node, which gives its own if that one goes down.
+// "Stream not found" is answered from a catalog that the meta leader has confirmed.
 //
 // Part of the meta actor.
 #pragma once
@@ -42,8 +43,9 @@ using routed_ptr = std::shared_ptr<routed_request>;
 class api_router {
 public:
   /// `meta` is empty while the node has no domain.
-  api_router(const meta_context& context, const std::optional<meta_replica>& meta, call_port& calls)
-      : context_(context), meta_(meta), calls_(calls) {}
+  api_router(const meta_context& context, const std::optional<meta_replica>& meta, call_port& calls,
+             api_front& front)
+      : context_(context), meta_(meta), calls_(calls), front_(front) {}
 
   void to_stream(const routed_ptr& r);
   /// Calls `then` with the leader's reply once this node's catalog has its entry; else answers
@@ -62,7 +64,9 @@ public:
   raft::node_id replica_of(const stream_assignment& stream) const;
 
   void advance();
-  nanos next_due() const { return waits_.empty() ? nanos::max() : waits_.begin()->first; }
+  nanos next_due() const;
+  /// Routes again or refuses the requests that are at a node which is down or has restarted.
+  void on_peers();
   /// The node stops.
   void refuse_all();
 
@@ -78,6 +82,9 @@ private:
   };
 
   void later(waiting what);
+  /// Those that other nodes have not answered by then.
+  void refuse_late(nanos now) const;
+  void refuse_passed(const api_request_ptr& request) const;
   bool try_stream(const routed_ptr& r, const std::shared_ptr<stream_search>& search);
   void give_up_stream(const routed_ptr& r);
   void call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
@@ -87,6 +94,7 @@ private:
   const meta_context& context_;
   const std::optional<meta_replica>& meta_;
   call_port& calls_;
+  api_front& front_;
   std::multimap<nanos, waiting> waits_;
 };
 

@@ -15,6 +15,19 @@ inline std::string forward_subject(raft::node_id to) {
   return std::string(raft::subject_prefix) + raft::to_text(to) + ".API";
 }
 
+inline constexpr std::string_view answer_prefix = "$NRG.T.A.";
+static_assert(is_private_subject(answer_prefix));
+
+/// Takes the answers to the requests that this node has passed on for clients on that reactor.
+inline std::string answer_subject(raft::node_id node, unsigned reactor, std::string_view number) {
+  return std::string(answer_prefix) + raft::to_text(node) + '.' + std::to_string(reactor) + '.'
+         + std::string(number);
+}
+/// The only private subjects that an answer may go to.
+inline bool is_answer_subject(std::string_view subject) {
+  return is_private_subject(subject) && subject.starts_with(answer_prefix);
+}
+
 /// Nothing is published here. A node subscribes while it serves the stream, so other nodes learn of
 /// a leader on the account's route, together with the interest in the stream's subjects.
 inline std::string leader_subject(std::uint64_t stream, raft::node_id node) {

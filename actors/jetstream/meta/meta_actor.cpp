@@ -104,8 +104,11 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       [this](raft::node_id from, call_body call, call_port::on_reply reply) {
         serve(from, std::move(call), std::move(reply));
       },
-      [this] { survey(); });
-  router_.emplace(context_, meta_, *calls_);
+      [this] {
+        router_->on_peers();
+        survey();
+      });
+  router_.emplace(context_, meta_, *calls_, *setup_.front);
   requests_.emplace(context_, *router_, *calls_, *setup_.local);
   warn_at_ = home().now() + warn_of_wait_after;
   return {

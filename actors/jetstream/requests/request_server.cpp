@@ -202,7 +202,7 @@ void request_server::refuse_call(const api_error& why) {
   const stream_request& request = calls_.requests.front();
   const std::string response = error_response(request.call, why);
   setup_.manager->answered(origins_.front(), response);
-  if (!request.reply.empty()) bus_.post({request.reply, {}, response});
+  if (!request.reply.empty()) bus_.answer(request.reply, {}, response);
 }
 
 void request_server::give_back_all() {

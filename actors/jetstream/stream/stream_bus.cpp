@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/rollback.hpp"
@@ -60,6 +61,8 @@ void stream_bus::release(const held_message& m, routing::producer* held_back) {
 bool stream_bus::send(const routing::message& m, routing::producer* held_back) {
   sending_ = true;
   const rollback done([this] { sending_ = false; });
+  // Only answers hold no producer back. A delivery goes where a client has chosen.
+  if (held_back == nullptr && is_answer_subject(m.subject)) return shard().publish_private(m);
   return shard().publish(m, held_back);
 }
 
