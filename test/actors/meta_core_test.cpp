@@ -153,17 +153,13 @@ TEST_CASE("meta core: nodes that are up become voters, and only their changes ar
 TEST_CASE("meta core: the catalog is incomplete while a node that is up may have other streams") {
   meta_leader f(1);
   CHECK(f.core.is_complete());
-  f.view.has_joining_node = true;
+  f.view.joining = nodes({2});
   f.core.on_view(f.view);
   CHECK_FALSE(f.core.is_complete());
-  f.view = {{node_up(1), node_up(2)}, false, {}};
+  f.view = {{node_up(1), node_up(2)}, {}, {}};
   f.core.on_view(f.view);
   CHECK_FALSE(f.core.is_complete());
   SECTION("it offers") { f.core.on_offer(raft::node_id{2}, {}); }
-  SECTION("it is overdue") {
-    f.view.overdue = nodes({2});
-    f.core.on_view(f.view);
-  }
   SECTION("it goes down") {
     f.view.nodes[1].is_up = false;
     f.core.on_view(f.view);
@@ -171,9 +167,43 @@ TEST_CASE("meta core: the catalog is incomplete while a node that is up may have
   CHECK(f.core.is_complete());
 }
 
+TEST_CASE("meta core: a node is awaited for 30 s in all, while it is up") {
+  using namespace std::chrono_literals;
+  meta_leader f(1);
+  const auto is_complete_after = [&f](std::chrono::nanoseconds time) {
+    f.core.on_view(f.view);
+    f.view.now += time;
+    f.core.on_view(f.view);
+    return f.core.is_complete();
+  };
+  CHECK(is_complete_after(1h));
+  f.view.joining = nodes({2});
+  CHECK_FALSE(is_complete_after(10s));
+  f.view.joining.clear();
+  f.view.nodes.push_back(node_up(2));
+  CHECK_FALSE(is_complete_after(10s));
+  f.view.nodes[1].is_up = false;
+  CHECK(is_complete_after(1h));
+  f.view.nodes[1].is_up = true;
+  f.core.on_view(f.view);
+  f.core.on_offer(raft::node_id{1}, copy_on(1));
+  CHECK_FALSE(is_complete_after(9999ms));
+  CHECK(f.catalog.accounts().empty());
+  CHECK(is_complete_after(1ms));
+  CHECK(f.stream("S").id == 10);
+
+  // It offers late, and returns with an empty disk.
+  f.core.on_offer(raft::node_id{2}, {});
+  CHECK(is_complete_after(1s));
+  f.view.nodes.pop_back();
+  f.view.joining = nodes({2});
+  CHECK_FALSE(is_complete_after(29s));
+  CHECK(is_complete_after(1s));
+}
+
 TEST_CASE("meta core: adoption waits for all offers, and takes the longest of the latest copies") {
   meta_leader f;
-  f.view = {{node_up(1), node_up(2), node_up(3)}, false, {}};
+  f.view = {{node_up(1), node_up(2), node_up(3)}, {}, {}};
   f.core.on_view(f.view);
   std::uint64_t winner = 0;
   f.core.on_offer(raft::node_id{1}, copy_on(1, 1000, 5));
@@ -190,11 +220,11 @@ TEST_CASE("meta core: adoption waits for all offers, and takes the longest of th
     winner = 2;
   }
   CHECK(f.catalog.accounts().empty());
-  f.view.has_joining_node = true;
+  f.view.joining = nodes({4});
   f.core.on_view(f.view);
   f.core.on_offer(raft::node_id{3}, copy_on(3, 999, 6));
   CHECK(f.catalog.accounts().empty());
-  f.view.has_joining_node = false;
+  f.view.joining.clear();
   f.core.on_view(f.view);
   CHECK(f.stream("S").id == winner * 10);
   CHECK(f.stream("S").peers == nodes({winner}));

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 #include <exception>
-#include <map>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -26,7 +25,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::milliseconds survey_interval{250}, survey_interval_while_forming{25};
-constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5}, wait_for_offer{30};
+constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5};
 constexpr std::size_t meta_restarts = 5;
 
 class meta_actor final : public pinned<meta_handle::base> {
@@ -51,7 +50,6 @@ private:
   raft::node_facts own_facts() const;
   founding_input founding_of(const link_census& links, const raft::node_facts& own) const;
   domain_view view_of(const raft::node_facts& own);
-  bool is_overdue(const raft::peer_state& peer);
   void follow(founding_step step);
   void open(raft::domain_id domain, bool founds);
   void attract_requests();
@@ -73,7 +71,6 @@ private:
 
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
   std::string failure_;
-  std::map<raft::node_id, nanos> awaited_since_;                // up, while this node leads
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
   std::size_t extra_weight_ = 0;                                // of the gate on this reactor
   nanos survey_at_{}, open_at_{}, warn_at_{};
@@ -244,16 +241,9 @@ founding_input meta_actor::founding_of(const link_census& links,
   return in;
 }
 
-bool meta_actor::is_overdue(const raft::peer_state& peer) {
-  if (peer.is_up && meta_->member().is_leader())
-    return home().now()
-           >= awaited_since_.try_emplace(peer.id, home().now()).first->second + wait_for_offer;
-  awaited_since_.erase(peer.id);
-  return false;
-}
-
 domain_view meta_actor::view_of(const raft::node_facts& own) {
   domain_view view;
+  view.now = home().now();
   const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up) {
     view.nodes.push_back(
         {id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room, facts.disk_room});
@@ -261,11 +251,8 @@ domain_view meta_actor::view_of(const raft::node_facts& own) {
   };
   add(context_.port.self(), own, true);
   for (const raft::peer_state& peer : context_.port.peers()) {
-    const bool is_late = is_overdue(peer);
-    if (is_late) view.overdue.push_back(peer.id);
     if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up);
-    else if (peer.is_up && !is_late && peer.facts.domain == raft::domain_id{})
-      view.has_joining_node = true;
+    else if (peer.is_up && peer.facts.domain == raft::domain_id{}) view.joining.push_back(peer.id);
   }
   const std::lock_guard lock(setup_.local->mutex);
   view.unique_tag = setup_.local->options.unique_tag;

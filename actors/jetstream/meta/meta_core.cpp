@@ -12,6 +12,7 @@
 namespace troupe::jetstream {
 namespace {
 
+constexpr std::chrono::seconds wait_for_offer{30};
 /// Nodes without replication created their copies of a stream on the same request.
 constexpr std::uint64_t same_creation_ns = 60'000'000'000;
 /// Entries have sequences below 2^63. A stream that begins here never gets there.
@@ -56,6 +57,8 @@ void meta_core::propose(const catalog_command& command) {
 // Nodes.
 
 void meta_core::on_view(domain_view view) {
+  for (const raft::node_id node : awaited())
+    waited_[node] += view.now - view_.now;
   view_ = std::move(view);
   for (const heard_node& heard : view_.nodes) {
     if (!heard.is_up) continue;
@@ -64,6 +67,7 @@ void meta_core::on_view(domain_view view) {
     const catalog_node node{heard.id, heard.name, heard.cluster, heard.tags,
                             is_known && known->second.has_offered};
     if (!is_known || known->second != node) propose(node);
+    if (node.has_offered) waited_.erase(node.id);
   }
   adopt();
 }
@@ -91,21 +95,22 @@ void meta_core::on_offer(raft::node_id from, offer_call offer) {
   adopt();
 }
 
-bool meta_core::awaits_offer(const heard_node& node) const {
-  return node.is_up && !catalog_.nodes().at(node.id).has_offered
-         && std::ranges::count(view_.overdue, node.id) == 0;
+std::vector<raft::node_id> meta_core::awaited() const {
+  std::vector<raft::node_id> out = view_.joining;
+  for (const heard_node& heard : view_.nodes)
+    if (heard.is_up && !catalog_.nodes().at(heard.id).has_offered) out.push_back(heard.id);
+  std::erase_if(out, [this](raft::node_id node) {
+    const auto at = waited_.find(node);
+    return at != waited_.end() && at->second >= wait_for_offer;
+  });
+  return out;
 }
 
-bool meta_core::is_complete() const {
-  return !view_.has_joining_node && std::ranges::none_of(view_.nodes, [&](const heard_node& heard) {
-    return awaits_offer(heard);
-  });
-}
+bool meta_core::is_complete() const { return awaited().empty(); }
 
 void meta_core::adopt() {
-  if (view_.has_joining_node) return;
-  for (const heard_node& heard : view_.nodes)
-    if (awaits_offer(heard) && !offers_.contains(heard.id)) return;
+  for (const raft::node_id node : awaited())
+    if (!offers_.contains(node)) return;
   const std::map<raft::node_id, offer_call> offers = std::exchange(offers_, {});
   std::map<std::pair<std::string, std::string>, std::vector<const offered_stream*>> copies;
   for (const auto& [from, offer] : offers)

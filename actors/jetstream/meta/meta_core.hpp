@@ -5,6 +5,7 @@
 // Pure. Lives as long as one leadership.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -19,10 +20,9 @@ namespace troupe::jetstream {
 /// The domain as this node sees it now.
 struct domain_view {
   std::vector<heard_node> nodes;
-  bool has_joining_node = false; // up, and without a domain so far
+  std::vector<raft::node_id> joining; // up, and without a domain so far
   std::string unique_tag;
-  /// The leader has waited long enough for their offers: one sick node must not stop the API.
-  std::vector<raft::node_id> overdue{};
+  std::chrono::nanoseconds now{}; // steady
 };
 
 class meta_core {
@@ -38,7 +38,8 @@ public:
   void on_offer(raft::node_id from, offer_call offer);
   void on_removals_done(const removals_done& done);
   /// False while a node that is up may have streams that the catalog lacks. An answer could then
-  /// deny such a stream, or give its name to another one.
+  /// deny such a stream, or give its name to another one. One sick node must not stop the API, so
+  /// each is awaited for 30 s in all, however often it restarts.
   bool is_complete() const;
   /// `now`: nanoseconds since 1970. `new_id` is random.
   call_reply change(const change_call& call, std::int64_t now, std::uint64_t new_id);
@@ -46,7 +47,8 @@ public:
 
 private:
   void propose(const catalog_command& command);
-  bool awaits_offer(const heard_node& node) const;
+  /// The nodes that are up, have made no offer, and are not overdue.
+  std::vector<raft::node_id> awaited() const;
   void adopt();
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
   call_reply update(const change_call& call);
@@ -58,6 +60,7 @@ private:
   proposer propose_;
   domain_view view_;
   std::map<raft::node_id, offer_call> offers_;
+  std::map<raft::node_id, std::chrono::nanoseconds> waited_; // for their offers
 };
 
 } // namespace troupe::jetstream
