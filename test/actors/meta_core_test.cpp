@@ -201,6 +201,14 @@ TEST_CASE("meta core: a node is awaited for 30 s in all, while it is up") {
   CHECK(is_complete_after(1s));
 }
 
+TEST_CASE("meta core: an adopted stream is older than the doubt of any of its peers") {
+  meta_leader f(3);
+  f.core.on_offer(raft::node_id{1},
+                  {{{assignment(10, "S", nodes({1, 2, 3}), R"(,"num_replicas":3)"), 5}}});
+  CHECK(f.stream("S").version == f.last);
+  CHECK(f.stream("S").assigned == raft::log_index{1});
+}
+
 TEST_CASE("meta core: adoption waits for all offers, and takes the longest of the latest copies") {
   meta_leader f;
   f.view = {{node_up(1), node_up(2), node_up(3)}, {}, {}};

@@ -175,6 +175,27 @@ class Stores(ReplicaCase):
         wait_until(lambda: self.at(nodes[0]).api("STREAM.NAMES")["streams"] == ["OWN", "S"], "the adoption")
         self.assertEqual([self.at(nodes[2]).bodies(name) for name in ("S", "OWN")], [{1: b"cluster"}, {1: b"n2"}])
 
+    def test_the_folder_of_a_deleted_replica_fills_the_others(self) -> None:
+        nodes = self.form()
+        keeper = self.others(self.stream())[0]
+        for body in ("one", "two"):
+            self.at(nodes[0]).store("s.a", body)
+        self.await_current()
+        self.cluster.stop()
+        streams, copy = keeper.store + "/troupe/streams", self.folder() + "/copy"
+        shutil.copytree(streams, copy)
+        self.cluster.start()
+        self.assertTrue(self.at(nodes[0]).api("STREAM.DELETE.S")["success"])
+        wait_until(lambda: not any(glob.glob(node.store + "/troupe/streams/*") for node in nodes), "the removal")
+        catalog = pathlib.Path(keeper.store, "troupe", "catalog")
+        self.stream("LATER", 1)
+        wait_until(lambda: catalog.exists() and b"LATER" in (saved := catalog.read_bytes()) and b"$G\x01S" not in saved, "the end of the tombstone")
+        keeper.stop()
+        shutil.copytree(copy, streams, dirs_exist_ok=True)
+        self.cluster.start(keeper)
+        wait_until(lambda: self.at(nodes[0]).api("STREAM.NAMES")["streams"] == ["LATER", "S"], "the adoption")
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"two"}] * 3)
+
     def test_each_node_encrypts_with_its_own_key(self) -> None:
         nodes = self.plan(f"jetstream {{ key: key-of-node-{n}, cipher: {cipher} }}" for n, cipher in enumerate(("aes", "chacha", "aes")))
         self.cluster.start()

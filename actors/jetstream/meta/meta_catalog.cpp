@@ -29,7 +29,8 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
   } else {
     stream_assignment stream = std::get<stream_assignment>(command);
     const assignment_ptr before = find(stream.account, stream.name);
-    stream.assigned = before ? before->assigned : at;
+    if (before) stream.assigned = before->assigned;
+    else if (stream.assigned == raft::log_index{}) stream.assigned = at;
     stream.version = at;
     return put(std::move(stream));
   }

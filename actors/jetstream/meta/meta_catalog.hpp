@@ -32,7 +32,8 @@ struct stream_assignment {
   std::string account, name, config;
   std::int64_t created = 0;
   std::vector<raft::node_id> peers; // the first one is to lead at first
-  /// The entries that have added it and changed it last; `apply` sets them.
+  /// The entries that have added it and changed it last; `apply` sets them. An adopted stream
+  /// counts as added by the first entry.
   raft::log_index assigned{}, version{};
 };
 using assignment_ptr = std::shared_ptr<const stream_assignment>;

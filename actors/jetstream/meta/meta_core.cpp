@@ -118,8 +118,12 @@ void meta_core::adopt() {
       if (!catalog_.find(one.stream.account, one.stream.name)
           && !catalog_.tombstones().contains(one.stream.id) && can_adopt(one.stream, from))
         copies[{one.stream.account, one.stream.name}].push_back(&one);
-  for (const auto& [name, of_name] : copies)
-    propose(best_copy(of_name).stream);
+  for (const auto& [name, of_name] : copies) {
+    stream_assignment stream = best_copy(of_name).stream;
+    // Its peers may have had it at any time. Sound and empty, they would outvote this copy.
+    stream.assigned = raft::log_index{1};
+    propose(stream);
+  }
   for (const auto& [from, offer] : offers) {
     catalog_node node = catalog_.nodes().at(from);
     if (!std::exchange(node.has_offered, true)) propose(node);
