@@ -4,6 +4,7 @@
 #include <exception>
 #include <map>
 #include <mutex>
+#include <set>
 #include <utility>
 
 #include "actors/jetstream/api/stream_link.hpp"
@@ -115,6 +116,22 @@ void assigned_streams::forget_group(raft::group_id group) const {
   if (log.load(group).checkpoint) log.write({.group = group, .drops_group = true}, nullptr);
 }
 
+/// A crash may come between the removal of a stream and the drop of its group.
+void assigned_streams::forget_other_groups(const apply_plan& plan) const {
+  std::set<std::uint64_t> kept{value(raft::meta_group)};
+  for (const assignment_ptr& stream : plan.streams)
+    kept.insert(stream->id);
+  for (const auto& [account, of] : catalog_.accounts)
+    for (const auto& [name, stream] : of.streams)
+      kept.insert(stream.meta.group);
+  // Of a name that is stored twice, the node's catalog has only one stream.
+  for (const storage::stream_meta& meta : parts_.storage->directory->streams())
+    kept.insert(meta.group);
+  raft::log_writer& log = *parts_.tools->cluster->log;
+  for (const raft::group_id group : log.groups())
+    if (!kept.contains(value(group))) log.write({.group = group, .drops_group = true}, nullptr);
+}
+
 // Streams.
 
 plan_outcome assigned_streams::apply(const apply_plan& plan) {
@@ -128,13 +145,14 @@ plan_outcome assigned_streams::apply(const apply_plan& plan) {
   };
   for (const stream_tombstone& tombstone : plan.tombstones)
     if (check(tombstone, remove(tombstone))) out.removed.push_back(tombstone.id);
-  std::vector<stream_ref> created;
+  std::vector<stream_ref> unopened;
   for (const assignment_ptr& stream : plan.streams)
-    check(*stream, place(*stream, plan, created));
+    check(*stream, place(*stream, plan, unopened));
   // A fetch may fail, and no client of the account may ever come to this node.
   for (const assignment_ptr& stream : plan.streams)
     out.has_failed = out.has_failed || awaits_claims(catalog_, *stream);
-  supervisor_.open_entries(created, node_phase::running);
+  supervisor_.open_entries(unopened, node_phase::running);
+  if (plan.has_all_streams) forget_other_groups(plan);
   if (plan.wants_unlisted) out.unlisted = unlisted(plan.domain);
   return out;
 }
@@ -149,7 +167,7 @@ result<void> assigned_streams::remove(const stream_tombstone& tombstone) {
 }
 
 result<void> assigned_streams::place(const stream_assignment& stream, const apply_plan& plan,
-                                     std::vector<stream_ref>& created) {
+                                     std::vector<stream_ref>& unopened) {
   const bool is_here = std::ranges::count(stream.peers, parts_.tools->cluster->self) > 0;
   if (!is_here && !catalog_.accounts.contains(stream.account)) return {};
   std::unique_lock lock(catalog_.mutex);
@@ -165,10 +183,11 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
   if (!is_here) return {};
   if (!of.it || of.share.empty()) parts_.fetch_account(stream.account);
   if (local == nullptr) {
-    auto made = create(of, stream, plan);
-    if (made && !of.share.empty()) created.push_back({&of, of.find(stream.name)});
-    return made;
+    if (auto ok = create(of, stream, plan); !ok) return ok;
+    local = &of.streams.at(stream.name);
   }
+  if (!of.share.empty() && !local->actor && local->offline.empty() && !local->restoring)
+    unopened.push_back({&of, local});
   local->is_listed = true;
   if (local->meta.domain == value(plan.domain) && local->meta.version == value(stream.version))
     return {};

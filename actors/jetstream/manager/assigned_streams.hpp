@@ -31,11 +31,13 @@ private:
 
   plan_outcome apply(const apply_plan& plan);
   result<void> remove(const stream_tombstone& tombstone);
-  /// Adds the stream to `created` if it is new here.
+  /// Adds the stream to `unopened` if it is new here, or a plan that failed has left it so.
   result<void> place(const stream_assignment& stream, const apply_plan& plan,
-                     std::vector<stream_ref>& created);
+                     std::vector<stream_ref>& unopened);
   result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
   void forget_group(raft::group_id group) const;
+  /// Those of streams that neither the whole catalog nor this node has.
+  void forget_other_groups(const apply_plan& plan) const;
   offer_call unlisted(raft::domain_id domain);
   node_report report(const report_call& wanted) const;
 

@@ -43,6 +43,7 @@ struct apply_plan {
   raft::domain_id domain{};
   std::vector<stream_tombstone> tombstones; // of this node
   std::vector<assignment_ptr> streams;      // that have changed, wherever they are
+  bool has_all_streams = false;             // also those that have not changed
   /// This node has never had a replica of a stream that was assigned after this entry ...
   raft::log_index files_sound_after{};
   raft::log_index memory_sound_after{}; // ... nor, since its start, of one in memory after this

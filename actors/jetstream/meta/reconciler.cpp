@@ -31,6 +31,7 @@ void reconciler::plan() {
   const meta_catalog& catalog = meta_.catalog();
   apply_plan next;
   next.domain = domain_;
+  next.has_all_streams = changes.is_all;
   for (const auto& [id, tombstone] : catalog.tombstones())
     if (std::ranges::count(tombstone.nodes, context_.port.self()) > 0 && !removed_.contains(id))
       next.tombstones.push_back(tombstone);

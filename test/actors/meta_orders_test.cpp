@@ -1,0 +1,161 @@
+// The orders of the meta actor at a manager without reactors, on a store in memory.
+#include "actors/jetstream/manager/assigned_streams.hpp"
+
+#include <memory>
+#include <new>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/raft/log_writer.hpp"
+#include "storage/files/memory_file_system.hpp"
+#include "test/actors/fixtures/actor_fixture.hpp"
+#include "test/actors/meta_fixture.hpp"
+
+using namespace troupe;
+using namespace troupe::jetstream;
+using namespace troupe::jetstream::meta_test;
+
+namespace {
+
+constexpr raft::domain_id ordered_domain{7};
+
+/// Throws at the creation of a file whose path has `trap` in it.
+struct throwing_disk final : storage::file_system {
+  using name = const std::string&;
+
+  result<std::shared_ptr<storage::file>> create(name path) override {
+    if (!trap.empty() && path.find(trap) != std::string::npos) throw std::bad_alloc();
+    return files.create(path);
+  }
+  result<std::shared_ptr<storage::file>> open(name path) override { return files.open(path); }
+  result<void> rename(name from, name to) override { return files.rename(from, to); }
+  result<void> remove(name path) override { return files.remove(path); }
+  result<std::vector<storage::directory_entry>> list(name path) override {
+    return files.list(path);
+  }
+  result<void> make_directory(name path) override { return files.make_directory(path); }
+  result<void> sync_directory(name path) override { return files.sync_directory(path); }
+  result<std::shared_ptr<void>> lock(name path) override { return files.lock(path); }
+
+  storage::memory_file_system files;
+  std::string trap;
+};
+
+/// One run of node 1, whose account A has JetStream.
+struct ordered_manager : test::actor_fixture {
+  explicit ordered_manager(const std::shared_ptr<throwing_disk>& disk) {
+    config::server_options options;
+    options.jetstream = true;
+    options.server_name = "n1";
+    options.store_dir = "/store";
+    options.cluster.port = 6222;
+    storage_setup setup;
+    setup.disk = disk;
+    setup.log_part_bytes = setup.journal_bytes = setup.spare_step_bytes = 4096;
+    const auto opened = node_storage::open(options, setup);
+    REQUIRE(opened);
+    REQUIRE((*opened)->log);
+    const auto tools = std::make_shared<stream_tools>();
+    tools->cluster = std::make_shared<cluster_tools>();
+    tools->cluster->self = raft::node_id{1};
+    tools->cluster->log = (*opened)->log;
+    parts.system = &sys;
+    parts.storage = *opened;
+    parts.catalog = std::make_shared<stream_catalog>();
+    parts.catalog->accounts["A"].share[""] = {};
+    parts.tools = tools;
+    parts.fetch_account = [](const std::string&) {};
+    supervisor.emplace(parts, nullptr);
+  }
+  ~ordered_manager() { parts.storage->close(); }
+  ordered_manager(const ordered_manager&) = delete;
+  ordered_manager& operator=(const ordered_manager&) = delete;
+
+  /// Returns the one outcome.
+  template <class Outcome, class Order>
+  Outcome carry_out(Order order) {
+    std::vector<Outcome> outcomes;
+    order.done = [&outcomes](Outcome one) { outcomes.push_back(std::move(one)); };
+    assigned_streams(parts, supervisor.value()).carry_out(order);
+    REQUIRE(outcomes.size() == 1);
+    return std::move(outcomes[0]);
+  }
+  /// Entry 5 has assigned the streams.
+  plan_outcome apply(const std::vector<stream_assignment>& streams, bool has_all = true) {
+    apply_plan plan;
+    plan.domain = ordered_domain;
+    plan.has_all_streams = has_all;
+    for (stream_assignment one : streams) {
+      one.assigned = one.version = raft::log_index{5};
+      plan.streams.push_back(std::make_shared<const stream_assignment>(std::move(one)));
+    }
+    return carry_out<plan_outcome>(std::move(plan));
+  }
+  bool was_opened(const std::string& name) const {
+    return !parts.catalog->accounts.at("A").streams.at(name).offline.empty();
+  }
+
+  manager_parts parts;
+  std::optional<stream_supervisor> supervisor;
+};
+
+/// It has fewer peers than replicas, so it goes offline when it is opened and needs no reactor.
+stream_assignment unable_stream(std::uint64_t id, const std::string& name) {
+  return assignment(id, name, nodes({1}), R"(,"num_replicas":3)");
+}
+
+} // namespace
+
+TEST_CASE("manager orders: one that throws ends with an error, and can be repeated") {
+  const auto disk = std::make_shared<throwing_disk>();
+  ordered_manager f(disk);
+  disk->trap = "store.meta";
+  CHECK_FALSE(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}}));
+  disk->trap = "catalog";
+  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}}));
+  CHECK(f.parts.storage->directory->identity().domain == value(ordered_domain));
+  CHECK_FALSE(f.carry_out<result<void>>(save_catalog{}));
+  disk->trap.clear();
+  CHECK(f.carry_out<result<void>>(save_catalog{}));
+}
+
+TEST_CASE("manager orders: the next plan opens the streams of one that has thrown") {
+  ordered_manager f(std::make_shared<throwing_disk>());
+  f.parts.fetch_account = [calls = 0](const std::string&) mutable {
+    if (++calls == 2) throw std::bad_alloc();
+  };
+  const std::vector streams{unable_stream(10, "S"), unable_stream(11, "T")};
+  CHECK(f.apply(streams).has_failed);
+  CHECK_FALSE(f.was_opened("S"));
+  CHECK_FALSE(f.apply(streams).has_failed);
+  CHECK(f.was_opened("S"));
+  CHECK(f.was_opened("T"));
+}
+
+TEST_CASE("manager orders: the whole catalog drops the groups that it and the store lack") {
+  const auto disk = std::make_shared<throwing_disk>();
+  {
+    const ordered_manager f(disk);
+    for (const std::uint64_t id : {11U, 12U}) // stored twice
+      REQUIRE(f.parts.storage->directory->create(
+          {id, "A", "UNLISTED", config_text("UNLISTED"), 0, {}, value(ordered_domain), id}));
+    for (const std::uint64_t id : {1U, 10U, 11U, 12U, 13U, 14U}) {
+      storage::log_write first{.group = raft::group_id{id}};
+      first.newest_members = {nodes({1, 2, 3}), {}};
+      if (id != 14) first.checkpoint.emplace();
+      f.parts.storage->log->write(std::move(first), nullptr);
+    }
+  }
+  ordered_manager f(disk);
+  const auto groups = [&f] {
+    std::vector<std::uint64_t> ids;
+    for (const raft::group_id group : f.parts.storage->log->groups())
+      ids.push_back(value(group));
+    return ids;
+  };
+  f.apply({}, false);
+  CHECK(groups().size() == 6);
+  f.apply({assignment(10, "LISTED", nodes({2, 3}))});
+  CHECK(groups() == std::vector<std::uint64_t>{1, 10, 11, 12});
+}
