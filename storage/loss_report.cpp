@@ -13,16 +13,17 @@ using lost_ranges = std::vector<sequence_range>;
 /// Empty if the line is no range.
 sequence_range parse_range(std::string_view line) {
   const char* const end = line.data() + line.size();
-  int64_t first = 0; // sequences are below 2^63
+  uint64_t first = 0;
   auto read = std::from_chars(line.data(), end, first);
-  int64_t last = first;
+  uint64_t last = first;
   if (read.ptr != end && *read.ptr == '-') read = std::from_chars(read.ptr + 1, end, last);
-  if (read.ec != std::errc{} || read.ptr != end || first <= 0 || last < first) return {};
-  return {stream_seq{static_cast<uint64_t>(first)}, static_cast<uint64_t>(last - first) + 1};
+  if (read.ec != std::errc{} || read.ptr != end || first == 0 || last < first || last == UINT64_MAX)
+    return {};
+  return {stream_seq{first}, last - first + 1};
 }
 
 result<lost_ranges> read_ranges(file_system& files, const std::string& path) {
-  constexpr uint64_t longest_line = 40;
+  constexpr uint64_t longest_line = 42;
   const auto opened = files.open(path);
   if (!opened) return opened.error();
   const auto size = (*opened)->size();

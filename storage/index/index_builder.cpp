@@ -17,14 +17,14 @@ namespace troupe::storage {
     const uint64_t offset = end + static_cast<uint32_t>(fields.number());
     const auto size = static_cast<uint32_t>(fields.number());
     const auto lead = static_cast<uint32_t>(fields.number());
-    next = sequence + 1;
     end = offset + size / 2;
-    if (!in.index.reaches(sequence) || next > summary.marks.next
+    if (sequence < next || sequence >= summary.marks.next || !in.index.reaches(sequence)
         || offset >= segment_index::max_offset || end > summary.end)
       break;
+    next = sequence + 1;
     in.index.push(sequence, offset, size / 2, size % 2 != 0);
     sums = {sums.count + 1, sums.bytes + size / 2, sums.with_headers + size % 2};
-    if (lead != 0) in.index.lead(in.index.slots() - 1, sequence + lead);
+    if (sequence + lead > sequence) in.index.lead(in.index.slots() - 1, sequence + lead);
   }
   in.index.seal();
   index_.count_in(in, sums);

@@ -21,7 +21,7 @@ void put_kind(std::string& out, effect_kind kind, stream_seq sequence) {
 
 /// The sequences from `first` on are those of messages that can exist.
 bool are_sequences(stream_seq first, uint64_t count) {
-  return first != stream_seq{} && first <= max_sequence && count <= max_sequence - first;
+  return first != stream_seq{} && count <= max_sequence - first;
 }
 
 bool take_message_fields(byte_reader& in, message_view& message) {

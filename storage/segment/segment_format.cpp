@@ -69,8 +69,7 @@ result<segment_header> decode_header(std::string_view bytes) {
   header.last_time = get<int64_t>(at + 48);
   header.salt = get<uint64_t>(at + 56);
   header.complete_bytes = get<uint64_t>(at + 64);
-  if (header.first > max_sequence || (header.codec != 0 && header.complete_bytes < size))
-    return damaged;
+  if (header.codec != 0 && header.complete_bytes < size) return damaged;
   return header;
 }
 
@@ -108,7 +107,7 @@ std::optional<frame_header> decode_frame(std::string_view bytes, uint64_t salt) 
   frame.salt = salt;
   frame.next = get_seq(at + 32);
   frame.live = get_seq(at + 40);
-  if (frame.live > frame.next || frame.next > max_sequence) return std::nullopt;
+  if (frame.live > frame.next) return std::nullopt;
   return frame;
 }
 

@@ -30,8 +30,8 @@ inline constexpr size_t header_bytes = 128;
 inline constexpr size_t frame_bytes = 48;
 inline constexpr size_t record_bytes = 28;
 inline constexpr size_t max_record_bytes = (1U << 28) - 1;
-/// Beyond all sequences, so that sums of two never wrap.
-inline constexpr stream_seq max_sequence{uint64_t{1} << 63};
+/// Beyond all messages, so that the sequence behind one never wraps.
+inline constexpr stream_seq max_sequence{UINT64_MAX};
 
 struct segment_header {
   uint16_t version = current;

@@ -240,8 +240,7 @@ std::optional<segment_summary> decode_summary(std::string bytes, const segment_f
   summary.subjects = in.sized();
   if (std::string_view rest = in.rest(); rest.size() > (key != nullptr ? seal_bytes : 0))
     summary.mark = format::take_mark(rest);
-  if (!in.ok() || summary.end > segment.size || summary.marks.next < segment.header.first
-      || summary.marks.next > format::max_sequence)
+  if (!in.ok() || summary.end > segment.size || summary.marks.next < segment.header.first)
     return std::nullopt;
   return summary;
 }

@@ -54,12 +54,6 @@ TEST_CASE("meta core: no stream gets the id of the meta group or of the calls") 
   CHECK(f.stream("S").id > value(raft::calls_group));
 }
 
-TEST_CASE("meta core: a first sequence that entries cannot have is refused") {
-  meta_leader f(3);
-  CHECK(f.create("S", R"(,"num_replicas":3,"first_seq":18446744073709551615)") == 10052);
-  CHECK(f.create("S", R"(,"num_replicas":3,"first_seq":4611686018427387904)") == 0);
-}
-
 TEST_CASE("meta core: an update keeps id and peers, and refuses to change the peers") {
   meta_leader f(3);
   CHECK(f.update("S") == 10059);

@@ -136,7 +136,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!store) return 0;
   check_messages(*store);
   const store_state before = store->state();
-  if (before.last + 10 > format::max_sequence) return 0;
+  if (before.last > format::max_sequence - 10) return 0;
   const stream_seq added = store->append("a.b", "", "c", 1);
   const auto job = store->take_job();
   require(static_cast<bool>(job->run()));

@@ -24,4 +24,6 @@ TEST_CASE("loss report: a loss is reported once, and other lines are skipped") {
 
   REQUIRE(replace_file(files, "s/lost", "x\n\n0\n-3\n9-2\n4-\n1-99999999999999999999\n2 \n7-8"));
   CHECK(count_sequences(read_loss_report(files, "s").value()) == 2);
+  CHECK(add(UINT64_MAX - 3, 2) == 2);
+  CHECK(count_sequences(read_loss_report(files, "s").value()) == 4);
 }

@@ -78,6 +78,18 @@ class Encryption(StoreCase):
 
 @only_troupe
 class Resources(StoreCase):
+    def test_the_highest_sequences_outlive_a_restart(self) -> None:
+        with self.serve_with() as server:
+            a = Asker(self, server)
+            for name, first in (("CROSSING", 2**63 - 2), ("LAST", 2**64 - 6), ("SPENT", 2**64 - 1)):
+                a.create(name, first_seq=first)
+                add_consumer(a, name, "C")
+                for _ in range(5):
+                    a.publish(name, "body")
+            expected = streams_of(a)
+        self.assertEqual([expected[name]["state"][0] for name in ("CROSSING", "LAST", "SPENT")], [5, 4, 0])
+        self.assertEqual(streams_of(Asker(self, self.serve_with())), expected)
+
     def test_compression(self) -> None:
         with self.serve_with() as server:
             a = Asker(self, server)

@@ -15,8 +15,6 @@ namespace {
 constexpr std::chrono::seconds wait_for_offer{30};
 /// Nodes without replication created their copies of a stream on the same request.
 constexpr std::uint64_t same_creation_ns = 60'000'000'000;
-/// Entries have sequences below 2^63. A stream that begins here never gets there.
-constexpr std::uint64_t highest_replicated_first_seq = std::uint64_t{1} << 62;
 
 call_reply refusal_of(const change_call& call, const api_error& why) {
   call_reply out;
@@ -183,9 +181,6 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
                                             rules_for(call, config), exists))
     return refusal_of(call, *why);
   if (exists) return confirm(call, false);
-  if (config.num_replicas > 1 && config.first_seq > highest_replicated_first_seq)
-    return refusal_of(call, make_api_error(api_errc::stream_invalid_config,
-                                           "first_seq of a replicated stream can not exceed 2^62"));
   stream_assignment stream;
   if (auto why = place_stream(catalog_, {config, call.cluster, view_.unique_tag, view_.nodes},
                               stream.peers))
