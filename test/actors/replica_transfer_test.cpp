@@ -1,4 +1,5 @@
 // A transfer between two replicas' files, through the encoded notes.
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -152,6 +153,21 @@ TEST_CASE("transfer: a stream without messages ends with its head") {
   f.receive(f.exchange());
   CHECK(f.receiver.is_installed());
   CHECK_FALSE(f.ask());
+}
+
+TEST_CASE("transfer: a slow link is not filled with copies of the slices") {
+  transfer_pair f;
+  for (int i = 0; i < 18; ++i)
+    f.append("more", half_a_slice);
+  f.receive(f.exchange());
+  std::deque<replica_note> link; // takes two seconds for each
+  for (int ticks = 1; !f.receiver.is_installed(); ++ticks, f.now += 100ms) {
+    REQUIRE(f.sent_bytes / half_a_slice < 40);
+    if (f.now >= f.receiver.next_due()) link.push_back(f.exchange());
+    if (ticks % 20 != 0) continue;
+    f.receive(link.front());
+    link.pop_front();
+  }
 }
 
 TEST_CASE("transfer: the stream moves on between the slices") {

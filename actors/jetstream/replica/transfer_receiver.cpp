@@ -6,14 +6,25 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::milliseconds ask_again_after{700};
+constexpr std::chrono::nanoseconds least_patience = std::chrono::milliseconds{700};
+constexpr std::chrono::nanoseconds most_patience = std::chrono::seconds{20};
+/// The copies of a smaller slice load no link, and its delay is rather that of a lost request.
+constexpr std::size_t least_timed_slice_bytes = 256 * 1024;
 
 } // namespace
 
 std::optional<replica_note> transfer_receiver::take_request(const storage::stream_store& store,
                                                             nanos now) {
   if (now < ask_at_) return std::nullopt;
-  ask_at_ = now + ask_again_after;
+  if (ask_at_ == nanos::min()) {
+    // A slice that is only slow comes once more for each repetition, and the copies delay the next
+    // one further. So the patience follows the time that the last slice took.
+    patience_ = was_slice_large_
+                    ? std::clamp(2 * (now - first_asked_), least_patience, most_patience)
+                    : least_patience;
+    first_asked_ = now;
+  }
+  ask_at_ = now + patience_;
   if (!head_) return head_request{id_};
   return slice_request{id_, head_->at.index, next_, store.totals().last, head_->last};
 }
@@ -31,6 +42,7 @@ void transfer_receiver::on_note(replica_note note, const storage::stream_store& 
       return;
     slice_ = std::move(*slice);
     progress_ = 0;
+    was_slice_large_ = slice_->bytes.size() >= least_timed_slice_bytes;
     log_end_ = std::max(log_end_, slice_->log_end);
     ask_at_ = nanos::max();
   }

@@ -43,8 +43,9 @@ private:
   std::uint64_t progress_ = 0; // in the slice
   stream_seq next_{};
   raft::log_index log_end_{};
-  nanos ask_at_ = nanos::min();
-  bool is_installed_ = false;
+  nanos ask_at_ = nanos::min();      // the minimum: a new request is due
+  nanos first_asked_{}, patience_{}; // of the request under way
+  bool was_slice_large_ = false, is_installed_ = false;
 };
 
 } // namespace troupe::jetstream
