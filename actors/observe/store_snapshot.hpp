@@ -36,6 +36,7 @@ struct store_snapshot {
   std::vector<stream_path> damaged_consumers; // the copies of damaged consumer logs
   std::vector<stream_path> stored_twice;      // folders behind a newer stream of the same name
   std::vector<std::string> quarantined;       // paths of streams' folders
+  std::vector<std::string> damaged_log;       // paths of the log's files in the quarantine
   unimported_streams unimported;
 };
 

@@ -171,6 +171,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A replica is not current"
           runbook_url: docs/troubleshooting.md#replica_behind
+      - alert: TroupeLogDamaged
+        expr: troupe_problems{kind="log_damaged"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The log of the server's replicas was damaged on the disk"
+          runbook_url: docs/troubleshooting.md#log_damaged
       - alert: TroupeLinkLost
         expr: troupe_problems{kind="link_lost"} > 0
         for: 6m

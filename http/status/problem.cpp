@@ -67,6 +67,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"replica_behind", "warning", "",
      "Stop no other server until it has caught up. If it makes no progress, check this server's "
      "disk and its routes."},
+    {"log_damaged", "warning", "",
+     "Check the disk, and stop no other server until this one is healthy. Deleting the files "
+     "`log-*` in the quarantine clears this problem."},
     {"link_lost", "warning", "connections lost",
      "A count that keeps rising means that the link flaps: check the network, proxies on the way, "
      "and whether the other server restarts."},

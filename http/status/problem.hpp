@@ -36,6 +36,7 @@ enum class problem_kind : uint8_t {
   foreign_jetstream,
   jetstream_peer_down,
   replica_behind,
+  log_damaged,
   link_lost,
   link_closed,
   client_lagging,

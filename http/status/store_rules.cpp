@@ -55,6 +55,12 @@ finding quarantine_finding(const std::string& path) {
   return f;
 }
 
+finding log_finding(const std::vector<std::string>& files) {
+  return store_finding(problem_kind::log_damaged, "The log of this server's replicas was damaged",
+                       fmt::format("the quarantine has {} of it, such as {}",
+                                   observe::format_count(files.size(), "file"), files.front()));
+}
+
 finding import_finding(const observe::unimported_streams& streams) {
   constexpr problem_kind kind = problem_kind::streams_not_imported;
   if (!streams.error.empty())
@@ -97,6 +103,7 @@ void find_store_problems(const survey& node, std::vector<finding>& found) {
                                  "the older one is not served; its folder is "));
   for (const std::string& path : store.quarantined)
     found.push_back(quarantine_finding(path));
+  if (!store.damaged_log.empty()) found.push_back(log_finding(store.damaged_log));
   if (store.unimported.any()) found.push_back(import_finding(store.unimported));
 }
 

@@ -72,13 +72,21 @@ result<log_part> log_directory::create_part() {
 }
 
 result<void> log_directory::discard(const std::string& name) {
-  if (!marked_.contains(name)) return remove_file(files_, path_of(name));
+  return marked_.contains(name) ? quarantine(name) : remove_file(files_, path_of(name));
+}
+
+std::string log_directory::quarantine_path(uint64_t id, const std::string& name) const {
+  return options_.quarantine + "/" + std::string{quarantine_prefix} + std::to_string(id) + "-"
+         + name;
+}
+
+result<void> log_directory::quarantine(const std::string& name) {
   // Numbers begin anew in a log that was lost as a whole, so the name alone could be taken.
-  const std::string target =
-      options_.quarantine + "/log-" + std::to_string(random_log_id()) + "-" + name;
+  const std::string target = quarantine_path(random_log_id(), name);
   if (auto done = files_.make_directory(options_.quarantine); !done) return done;
   if (auto done = files_.rename(path_of(name), target); !done)
     return done.error().code == errc::not_found ? result<void>{} : done;
+  quarantined_.insert(name);
   notes.push_back("moved " + path_of(name) + " to " + target);
   return files_.sync_directory(options_.quarantine);
 }
@@ -119,9 +127,18 @@ result<void> log_directory::mark(const std::set<std::string>& names) {
 }
 
 result<void> log_directory::clear_marks() {
-  for (const std::string& name : std::exchange(marked_, {}))
-    if (auto done = remove_file(files_, path_of(name).append(damage_suffix)); !done) return done;
+  for (const std::string& name : std::exchange(marked_, {})) {
+    const std::string mark = name + std::string{damage_suffix};
+    auto done = quarantined_.contains(name) ? remove_file(files_, path_of(mark)) : quarantine(mark);
+    if (!done) return done;
+  }
   return sync();
+}
+
+void log_directory::report_damage(uint64_t part, const std::string& finding) const {
+  if (files_.make_directory(options_.quarantine))
+    (void)files_.create(quarantine_path(0, part_name(part)).append(damage_suffix));
+  if (options_.on_damage) options_.on_damage(finding);
 }
 
 } // namespace troupe::storage

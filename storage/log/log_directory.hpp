@@ -3,15 +3,18 @@
 //
 // A mark `<name>.damaged` is made before a start changes a damaged log, and removed once all groups
 // are durably in doubt. So no crash in between hides the damage, and a marked file goes to the
-// quarantine instead of being removed.
+// quarantine instead of being removed. If the file is missing, its mark goes there: each damage
+// leaves a file in the quarantine.
 //
 // Thread: one at a time. Errors name the file.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "protocol/result.hpp"
@@ -29,11 +32,14 @@ struct log_options {
   bool must_exist = false; // the store has had a log: a missing one is damage
   size_t part_bytes = size_t{32} << 20;
   size_t parts_kept = 8;
+  /// Hears of damage that a read finds, on the thread of the read.
+  std::function<void(const std::string& finding)> on_damage{};
 };
 
 class log_directory {
 public:
   static constexpr const char *members_name = "members", *key_name = "key";
+  static constexpr std::string_view quarantine_prefix = "log-";
   static std::string part_name(uint64_t number) { return std::to_string(number) + ".log"; }
 
   log_directory(file_system& files, log_options options);
@@ -63,16 +69,21 @@ public:
   bool has_marks() const { return !marked_.empty(); }
   result<void> mark(const std::set<std::string>& names);
   result<void> clear_marks();
+  /// Any thread. For a part that stays in use: puts a mark into the quarantine, if the disk allows,
+  /// and calls `on_damage`.
+  void report_damage(uint64_t part, const std::string& finding) const;
 
   /// For the server's log.
   std::vector<std::string> notes;
 
 private:
   error about(const std::string& name, const error& what) const;
+  std::string quarantine_path(uint64_t id, const std::string& name) const;
+  result<void> quarantine(const std::string& name);
 
   file_system& files_;
   log_options options_;
-  std::set<std::string> marked_;
+  std::set<std::string> marked_, quarantined_;
   uint64_t highest_part_ = 0;
 };
 

@@ -121,11 +121,13 @@ stored_group node_log::load(raft::group_id group) const {
 
 result<log_format::record> node_log::read_record(file* from, const record_place& place) const {
   const auto bytes = read_part(*from, place.offset, place.bytes);
-  if (!bytes) return error{errc::io_failed, bytes.error().context};
-  if (auto one = log_format::decode_record(*bytes, key_.key.get())) return std::move(*one);
-  return error{errc::io_failed, directory_.path_of(log_directory::part_name(place.part))
-                                    + " is damaged at byte " + std::to_string(place.offset)
-                                    + ": check the disk, and restart the server to repair it"};
+  if (bytes)
+    if (auto one = log_format::decode_record(*bytes, key_.key.get())) return std::move(*one);
+  const std::string finding = !bytes ? bytes.error().context
+                                     : directory_.path_of(log_directory::part_name(place.part))
+                                           + " is damaged at byte " + std::to_string(place.offset);
+  directory_.report_damage(place.part, finding);
+  return error{errc::io_failed, finding + ": check the disk, and restart the server to repair it"};
 }
 
 result<std::vector<raft::log_entry>> node_log::read(raft::group_id group, raft::log_index from,

@@ -33,6 +33,7 @@ struct three_frames : log_driver {
     for (const bool is_first : {true, false}) {
       open();
       CHECK(log->was_damaged() == (is_damage && is_first));
+      CHECK(paths_in("s/quarantine").empty() != is_damage);
       const stored_group stored = log->load(group);
       CHECK(stored.entries.size() == entries);
       CHECK((entries == 0 || stored.checkpoint.has_value() == is_damage));
@@ -171,17 +172,22 @@ TEST_CASE("node_log: no crash during the repair hides damage or deletes its file
     node.open();
     check_doubt(node);
     CHECK(node.log->load(node.group).entries.size() == (fault == 0 ? 2 : fault == 3 ? 0 : 3));
-    if (fault < 2) CHECK_FALSE(node.paths_in("s/quarantine").empty());
+    CHECK_FALSE(node.paths_in("s/quarantine").empty());
     node.open_sound();
   }
 }
 
 TEST_CASE_METHOD(three_frames, "node_log: damage that a read finds", "[log]") {
+  std::string finding;
+  options.on_damage = [&](const std::string& text) { finding = text; };
+  open_sound();
   files.flip(path, (second + 600) * 8);
   CHECK(log->read(group, raft::log_index{1}, 10'000)->size() == 1);
   CHECK(log->read(group, raft::log_index{2}, 1).error().code == errc::io_failed);
   REQUIRE(checkpoint());
   CHECK(log->read(group, raft::log_index{2}, 1).error().code == errc::not_found);
+  CHECK(finding == "s/log/1.log is damaged at byte 2624");
+  CHECK(paths_in("s/quarantine") == std::vector<std::string>{"s/quarantine/log-0-1.log.damaged"});
 }
 
 TEST_CASE_METHOD(three_frames, "node_log: a newer format is refused by name", "[log]") {

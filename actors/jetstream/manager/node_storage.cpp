@@ -46,10 +46,17 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
         std::min(options.part_bytes,
                  static_cast<std::size_t>(std::max(max_storage / parts_in_limit, smallest_part)));
   if (node.setup.log_part_bytes != 0) options.part_bytes = node.setup.log_part_bytes;
+  options.on_damage = [watch = node.watch](const std::string& finding) {
+    log::error("JetStream: an entry of the log cannot be read: {}", finding);
+    watch->on_quarantined();
+  };
   auto opened = storage::node_log::open(*node.disk, std::move(options));
   if (!opened) return opened.error();
+  const bool was_damaged = (*opened)->was_damaged();
   for (const std::string& note : (*opened)->notes())
-    log::warn("JetStream: {}", note);
+    if (was_damaged) log::error("JetStream: {}", note);
+    else log::warn("JetStream: {}", note);
+  if (was_damaged) node.watch->on_quarantined();
   node.log = std::make_shared<raft::log_writer>(std::move(*opened));
   return {};
 }
@@ -82,10 +89,10 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
+  out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
       return error{ok.error().code, "JetStream: " + ok.error().context};
-  out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   out->journal =
       std::make_unique<storage::journal>(*out->disk, out->directory->path(), setup.journal_bytes);
   out->reserve = std::make_unique<storage::disk_reserve>(*out->disk, out->directory->path(),

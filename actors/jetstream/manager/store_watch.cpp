@@ -8,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "storage/log/log_directory.hpp"
 #include "storage/loss_report.hpp"
 
 namespace troupe::jetstream {
@@ -137,6 +138,7 @@ void store_watch::refresh() {
   }
   refresh_quarantine();
   next->quarantined = quarantined_;
+  next->damaged_log = damaged_log_;
   const auto is_missing = [this](const std::string& folder) {
     const auto entries = disk_->list(folder);
     return !entries && entries.error().code == errc::not_found;
@@ -148,7 +150,7 @@ void store_watch::refresh() {
   lock.lock();
   if (theirs_is_gone) next->unimported = unimported_ = {};
   is_sound_ = watched_.empty() && found_.empty() && quarantined_.empty() && !unimported_.any()
-              && stored_twice_.empty() && found_twice_.empty();
+              && stored_twice_.empty() && found_twice_.empty() && damaged_log_.empty();
   latest_ = std::move(next);
   done_ = number;
   refresh_done_.notify_all();
@@ -203,9 +205,12 @@ void store_watch::refresh_quarantine() {
   const auto entries = disk_->list(quarantine_);
   if (!entries && entries.error().code != errc::not_found) return;
   quarantined_.clear();
+  damaged_log_.clear();
   if (!entries) return;
   for (const storage::directory_entry& entry : *entries)
     if (is_quarantined_stream(entry)) quarantined_.push_back(quarantine_ + '/' + entry.name);
+    else if (entry.name.starts_with(storage::log_directory::quarantine_prefix))
+      damaged_log_.push_back(quarantine_ + '/' + entry.name);
 }
 
 } // namespace troupe::jetstream

@@ -1,4 +1,4 @@
-// Keeps track of what the store does not serve: lost messages, damaged consumer logs, streams that
+// Keeps track of what the store does not serve: lost messages, damaged logs, streams that
 // are in the quarantine or stored twice, and streams of nats-server that were not imported. The
 // files are the truth, so a problem outlasts a restart and ends when the operator removes its file.
 //
@@ -33,7 +33,7 @@ public:
                                                         const std::string& directory);
   /// Holds until that folder is gone.
   void add_stored_twice(const storage::stream_meta& unserved, const std::string& directory);
-  /// A stream has moved there.
+  /// A stream or a file of the node's log has moved there.
   void on_quarantined();
   /// Holds until nats-server's folder is gone.
   void set_unimported(observe::unimported_streams streams);
@@ -70,7 +70,7 @@ private:
   // Only `refresh` uses these.
   by_directory watched_;
   std::map<std::string, std::vector<storage::sequence_range>> reported_; // as last read
-  std::vector<std::string> quarantined_;
+  std::vector<std::string> quarantined_, damaged_log_;
   std::vector<observe::stream_path> stored_twice_;
 
   mutable std::mutex mutex_; // of what follows
