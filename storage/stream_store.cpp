@@ -136,6 +136,13 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
   return remove_known(sequence, index_.subject_of(sequence), erase); // the record is damaged
 }
 
+void stream_store::erase_removed(stream_seq sequence) {
+  if (sequence >= index_.marks.next || index_.find(sequence)) return;
+  index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
+    if (in.file && in.index.size(slot) > 0) writer_->erase(in, slot);
+  });
+}
+
 removed stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;

@@ -140,6 +140,8 @@ public:
   result<removed> remove(stream_seq sequence, bool erase = false);
   /// The same if the subject is known: needs no read and never fails but with `not_found`.
   result<removed> remove(stream_seq sequence, std::string_view subject, bool erase = false);
+  /// Has the next job overwrite a message that was removed, if its bytes are still in a segment.
+  void erase_removed(stream_seq sequence);
   /// Everything before `sequence`, which may lie behind the last one: then the next message gets
   /// it. O(removed segments + messages of one segment); the subjects follow in settle().
   removed remove_before(stream_seq sequence);

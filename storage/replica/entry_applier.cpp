@@ -17,7 +17,10 @@ error lacks_sequences(stream_seq next, stream_seq wanted) {
 }
 
 result<void> apply_removal(stream_store& store, const message_view& message, bool erase) {
-  if (!store.contains(message.sequence)) return {};
+  if (!store.contains(message.sequence)) {
+    if (erase) store.erase_removed(message.sequence); // a slice has only removed it
+    return {};
+  }
   const auto known = store.index().subjects().find(message.subject);
   if (!known || message.sequence < known->first || message.sequence > known->last)
     return error{errc::io_failed, "message " + std::to_string(value(message.sequence))

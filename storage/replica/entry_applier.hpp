@@ -1,7 +1,7 @@
 // Stages the effects of entries and slices in a follower's store.
 //
 // A committed sequence never changes its content, and a removed message never returns. So an effect
-// that the store has already, from a transfer, changes nothing.
+// that the store has already, from a transfer, changes no message.
 //
 // Needs no read. On the stream's reactor.
 #pragma once

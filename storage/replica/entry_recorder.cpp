@@ -25,7 +25,7 @@ void entry_recorder::on_skip(sequence_range skipped, int64_t time) {
 
 void entry_recorder::on_remove(stream_seq sequence, std::string_view subject, bool erase) {
   format::put_removal(effects_, sequence, subject, erase);
-  has_erasure_ = has_erasure_ || erase;
+  if (erase) erased_.push_back(sequence);
 }
 
 void entry_recorder::on_remove_before(stream_seq sequence, stream_seq next) {
@@ -42,7 +42,6 @@ std::string entry_recorder::take() {
   if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
   if (const size_t size = effects_.size(); size > 0)
     expected_bytes_ = std::min(size + size / 8 + entry_end_bytes, most_expected_bytes);
-  has_erasure_ = false;
   return std::exchange(effects_, {});
 }
 

@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "storage/message.hpp"
 #include "storage/sequence_range.hpp"
@@ -24,7 +26,8 @@ public:
   void on_id(std::string_view id, stream_seq sequence, int64_t time);
 
   bool empty() const { return effects_.empty() && first_ == stream_seq{}; }
-  bool has_erasure() const { return has_erasure_; }
+  /// The messages that were erased since the last call.
+  std::vector<stream_seq> take_erased() { return std::exchange(erased_, {}); }
   /// The effects since the last call.
   std::string take();
 
@@ -34,7 +37,7 @@ private:
   /// entry has the same result.
   stream_seq first_{};
   size_t expected_bytes_ = 0;
-  bool has_erasure_ = false;
+  std::vector<stream_seq> erased_;
 };
 
 } // namespace troupe::storage

@@ -6,6 +6,7 @@
 #include "protocol/invariant.hpp"
 #include "storage/replica/entry_applier.hpp"
 #include "storage/replica/entry_format.hpp"
+#include "storage/replica/erasure_list.hpp"
 
 namespace troupe::storage {
 
@@ -56,7 +57,10 @@ bool replica_files::has_consumer_changes() const {
 
 std::string replica_files::take_entry(raft::log_position at) {
   invariant(is_leading_);
-  has_erasure_ = has_erasure_ || recorder_.has_erasure();
+  if (const std::vector<stream_seq> erased = recorder_.take_erased(); !erased.empty()) {
+    list_erasures(log_, erased, at.index);
+    has_erasure_ = true;
+  }
   std::string entry = recorder_.take();
   if (!entry.empty()) store_.set_mark(at);
   if (const std::string changes = log_.take_staged_changes(); !changes.empty()) {

@@ -59,7 +59,8 @@ public:
   std::vector<stored_consumer> consumers() const;
   /// Without pseudo-consumers. O(consumers).
   std::size_t consumer_count() const;
-  /// True once after an entry with an erasure was taken or applied.
+  /// True once after an entry with an erasure was taken or applied, or a snapshot with one was
+  /// installed.
   bool take_erasure();
 
   // Leading.
@@ -100,9 +101,10 @@ public:
                                     const apply_listener& listener);
   /// All consumers as of the last entry, and the store's first and last sequence and last time.
   std::string snapshot() const;
-  /// After the last slice: replaces the consumers, and gives both files the mark `at`. With the
-  /// jobs that follow, a crash leaves the old consumers with their mark or the new ones with `at`.
-  /// Errors as for apply(), but they change nothing.
+  /// After the last slice: replaces the consumers, overwrites the messages that were erased
+  /// meanwhile, and gives both files the mark `at`. With the jobs that follow, a crash leaves the
+  /// old consumers with their mark or the new ones with `at`. Errors as for apply(), but they
+  /// change nothing.
   result<void> install(raft::log_position at, std::string_view snapshot);
 
 private:

@@ -9,6 +9,7 @@
 #include "protocol/invariant.hpp"
 #include "storage/replica/entry_applier.hpp"
 #include "storage/replica/entry_format.hpp"
+#include "storage/replica/erasure_list.hpp"
 #include "storage/replica/replica_files.hpp"
 
 namespace troupe::storage {
@@ -144,6 +145,12 @@ result<void> replica_files::install(raft::log_position at, std::string_view snap
   if (next <= end.digest.last) return lacks_earlier_slice(next);
   if (auto done = log_.install(at, consumers.message.body); !done) return done;
   store_.remove_before(end.digest.first);
+  for (const listed_erasure& one : listed_erasures(log_)) {
+    // The store's mark and its erasures survive a crash together. The node's log may still have a
+    // message that the store has erased.
+    if (one.entry > store_.mark().index) store_.erase_removed(one.sequence);
+    has_erasure_ = true;
+  }
   set_store_mark(store_, at, end.digest);
   return {};
 }

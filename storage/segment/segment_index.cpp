@@ -70,6 +70,7 @@ size_t segment_index::find(stream_seq sequence) const {
 
 size_t segment_index::size(size_t slot) const {
   if (slot == last_record_) return end_ - slots_[slot].offset;
+  if (slot + 1 == slots_.size()) return 0; // a bridge behind the last record
   uint64_t gap = slots_[slot].gap;
   if (gap == wide_gap)
     gap = std::lower_bound(gaps_.begin(), gaps_.end(), std::pair{static_cast<uint32_t>(slot), 0U})

@@ -21,6 +21,7 @@ constexpr uint64_t small_job_bytes = 8 * 1024;
 
 std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
   std::sort(sequences.begin(), sequences.end());
+  sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
   std::vector<sequence_range> ranges;
   for (const stream_seq s : sequences)
     extend_ranges(ranges, s);

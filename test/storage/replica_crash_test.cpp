@@ -48,6 +48,7 @@ public:
         consumers_(unused_, seed), members_{member{3 * seed}, member{3 * seed + 1},
                                             member{3 * seed + 2}} {
     if (seed % 3 == 0) leader().replica.options.first = stream_seq{uint64_t{1} << 40};
+    if (seed % 6 == 1) leader().replica.options.first = stream_seq{INT64_MAX};
     for (member& one : members_)
       start(one);
     leader().replica.files->lead();
@@ -74,12 +75,24 @@ public:
       REQUIRE(checkpoint(one));
       survive(one, false);
       REQUIRE(one.replica.content() == contents_.back());
+      // A crash may bring back a segment that was removed as a whole, until the next job.
+      REQUIRE(one.replica.write());
+      for (const std::string& tag : erased_)
+        REQUIRE_FALSE(one.disk.contains(tag));
     }
   }
 
 private:
   uint64_t pick(uint64_t below) { return random_() % below; }
   member& leader() { return members_[leader_]; }
+
+  static std::string tag_of(stream_seq sequence) {
+    return "message " + std::to_string(value(sequence)) + "th.";
+  }
+  static std::vector<stored_consumer> real(std::vector<stored_consumer> all) {
+    std::erase_if(all, [](const stored_consumer& one) { return is_pseudo_consumer(one.name); });
+    return all;
+  }
 
   void change_messages(stream_store& store) {
     const store_state now = store.totals();
@@ -89,7 +102,9 @@ private:
     if (what == 0) {
       store.skip(pick(8) == 0 ? uint64_t{1} << 33 : 1 + pick(100), time_);
     } else if (what < 10) {
-      (void)store.remove(what < 6 ? some : now.last, pick(4) == 0);
+      const stream_seq sequence = what < 6 ? some : now.last;
+      const bool erases = pick(4) == 0;
+      if (store.remove(sequence, erases) && erases) erasing_.push_back(tag_of(sequence));
     } else if (what == 10) {
       store.remove_before(pick(4) == 0 ? some : now.first + pick(3));
     } else if (what == 11 && pick(3) == 0) {
@@ -98,9 +113,11 @@ private:
       request.keep = pick(2);
       store.purge(request, 1 + pick(20));
     } else {
-      store.append(
-          test_subjects()[pick(test_subjects().size())], pick(3) == 0 ? "NATS/1.0\r\n\r\n" : "",
-          std::string(pick(30) == 0 ? 2000 : pick(40), static_cast<char>(pick(256))), time_);
+      store.append(test_subjects()[pick(test_subjects().size())],
+                   pick(3) == 0 ? "NATS/1.0\r\n\r\n" : "",
+                   tag_of(now.last + 1)
+                       .append(pick(30) == 0 ? 2000 : pick(30), static_cast<char>(pick(256))),
+                   time_);
     }
   }
 
@@ -120,7 +137,9 @@ private:
     entries_.push_back(one.replica.files->take_entry(position(one.applied, term_)));
     terms_.push_back(term_);
     contents_.push_back(one.replica.content());
-    REQUIRE(contents_.back().consumers == as_stored(consumers_.model));
+    erased_.insert(erased_.end(), erasing_.begin(), erasing_.end());
+    erasing_.clear();
+    REQUIRE(real(contents_.back().consumers) == as_stored(consumers_.model));
     REQUIRE(tidy(one));
   }
 
@@ -238,6 +257,7 @@ private:
       old.replica.files->follow();
     } else {
       change(); // never committed
+      erasing_.clear();
       (void)old.replica.files->take_entry(position(entries_.size() + 1, term_));
       (void)old.replica.store->take_job();
       (void)old.replica.log->take_job();
@@ -246,7 +266,7 @@ private:
     leader_ = static_cast<size_t>(&next - members_.data());
     ++term_;
     next.replica.files->lead();
-    consumers_.adopt(next.replica.files->consumers());
+    consumers_.adopt(real(next.replica.files->consumers()));
     ++counts_["change of leader"];
   }
 
@@ -258,6 +278,7 @@ private:
   size_t leader_ = 0;
   uint64_t term_ = 1;
   int64_t time_ = 1000;
+  std::vector<std::string> erased_, erasing_; // tags of messages: committed, and staged
   // By index, from 1.
   std::vector<std::string> entries_;
   std::vector<uint64_t> terms_;

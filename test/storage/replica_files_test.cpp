@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "storage/files/memory_file_system.hpp"
+#include "storage/replica/entry_format.hpp"
+#include "storage/replica/erasure_list.hpp"
 #include "storage/store_directory.hpp"
 #include "storage/tools/inspection.hpp"
 #include "test/catch.hpp"
@@ -140,6 +142,92 @@ TEST_CASE("replica: an erasure overwrites the message on a follower") {
     CHECK(one->files->take_erasure());
     CHECK_FALSE(one->files->take_erasure());
   }
+}
+
+TEST_CASE("replica: a transfer overwrites the messages that were erased meanwhile") {
+  replica_pair two;
+  for (const char* body : {"first secret", "only removed", "middle secret", "late secret", "kept"})
+    two.leader.store->append("a", "", body, 1);
+  two.replicate();
+  for (const uint64_t sequence : {1, 2, 3})
+    REQUIRE(two.leader.store->remove(stream_seq{sequence}, sequence != 2));
+  const raft::log_position head = position(two.index + 1);
+  (void)two.take();
+  const std::string snapshot = two.leader.files->snapshot();
+  REQUIRE(two.leader.store->remove(stream_seq{4}, true));
+  const std::string late = two.take();
+  const stream_seq last{5};
+  REQUIRE(two.follower.apply_slice(
+      two.leader.files->read_slice(stream_seq{1}, last, last, 1000)->bytes));
+  REQUIRE(two.follower.write());
+  if (GENERATE(false, true)) REQUIRE(two.follower.open());
+  REQUIRE(two.follower.files->install(head, snapshot));
+  CHECK(two.follower.files->take_erasure());
+  REQUIRE(two.apply(late));
+  REQUIRE(two.follower.write());
+  CHECK_FALSE(two.disk.contains("secret"));
+  CHECK(two.disk.contains("only removed"));
+  CHECK(two.follower.content() == two.leader.content());
+
+  const size_t erasures = two.follower.store->index().segments.back()->erasures;
+  two.transfer();
+  CHECK(two.follower.store->index().segments.back()->erasures == erasures);
+}
+
+TEST_CASE("replica: a repeated erasure leaves sound files") {
+  replica_pair two;
+  two.append(3);
+  two.replicate();
+  REQUIRE(two.leader.store->remove(stream_seq{2}, true));
+  std::string again;
+  for (const uint64_t sequence : {2, 2, 9})
+    format::put_removal(again, stream_seq{sequence}, "a.1", true);
+  REQUIRE(two.apply(again + two.take()));
+  REQUIRE((two.follower.write() && two.follower.open()));
+  CHECK(two.follower.store->recovery().notes.empty());
+  CHECK(two.follower.content() == two.leader.content());
+}
+
+TEST_CASE("replica: a message that a compaction has dropped needs no erasure") {
+  segment_index index{stream_seq{1}};
+  if (GENERATE(false, true)) index.push(stream_seq{1}, 128, 40, false);
+  index.push_bridge(stream_seq{2}, stream_seq{9});
+  index.seal();
+  CHECK(index.size(1) == 0);
+}
+
+TEST_CASE("replica: the list of erasures keeps the latest ones") {
+  replica_pair two;
+  std::vector<stream_seq> erased(least_listed_erasures / 2);
+  stream_seq last{};
+  for (uint64_t entries = 1; entries <= 5; ++entries) {
+    for (stream_seq& one : erased)
+      one = ++last;
+    list_erasures(*two.leader.log, erased, raft::log_index{entries});
+    (void)two.take();
+  }
+  const std::vector<listed_erasure> listed = listed_erasures(*two.leader.log);
+  REQUIRE(listed.size() == 3 * erased.size());
+  CHECK(listed.front().entry == raft::log_index{3});
+  CHECK(listed.back().sequence == last);
+}
+
+TEST_CASE("replica: the highest sequences travel, and outlive a restart") {
+  replica_pair two{300};
+  const uint64_t first = GENERATE(uint64_t{INT64_MAX} - 3, UINT64_MAX - 21);
+  two.leader.store->remove_before(stream_seq{first});
+  two.append(10);
+  two.replicate();
+  two.append(10);
+  REQUIRE(two.leader.store->remove(stream_seq{first + 8}, true));
+  two.transfer();
+  for (int round = 0; round < 10; ++round) {
+    two.follower.compact();
+    REQUIRE(two.follower.write());
+  }
+  REQUIRE(two.follower.open());
+  CHECK(two.follower.store->totals().messages == 19);
+  CHECK(two.follower.content() == two.leader.content());
 }
 
 TEST_CASE("replica: a follower that has missed an entry says so") {

@@ -131,7 +131,7 @@ void replica_follower::hold(commit_unit unit) {
   if (unit.number == p_.commits.synced()) {
     unsynced_bytes_ = 0;
     if (transfer_ && transfer_->is_installed())
-      state = {transfer_->head().at, p_.files.marks(), false, true};
+      state = {transfer_->head().at, p_.files.marks(), p_.files.take_erasure(), true};
     else if (is_consistent())
       state = {member.applied(), p_.files.marks(), std::exchange(has_erasure_, false), false};
   }
@@ -153,10 +153,12 @@ bool replica_follower::on_written(const commit_unit& unit) {
                            state->has_erasure);
   } else if (transfer_ && transfer_->is_installed()) {
     compares_after_ = transfer_->log_end();
-    if (p_.member.install(state->at, transfer_->head().members,
-                          encode_checkpoint({state->marks, compares_after_})))
+    const std::string stored = encode_checkpoint({state->marks, compares_after_});
+    if (p_.member.install(state->at, transfer_->head().members, stored)) {
+      if (state->has_erasure) p_.member.checkpoint(state->at, stored, true);
       log::info("{}: this replica has copied the stream up to message {}", p_.label,
                 value(transfer_->head().last));
+    }
     transfer_.reset();
     wants_transfer_ = false;
   }

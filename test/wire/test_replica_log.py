@@ -1,0 +1,71 @@
+"""The log and the files of a cluster node: damage shows, erasures arrive, and the highest sequences replicate."""
+
+import pathlib
+import re
+import unittest
+
+from harness import wait_until
+from harness.jetstream_cluster import Node
+from harness.reload_case import troupe_only
+from harness.replica_case import ReplicaCase
+from harness.status_case import problems
+
+# Size, group, fields and kind of the record that has the log's parts retired 30 s later.
+RETIREMENT = re.compile(rb"\0{4}.{8}\0{24}\x06\0\0\0", re.DOTALL)
+
+
+def files(node: Node, pattern: str) -> list[pathlib.Path]:
+    return sorted(pathlib.Path(node.store, "troupe").glob(pattern))
+
+
+def content(node: Node, pattern: str) -> bytes:
+    return b"".join(path.read_bytes() for path in files(node, pattern))
+
+
+@troupe_only
+class NodeLog(ReplicaCase):
+    def setUp(self) -> None:
+        self.form("jetstream { max_file: 32MB }\n")  # the log keeps eight parts of 1 MiB
+        self.leading = self.stream()
+        self.a, self.late = self.at(self.leading), self.others(self.leading)[0]
+        for body in ("one", "the secret", "three"):
+            self.a.store("s.a", body)
+        wait_until(lambda: b"three" in content(self.late, "streams/*/*.seg"), "the follower's segment")
+
+    def test_damage_is_a_problem_until_its_files_are_deleted(self) -> None:
+        self.late.stop()
+        part = files(self.late, "log/*.log")[0]
+        part.write_bytes(part.read_bytes().replace(b"the secret", b"THE SECRET"))
+        self.cluster.start(self.late)
+        self.assertRegex(self.late.server.log(), rf"\[ERR\] JetStream: {part}: a frame is damaged")
+        self.assertEqual(self.lead(self.late).bodies()[2], b"the secret")
+        (kept,) = files(self.late, "quarantine/*")
+        self.assertIn(str(kept), wait_until(lambda: problems(self.late.server, "log_damaged"), "the problem")[0]["reason"])
+        kept.unlink()
+        wait_until(lambda: not problems(self.late.server, "log_damaged"), "the end of the problem")
+
+    def test_a_transfer_carries_an_erasure(self) -> None:
+        self.late.stop()
+        self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])
+        self.stream("FILL", max_msgs=1)
+        for node in self.others():
+            while any(path.name == "1.log" for path in files(node, "log/*.log")):
+                self.a.store("fill.a", bytes(500_000))
+        self.assertNotRegex(content(self.late, "log/*.log"), RETIREMENT)
+        self.cluster.start(self.late)
+        wait_until(lambda: "S': this replica has copied" in self.late.server.log(), "the transfer")
+        self.assertNotIn(b"secret", content(self.late, "streams/*/*.seg"))
+        wait_until(lambda: RETIREMENT.search(content(self.late, "log/*.log")), "the order to retire the log")
+
+    def test_sequences_go_on_beyond_63_bits(self) -> None:
+        self.assertTrue(self.a.api("STREAM.PURGE.S", {"seq": 2**63 - 1})["success"])
+        stored = {self.a.store("s.a", body): body for body in (b"a", b"b", b"c")}
+        self.assertEqual(max(stored), 2**63 + 1)
+        self.cluster.stop()
+        self.cluster.start()
+        for node in self.cluster.nodes:
+            self.assertEqual(self.lead(node).bodies(), stored)
+
+
+if __name__ == "__main__":
+    unittest.main()
