@@ -37,7 +37,7 @@ class NodeLog(ReplicaCase):
         part = files(self.late, "log/*.log")[0]
         part.write_bytes(part.read_bytes().replace(b"the secret", b"THE SECRET"))
         self.cluster.start(self.late)
-        self.assertRegex(self.late.server.log(), rf"\[ERR\] JetStream: {part}: a frame is damaged")
+        self.assertRegex(self.late.server.log(), rf"\[WRN\] JetStream: {part}: a frame is damaged")
         self.assertEqual(self.lead(self.late).bodies()[2], b"the secret")
         (kept,) = files(self.late, "quarantine/*")
         self.assertIn(str(kept), wait_until(lambda: problems(self.late.server, "log_damaged"), "the problem")[0]["reason"])

@@ -47,16 +47,14 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
                  static_cast<std::size_t>(std::max(max_storage / parts_in_limit, smallest_part)));
   if (node.setup.log_part_bytes != 0) options.part_bytes = node.setup.log_part_bytes;
   options.on_damage = [watch = node.watch](const std::string& finding) {
-    log::error("JetStream: an entry of the log cannot be read: {}", finding);
+    log::warn("JetStream: an entry of the log cannot be read: {}", finding);
     watch->on_quarantined();
   };
   auto opened = storage::node_log::open(*node.disk, std::move(options));
   if (!opened) return opened.error();
-  const bool was_damaged = (*opened)->was_damaged();
   for (const std::string& note : (*opened)->notes())
-    if (was_damaged) log::error("JetStream: {}", note);
-    else log::warn("JetStream: {}", note);
-  if (was_damaged) node.watch->on_quarantined();
+    log::warn("JetStream: {}", note);
+  if ((*opened)->was_damaged()) node.watch->on_quarantined();
   node.log = std::make_shared<raft::log_writer>(std::move(*opened));
   return {};
 }
