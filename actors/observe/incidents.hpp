@@ -21,6 +21,8 @@ enum class incident_kind : uint8_t {
   connection_limit,
   line_refused,
   acks_dropped,
+  replication_refused,
+  duplicate_server,
   reload_failed,
 };
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -45,10 +46,16 @@ void log_liveness(const liveness_effects& effects) {
       log::warn("JetStream cluster: node {} is down: {}", shown_node_name(name),
                 reason_for(status));
   }
-  for (const std::string& name : effects.duplicates)
-    log::error("JetStream cluster: two running servers have the node id of {}. Stop one, and start "
-               "it with a server_name and an empty store of its own",
-               shown_node_name(name));
+}
+
+void report_duplicate_node(std::string_view name) {
+  log::error("JetStream cluster: two running servers have the node id of {}. Stop one, and start "
+             "it with a server_name and an empty store of its own",
+             shown_node_name(name));
+  observe::incident event;
+  event.kind = observe::incident_kind::duplicate_server;
+  event.detail = "one of them is " + shown_node_name(name);
+  observe::record_incident(std::move(event));
 }
 
 beat first_beat(const network_state& network) {
@@ -175,6 +182,8 @@ bool liveness_actor::has_route_to(node_id node) const {
 void liveness_actor::apply_effects(bool is_tick) {
   const liveness_effects effects = core_.take_effects();
   log_liveness(effects);
+  for (const std::string& name : effects.duplicates)
+    report_duplicate_node(name);
   if (is_tick || effects.has_changed) tell_ports(is_tick, effects.has_changed);
   if (effects.must_beat && !std::exchange(is_beat_due_, true)) bus_.wake();
 }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/invariant.hpp"
 
@@ -64,6 +65,10 @@ void raft_bus::at_turn_end() {
 }
 
 void raft_bus::refuse(std::string_view what) {
+  observe::incident event;
+  event.kind = observe::incident_kind::replication_refused;
+  event.detail = "the last was " + std::string(what);
+  observe::record_incident(std::move(event));
   const std::uint64_t count =
       network_.malformed_messages.fetch_add(1, std::memory_order_relaxed) + 1;
   if (home_.now() < log_again_) return;

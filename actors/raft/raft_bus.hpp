@@ -50,7 +50,7 @@ public:
 
   /// Has `on_turn_end` called in this turn.
   void wake();
-  /// Counts a refused message. The log gets one line in 10 s.
+  /// Records a refused message for /statusz. The log gets one line in 10 s.
   void refuse(std::string_view what);
   /// Reports an exception of `step` as a failure of the network.
   template <class Step>

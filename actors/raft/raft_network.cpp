@@ -45,8 +45,4 @@ void raft_network::stop() {
     caf::anon_send(port.handle, stop_network{});
 }
 
-std::uint64_t raft_network::malformed_messages() const {
-  return parts_->state->malformed_messages.load(std::memory_order_relaxed);
-}
-
 } // namespace troupe::raft

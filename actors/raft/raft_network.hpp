@@ -3,7 +3,6 @@
 // Thread: any. The actors start with their reactors' next turn; a group may attach before.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -43,8 +42,6 @@ public:
   /// Says goodbye to the peers and ends the actors, before the accounts' shards end. Does not wait:
   /// a call of `check_log` or of a receiver that has begun on another thread goes on.
   void stop();
-  /// Messages that the ports, their receivers and the liveness actor have refused.
-  std::uint64_t malformed_messages() const;
 
 private:
   struct parts;

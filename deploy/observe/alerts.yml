@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Two JetStream clusters with streams have met"
           runbook_url: docs/troubleshooting.md#cluster_conflict
+      - alert: TroupeDuplicateServer
+        expr: troupe_problems{kind="duplicate_server"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: Two running JetStream servers have one identity"
+          runbook_url: docs/troubleshooting.md#duplicate_server
       - alert: TroupeMetaFailed
         expr: troupe_problems{kind="meta_failed"} > 0
         for: 1m
@@ -178,6 +185,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The log of the server's replicas was damaged on the disk"
           runbook_url: docs/troubleshooting.md#log_damaged
+      - alert: TroupeReplicationRefused
+        expr: troupe_problems{kind="replication_refused"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Replication refuses messages of another server"
+          runbook_url: docs/troubleshooting.md#replication_refused
       - alert: TroupeLinkLost
         expr: troupe_problems{kind="link_lost"} > 0
         for: 6m

@@ -39,6 +39,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"cluster_conflict", "critical", "",
      "They never merge. Remove the routes between them, or back up the streams of one, start its "
      "servers with empty stores, and restore."},
+    {"duplicate_server", "critical", "reports",
+     "Stop the one that started first or runs on a copy. Start it again only with a `server_name` "
+     "and an empty store of its own."},
     {"meta_failed", "critical", "",
      "Check the disk and the log, then restart this server. Its streams go on meanwhile."},
     {"link_down", "critical", "",
@@ -70,6 +73,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"log_damaged", "warning", "",
      "Check the disk, and stop no other server until this one is healthy. Deleting the files "
      "`log-*` in the quarantine clears this problem."},
+    {"replication_refused", "warning", "messages refused",
+     "Check that all JetStream servers run compatible releases of Troupe, and that nothing else "
+     "on the routes publishes to `$NRG.T.>`."},
     {"link_lost", "warning", "connections lost",
      "A count that keeps rising means that the link flaps: check the network, proxies on the way, "
      "and whether the other server restarts."},

@@ -117,6 +117,10 @@ private:
       add_incident(kind::line_refused, e, "Messages or subscriptions do not fit a protocol line");
     for (const auto& e : all[event::acks_dropped].entries)
       add_dropped_acks(e);
+    for (const auto& e : all[event::replication_refused].entries)
+      add_incident(kind::replication_refused, e, "Replication refuses messages of another server");
+    for (const auto& e : all[event::duplicate_server].entries)
+      add_incident(kind::duplicate_server, e, "Two running JetStream servers have one identity");
   }
 
   void add_dropped_acks(observe::incident e) {

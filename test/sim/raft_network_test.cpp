@@ -1,6 +1,7 @@
 // The ports and the liveness actor over real routes.
 #include <array>
 
+#include "actors/observe/incidents.hpp"
 #include "actors/raft/raft_network.hpp"
 #include "actors/raft/send_window.hpp"
 #include "protocol/raft/names.hpp"
@@ -17,6 +18,12 @@ constexpr raft::group_id listening_group{7};
 constexpr std::size_t one_mebibyte = std::size_t{1024} * 1024;
 
 raft::node_id id_of_node(std::size_t node) { return raft::node_id_of(host_of_node(node)); }
+
+/// By all nodes of this process.
+std::uint64_t refused_raft_messages() {
+  auto totals = observe::recorded_incidents()[observe::incident_kind::replication_refused].totals;
+  return totals[""];
+}
 
 struct recording_receiver final : raft::port_receiver {
   bool on_message(raft::node_id /*from*/, std::string_view body) override {
@@ -119,6 +126,7 @@ std::string patterned_bytes(std::size_t size) {
 
 TEST_CASE("raft network: messages arrive whole, in order, on the reactor of their lane", "[raft]") {
   for (const char* options : {"", "compression: s2_fast", "pool_size: -1"}) {
+    const std::uint64_t refused = refused_raft_messages();
     networked_cluster cluster(1, 3, options);
     const std::vector<std::string> bodies{"", "small", patterned_bytes(600'000),
                                           patterned_bytes(5000)};
@@ -130,7 +138,7 @@ TEST_CASE("raft network: messages arrive whole, in order, on the reactor of thei
     CHECK((cluster.members[2].receivers[1].bodies == bodies));
     CHECK(cluster.members[2].receivers[0].bodies == std::vector<std::string>{"even"});
     CHECK(cluster.members[1].receivers[1].bodies.empty());
-    CHECK(cluster.members[2].network->malformed_messages() == 0);
+    CHECK(refused_raft_messages() == refused);
   }
 }
 
@@ -244,6 +252,7 @@ TEST_CASE("raft network: a node is unfit while a reactor does not turn", "[raft]
 
 TEST_CASE("raft network: malformed messages are counted, and local ones not taken", "[raft]") {
   networked_cluster cluster(1, 2);
+  const std::uint64_t refused = refused_raft_messages();
   for (const std::size_t node : {0U, 1U})
     for (const std::string& subject :
          {raft::beat_subject(""), raft::lane_subject(id_of_node(1), {})})
@@ -257,7 +266,7 @@ TEST_CASE("raft network: malformed messages are counted, and local ones not take
   cluster.send(0, 1, 0, "malformed");
   cluster.send(0, 1, 0, "good");
   cluster.run(1s);
-  CHECK(cluster.members[1].network->malformed_messages() == 3);
+  CHECK(refused_raft_messages() == refused + 4); // node 0 refuses the beat of node 1
   CHECK(cluster.members[1].receivers[0].bodies.back() == "good");
   CHECK(cluster.sees(1, 0));
 }

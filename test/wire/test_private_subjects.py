@@ -2,10 +2,13 @@
 
 A route that is spoken by hand stands for another node: it wants these subjects, and sends them."""
 
-from harness import hpub, pub
+import json
+
+from harness import hpub, pub, wait_until
 from harness.client import RawClient
 from harness.jetstream import Asker, header
 from harness.leaf_case import LeafCase, LeafPeer, troupe_only
+from harness.status_case import problems
 
 PRIVATE = "$NRG.T.node.0"
 ACCOUNTS = """
@@ -129,3 +132,15 @@ class Guards(LeafCase):
                 heard += line
             self.assertNotIn(b"$NRG.T.", heard)
             self.assertNotIn(b"$NRG.T.", b"".join(self.peer.lines_to_fence()))
+
+    def test_statusz_shows_a_malformed_beat_and_a_twin(self) -> None:
+        while not (words := self.peer.next_line().split())[2:3] or not words[2].startswith(b"$NRG.T.beat."):
+            pass
+        own = json.loads(self.peer.next_line())
+        for beat, kind, reason in (("{", "replication_refused", "a malformed beat"),
+                                   (json.dumps({**own, "start": 2, "name": "twin"}), "duplicate_server", '"twin"')):
+            self.assertEqual(problems(self.target, kind), [])
+            self.peer.wire.send(f"RMSG SYS {words[2].decode()} {len(beat)}\r\n{beat}\r\n")
+            (found,) = wait_until(lambda kind=kind: problems(self.target, kind), kind)
+            self.assertIn(reason, found["reason"])
+            self.assertEqual(found["count"], 1)
