@@ -31,7 +31,7 @@ struct stream_status {
   std::string name;
   std::string offline; // the reason; empty: it runs
   std::string write_error;
-  std::string last_error;      // of its last restart; without restarts, why it has started empty
+  std::string last_error;      // of its last restart
   std::string replica_trouble; // why it is not current
   bool is_replicated = false;
   std::uint64_t restarts = 0;

@@ -38,6 +38,7 @@ struct store_snapshot {
   std::vector<std::string> quarantined;       // paths of streams' folders
   std::vector<std::string> damaged_log;       // paths of the log's files in the quarantine
   unimported_streams unimported;
+  std::vector<stream_path> empty_starts; // the files that mark streams whose only replica was lost
 };
 
 } // namespace troupe::observe

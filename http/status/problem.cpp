@@ -30,8 +30,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Stop the server and run `troupe store import` with store_dir. If the streams are not "
      "needed, move nats-server's folder away."},
     {"stream_started_empty", "critical", "",
-     "Its messages and consumers are gone. Delete it and restore a backup, or accept the loss: a "
-     "restart of this server clears this problem. Three replicas survive a lost disk."},
+     "Its messages and consumers are gone. Delete it and restore a backup, or accept the loss and "
+     "delete the file that this problem names. Three replicas survive a lost disk."},
     {"second_jetstream", "critical", "",
      "Give each server a `server_name`, a system account, the same JetStream domain and the same "
      "release of Troupe. Or back up the streams of all servers but one, and remove `jetstream` or "

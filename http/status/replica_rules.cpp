@@ -80,8 +80,6 @@ void check_replica(const observe::jetstream_account_snapshot& account,
     f.account = account.name;
     f.stream = s.name;
   };
-  if (s.restarts == 0 && !s.last_error.empty())
-    add(problem_kind::stream_started_empty, " has started empty", s.last_error, {});
   if (s.replica_trouble.empty()) return;
   const auto name_of = [](const observe::stream_snapshot& one) -> const std::string& {
     return one.info.config.name;

@@ -101,6 +101,10 @@ void find_store_problems(const survey& node, std::vector<finding>& found) {
   for (const observe::stream_path& folder : store.stored_twice)
     found.push_back(path_finding(problem_kind::stream_stored_twice, folder, " is stored twice",
                                  "the older one is not served; its folder is "));
+  for (const observe::stream_path& mark : store.empty_starts)
+    found.push_back(path_finding(problem_kind::stream_started_empty, mark, " has started empty",
+                                 "its only replica was on this server, whose store has lost it; "
+                                 "the file that records this is "));
   for (const std::string& path : store.quarantined)
     found.push_back(quarantine_finding(path));
   if (!store.damaged_log.empty()) found.push_back(log_finding(store.damaged_log));

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
@@ -86,6 +87,7 @@ struct ordered_manager : test::actor_fixture {
     apply_plan plan;
     plan.domain = ordered_domain;
     plan.has_all_streams = has_all;
+    plan.files_sound_after = sound_after;
     for (stream_assignment one : streams) {
       one.assigned = one.version = raft::log_index{5};
       plan.streams.push_back(std::make_shared<const stream_assignment>(std::move(one)));
@@ -98,6 +100,7 @@ struct ordered_manager : test::actor_fixture {
 
   manager_parts parts;
   std::optional<stream_supervisor> supervisor;
+  raft::log_index sound_after{};
 };
 
 /// It has fewer peers than replicas, so it goes offline when it is opened and needs no reactor.
@@ -131,6 +134,26 @@ TEST_CASE("manager orders: the next plan opens the streams of one that has throw
   CHECK_FALSE(f.apply(streams).has_failed);
   CHECK(f.was_opened("S"));
   CHECK(f.was_opened("T"));
+}
+
+TEST_CASE("manager orders: an empty start is recorded, also if the first attempt is cut short") {
+  const auto disk = std::make_shared<throwing_disk>();
+  {
+    ordered_manager f(disk);
+    CHECK_FALSE(f.apply({unable_stream(10, "NEW")}).has_failed);
+    f.sound_after = raft::log_index{5};
+    disk->trap = "started_empty";
+    CHECK(f.apply({unable_stream(11, "LOST")}).has_failed);
+    disk->trap.clear();
+  }
+  {
+    ordered_manager f(disk);
+    CHECK_FALSE(f.apply({unable_stream(10, "NEW"), unable_stream(11, "LOST")}).has_failed);
+  }
+  const ordered_manager f(disk);
+  const auto found = f.parts.storage->watch->latest();
+  REQUIRE(found->empty_starts.size() == 1);
+  CHECK(found->empty_starts[0].stream == "LOST");
 }
 
 TEST_CASE("manager orders: the whole catalog drops the groups that it and the store lack") {

@@ -1,6 +1,7 @@
 """A JetStream cluster in /jsz, /healthz, /statusz and /ui, and `troupe cluster found`."""
 
 import json
+import os
 import shutil
 import subprocess
 import tempfile
@@ -124,8 +125,14 @@ class ThreeNodes(PagesCase):
         shutil.rmtree(f"{self.stores}/{home}")
         self.start(home)
         self.wait_healthy()
-        self.assertEqual([p["stream"] for p in problems(self.nodes[home], "stream_started_empty")], ["LONE"])
+        self.assertEqual(self.problem(self.nodes[home], "stream_started_empty")["stream"], "LONE")
         self.assertEqual(self.nodes[home].json("/jsz")["messages"], 1)
+        self.nodes[home].kill()
+        self.start(home)
+        self.wait_healthy()
+        (lasting,) = problems(self.nodes[home], "stream_started_empty")
+        os.remove(lasting["reason"].split()[-1])
+        wait_until(lambda: not problems(self.nodes[home], "stream_started_empty"), "the problem to end")
 
     def test_the_dashboard_of_a_follower(self) -> None:
         browser.require()

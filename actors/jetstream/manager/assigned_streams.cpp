@@ -9,6 +9,7 @@
 
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "protocol/auth/nkey.hpp"
@@ -191,6 +192,8 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
   local->is_listed = true;
   if (local->meta.domain == value(plan.domain) && local->meta.version == value(stream.version))
     return {};
+  if (local->meta.domain != 0 && local->meta.version == 0)
+    if (auto ok = report_empty_start(local->meta); !ok) return ok;
   const auto config = read_stream_config(stream.config);
   if (!config) return config.error();
   storage::stream_meta changed = local->meta;
@@ -226,17 +229,20 @@ result<void> assigned_streams::create(account_entry& of, const stream_assignment
     entry.memory_id = stream.id;
   } else {
     meta.id = stream.id;
+    // It gets its version once the loss is on record, so that no crash can hide that.
+    if (!entry.is_sound && stream.peers.size() == 1) meta.version = 0;
     auto made = parts_.storage->directory->create(meta);
     if (!made) return made.error();
     meta = std::move(*made);
   }
-  if (!is_in_memory && !entry.is_sound && stream.peers.size() == 1) {
-    entry.last_error = "its only replica was on this server, whose store has lost it";
-    log::error("Stream '{} > {}' starts empty: {}", stream.account, stream.name, entry.last_error);
-  }
   const std::lock_guard lock(catalog_.mutex);
   of.streams.emplace(stream.name, std::move(entry));
   return {};
+}
+
+result<void> assigned_streams::report_empty_start(const storage::stream_meta& meta) const {
+  const node_storage& store = *parts_.storage;
+  return store.watch->add_empty_start(meta, store.directory->directory_of(meta.id));
 }
 
 offer_call assigned_streams::unlisted(raft::domain_id domain) {

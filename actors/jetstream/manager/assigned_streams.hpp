@@ -35,6 +35,7 @@ private:
   result<void> place(const stream_assignment& stream, const apply_plan& plan,
                      std::vector<stream_ref>& unopened);
   result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
+  result<void> report_empty_start(const storage::stream_meta& meta) const;
   void forget_group(raft::group_id group) const;
   /// Those of streams that neither the whole catalog nor this node has.
   void forget_other_groups(const apply_plan& plan) const;

@@ -15,6 +15,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::milliseconds refresh_patience{500};
+constexpr const char* empty_start_file = "/started_empty";
 
 std::string first_ranges_text(const std::vector<storage::sequence_range>& ranges) {
   constexpr std::size_t most = 5;
@@ -70,6 +71,17 @@ void store_watch::add_stored_twice(const storage::stream_meta& unserved,
   const std::lock_guard lock(mutex_);
   found_twice_.push_back({unserved.account, unserved.name, directory});
   schedule_refresh();
+}
+
+result<void> store_watch::add_empty_start(const storage::stream_meta& meta,
+                                          const std::string& directory) {
+  const std::string path = directory + empty_start_file;
+  if (auto ok = storage::replace_file(*disk_, path, {}); !ok) return ok;
+  log::error("Stream '{} > {}' starts empty: its only replica was on this server, whose store has "
+             "lost it. This is a problem in /statusz until you delete {}",
+             meta.account, meta.name, go_quote(path));
+  add_loss(directory, {meta.account, meta.name, {}}, {});
+  return {};
 }
 
 void store_watch::on_quarantined() {
@@ -132,9 +144,14 @@ void store_watch::refresh() {
     add_lost_ranges(watched_.try_emplace(directory, stream).first->second.unreported,
                     stream.unreported);
   for (auto at = watched_.begin(); at != watched_.end();) {
-    const bool has_losses = refresh_losses(at->first, at->second, next->losses);
-    const bool has_damage = refresh_consumers(at->first, at->second, next->damaged_consumers);
-    at = has_losses || has_damage ? std::next(at) : watched_.erase(at);
+    auto& [directory, stream] = *at;
+    const bool has_losses = refresh_losses(directory, stream, next->losses);
+    const bool has_damage =
+        refresh_file({stream.account, stream.name, directory + "/consumers.log.damaged"},
+                     stream.has_damaged_consumers, next->damaged_consumers);
+    const bool was_empty = refresh_file({stream.account, stream.name, directory + empty_start_file},
+                                        stream.has_started_empty, next->empty_starts);
+    at = has_losses || has_damage || was_empty ? std::next(at) : watched_.erase(at);
   }
   refresh_quarantine();
   next->quarantined = quarantined_;
@@ -190,14 +207,13 @@ bool store_watch::refresh_losses(const std::string& directory, watched_stream& s
   return true;
 }
 
-bool store_watch::refresh_consumers(const std::string& directory, watched_stream& stream,
-                                    std::vector<observe::stream_path>& damaged) {
-  const std::string path = directory + "/consumers.log.damaged";
-  const auto copy = disk_->open(path);
+bool store_watch::refresh_file(observe::stream_path file, bool& exists,
+                               std::vector<observe::stream_path>& existing) {
+  const auto opened = disk_->open(file.path);
   // An error other than a missing file changes nothing.
-  const bool is_missing = !copy && copy.error().code == errc::not_found;
-  if (copy || is_missing) stream.has_damaged_consumers = !is_missing;
-  if (stream.has_damaged_consumers) damaged.push_back({stream.account, stream.name, path});
+  const bool is_missing = !opened && opened.error().code == errc::not_found;
+  if (opened || is_missing) exists = !is_missing;
+  if (exists) existing.push_back(std::move(file));
   return !is_missing;
 }
 

@@ -1,6 +1,7 @@
-// Keeps track of what the store does not serve: lost messages, damaged logs, streams that
-// are in the quarantine or stored twice, and streams of nats-server that were not imported. The
-// files are the truth, so a problem outlasts a restart and ends when the operator removes its file.
+// Keeps track of what the store does not serve: lost messages, damaged logs, streams that have
+// started empty, are in the quarantine or stored twice, and streams of nats-server that were not
+// imported. The files are the truth, so a problem outlasts a restart and ends when the operator
+// removes its file.
 //
 // Any thread unless noted. Files are read and written on a thread of its own, which a sound store
 // never starts: neither a reactor nor a page waits for a failing disk.
@@ -33,6 +34,8 @@ public:
                                                         const std::string& directory);
   /// Holds until that folder is gone.
   void add_stored_twice(const storage::stream_meta& unserved, const std::string& directory);
+  /// The store has lost the only replica of that stream. Waits for the disk.
+  result<void> add_empty_start(const storage::stream_meta& meta, const std::string& directory);
   /// A stream or a file of the node's log has moved there.
   void on_quarantined();
   /// Holds until nats-server's folder is gone.
@@ -49,7 +52,7 @@ private:
   struct watched_stream {
     std::string account, name;
     std::vector<storage::sequence_range> unreported;
-    bool has_damaged_consumers = false;
+    bool has_damaged_consumers = false, has_started_empty = false;
   };
   using by_directory = std::map<std::string, watched_stream>;
 
@@ -60,8 +63,8 @@ private:
   /// Both return false if they need not look at the stream again.
   bool refresh_losses(const std::string& directory, watched_stream& stream,
                       std::vector<observe::stream_loss>& losses);
-  bool refresh_consumers(const std::string& directory, watched_stream& stream,
-                         std::vector<observe::stream_path>& damaged);
+  bool refresh_file(observe::stream_path file, bool& exists,
+                    std::vector<observe::stream_path>& existing);
   void refresh_quarantine();
 
   const std::shared_ptr<storage::file_system> disk_;
