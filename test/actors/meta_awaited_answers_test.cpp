@@ -31,7 +31,7 @@ TEST_CASE("awaited answers: a request ends once, by its answer, its node or the 
     CHECK(awaited.add(all.emplace_back(passed_request("STREAM.INFO.S")), raft::node_id{n / 2},
                       raft::incarnation{n}, std::chrono::seconds(n))
           == first + n);
-  test::still_reactors other(1);
+  troupe::test::still_reactors other(1);
   CHECK_FALSE(awaited.take(first, other.accounts->get("$G").get()));
   CHECK(awaited.take(first, nullptr) == all[0]);
   CHECK_FALSE(awaited.take(first, nullptr));

@@ -44,7 +44,7 @@ struct throwing_disk final : storage::file_system {
 };
 
 /// One run of node 1, whose account A has JetStream.
-struct ordered_manager : test::actor_fixture {
+struct ordered_manager : troupe::test::actor_fixture {
   explicit ordered_manager(const std::shared_ptr<throwing_disk>& disk) {
     config::server_options options;
     options.jetstream = true;
