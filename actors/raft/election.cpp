@@ -145,7 +145,10 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
   vote_answer answer{message.sender, message.term, request.is_pre, false};
   if (has_leader) return answer;
   const auto theirs = log_rank(request.last), ours = log_rank(context_.log.last());
-  if (theirs < ours && context_.rules.votes_by_log) {
+  // The state of a candidate in doubt may stand in for a log that it has lost, and lack a part.
+  const bool is_fitter = theirs == ours && message.is_in_doubt && !context_.log.is_in_doubt()
+                         && !context_.log.checkpoint().is_receiving;
+  if ((theirs < ours && context_.rules.votes_by_log) || is_fitter) {
     // The candidate has noticed the leader's end, so it will grant what it cannot get.
     is_needed_ = true;
     if (pre_votes_.empty() && votes_.empty() && attempts_ == 0) due_ = now;

@@ -183,9 +183,10 @@ void stale_leader_ends_no_doubt(const safety_rules& rules) {
 
 void forgetful_candidate_gets_no_second_vote(const safety_rules& rules) {
   puppets p{rules};
-  p.tell(2, 1, vote_request{});
+  const vote_request request{{log_index{1}, term_number{1}}};
+  p.tell(2, 2, request);
   invariant(p.last<vote_answer>()->is_granted);
-  p.tell(2, 1, vote_request{}, true);
+  p.tell(2, 2, request, true);
   demand(!p.last<vote_answer>()->is_granted, "two incarnations have the vote of one term");
 }
 
@@ -288,6 +289,18 @@ TEST_CASE("raft group: one of two voters is not demoted behind its back", "[raft
   p.run(100ms);
   CHECK(p.one.log().members() == membership{ids({1}), {}});
   CHECK(p.one.log().committed() == p.end());
+}
+
+TEST_CASE("raft group: a candidate in doubt needs a longer log than a sound voter", "[raft]") {
+  const auto is_granted = [](log_index last, bool is_in_doubt) {
+    puppets p{{}};
+    p.append(2, 1, {}, {1});
+    p.tell(3, 2, vote_request{{last, term_number{1}}, false, true}, is_in_doubt);
+    return p.last<vote_answer>()->is_granted;
+  };
+  CHECK(is_granted(log_index{1}, false));
+  CHECK_FALSE(is_granted(log_index{1}, true));
+  CHECK(is_granted(log_index{2}, true));
 }
 
 TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raft]") {

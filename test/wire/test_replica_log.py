@@ -44,6 +44,25 @@ class NodeLog(ReplicaCase):
         kept.unlink()
         wait_until(lambda: not problems(self.late.server, "log_damaged"), "the end of the problem")
 
+    def test_files_beyond_a_lost_log_are_not_trusted(self) -> None:
+        """A crash has kept the last change of `consumers.log`, and not that of the segment."""
+        (segment,) = files(self.late, "streams/*/*.seg")
+        self.late.stop()
+        before = segment.read_bytes()
+        self.cluster.start(self.late)
+        self.a.store("s.a", "four")
+        self.a.consumer("LAST")
+        wait_until(lambda: b"LAST" in content(self.late, "streams/*/consumers.log"), "the follower's consumer")
+        self.cluster.stop()
+        segment.write_bytes(before)
+        for part in files(self.late, "log/*.log"):
+            part.write_bytes(b"")
+        self.late.start()
+        wait_until(lambda: self.late.server.json("/jsz")["messages"] == 3, "the opened replica")
+        self.late.stop()
+        self.cluster.start()
+        self.assertEqual(list(self.lead(self.late).bodies()), [1, 2, 3, 4])
+
     def test_a_transfer_carries_an_erasure(self) -> None:
         self.late.stop()
         self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])

@@ -16,6 +16,12 @@ constexpr std::size_t most_unwritten_bytes = 32 << 20;
 /// The node's log copies the entries that no checkpoint covers when it retires their part.
 constexpr std::size_t checkpoint_after_bytes = 32 << 20;
 
+/// An earlier start has found files that end at `newest`, beyond the end of the log.
+bool stands_in_for_log(const replica_checkpoint& stored, raft::log_position newest) {
+  return stored.marks.messages == newest && stored.marks.consumers == newest
+         && stored.compares_after == newest.index;
+}
+
 } // namespace
 
 replica_follower::replica_follower(follower_parts parts, bool is_whole)
@@ -29,16 +35,21 @@ replica_follower::replica_follower(follower_parts parts, bool is_whole)
   const storage::file_marks marks = p_.files.marks();
   compares_after_ = stored.compares_after;
   if (p_.member.needs_transfer()) return;
-  if (!is_whole || marks.messages.index < stored.marks.messages.index
-      || marks.consumers.index < stored.marks.consumers.index) {
+  const raft::log_position newest = newest_mark(marks);
+  const bool is_short = marks.messages.index < stored.marks.messages.index
+                        || marks.consumers.index < stored.marks.consumers.index;
+  if (is_whole && is_short && p_.member.is_in_doubt() && stands_in_for_log(stored, newest)) {
+    wants_transfer_ = true;
+  } else if (!is_whole || is_short) {
     log::error("{}: the files of this replica lack a part of what they had; it copies the stream "
                "from its leader",
                p_.label);
     p_.member.begin_receiving();
-  } else if (const raft::log_position newest = newest_mark(marks);
-             newest.index > p_.member.last().index) {
-    // The log has lost entries, so one file may lack some that the other has.
-    p_.member.install(newest, p_.member.members(), encode_checkpoint({marks, newest.index}));
+  } else if (newest.index > p_.member.last().index) {
+    // The log has lost entries, so one file may lack some that the other has. The checkpoint names
+    // the newer mark for both, or a restart before the transfer would trust them.
+    p_.member.install(newest, p_.member.members(),
+                      encode_checkpoint({{newest, newest}, newest.index}));
     wants_transfer_ = true;
   } else {
     p_.member.note_committed(newest);
@@ -46,7 +57,7 @@ replica_follower::replica_follower(follower_parts parts, bool is_whole)
 }
 
 bool replica_follower::is_consistent() const {
-  return !p_.member.is_receiving()
+  return !p_.member.is_receiving() && !wants_transfer_
          && p_.member.applied().index >= newest_mark(p_.files.marks()).index;
 }
 
@@ -54,9 +65,11 @@ bool replica_follower::is_behind_disk() const { return p_.core.unwritten() > mos
 
 void replica_follower::advance() {
   raft::group_member& member = p_.member;
+  // It has won only if no sound replica has its last entry, so there are no better files.
   if (member.is_leader()) wants_transfer_ = false;
-  if (member.needs_transfer() || member.is_receiving()
-      || (wants_transfer_ && member.leader() != raft::node_id{}))
+  const bool has_had_leader = member.leader() != raft::node_id{}
+                              || member.last().index > newest_mark(p_.files.marks()).index;
+  if (member.needs_transfer() || member.is_receiving() || (wants_transfer_ && has_had_leader))
     receive();
   else apply_entries();
   const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
