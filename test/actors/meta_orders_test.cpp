@@ -123,6 +123,16 @@ TEST_CASE("manager orders: one that throws ends with an error, and can be repeat
   CHECK(f.carry_out<result<void>>(save_catalog{}));
 }
 
+TEST_CASE("manager orders: a node that joins forgets a founding that a crash has cut short") {
+  ordered_manager f(std::make_shared<throwing_disk>());
+  storage::log_write begun{.group = raft::meta_group};
+  begun.newest_members = {nodes({1}), {}};
+  f.parts.storage->log->write(std::move(begun), nullptr);
+  const auto joined = f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}});
+  REQUIRE(joined);
+  CHECK_FALSE(joined->group.newest_members);
+}
+
 TEST_CASE("manager orders: the next plan opens the streams of one that has thrown") {
   ordered_manager f(std::make_shared<throwing_disk>());
   f.parts.fetch_account = [calls = 0](const std::string&) mutable {

@@ -83,8 +83,9 @@ result<void> assigned_streams::begin_domain(const open_domain& order) {
     first.newest_members = first.checkpoint.emplace().members = {{cluster.self}, {}};
     cluster.log->write(std::move(first), nullptr);
   }
-  const bool is_written =
-      cluster.log->load(raft::meta_group).checkpoint.has_value() == order.founds;
+  const storage::stored_group stored = cluster.log->load(raft::meta_group);
+  const bool is_written = stored.checkpoint.has_value() == order.founds
+                          && stored.newest_members.has_value() == order.founds;
   if (const std::string why = cluster.log->health().failure; !why.empty() || !is_written)
     return error{errc::io_failed, "the log cannot be written: " + (why.empty() ? "no space" : why)};
   return parts_.storage->directory->set_identity({value(cluster.self), value(order.domain)});
@@ -114,7 +115,10 @@ assigned_streams::read_catalog(raft::domain_id domain) const {
 
 void assigned_streams::forget_group(raft::group_id group) const {
   raft::log_writer& log = *parts_.tools->cluster->log;
-  if (log.load(group).checkpoint) log.write({.group = group, .drops_group = true}, nullptr);
+  // The members are written first, so a crash may have left nothing else.
+  if (const storage::stored_group stored = log.load(group);
+      stored.checkpoint || stored.newest_members)
+    log.write({.group = group, .drops_group = true}, nullptr);
 }
 
 /// A crash may come between the removal of a stream and the drop of its group.
