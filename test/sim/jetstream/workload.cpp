@@ -164,7 +164,9 @@ void workload::change_catalog(jetstream_client& client) {
   if (world_.below(2) == 0) {
     client.look_up(passing, false);
   } else {
-    client.connection.send(passing.name + ".a", "passing");
+    // Nodes that have missed a deletion still serve the old stream, beside its successor.
+    const size_t answers = shape_.replicas < shape_.jetstream_nodes ? shape_.jetstream_nodes : 1;
+    client.connection.send(passing.name + ".a", "passing", {}, answers);
     client.connection.receive();
   }
 }
