@@ -66,6 +66,8 @@ class NodeLog(ReplicaCase):
     def test_a_transfer_carries_an_erasure(self) -> None:
         self.late.stop()
         self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])
+        for node in self.others():  # until their checkpoint the log copies the entries of S to its newer parts
+            wait_until(lambda n=node: RETIREMENT.search(content(n, "log/*.log")), "the checkpoint of the erasure")
         self.stream("FILL", max_msgs=1)
         for node in self.others():
             while any(path.name == "1.log" for path in files(node, "log/*.log")):
