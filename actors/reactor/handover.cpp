@@ -89,6 +89,9 @@ void blocking_actor::enqueue(mailbox_element_ptr what, execution_unit* host) {
     "_ZN3caf14blocking_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEE"
     "PNS_14execution_unitE");
   handed_over(what.get());
+  // libcaf also calls the executable's `fetch_more` (own_thread.hpp), which is instrumented. That
+  // loads the atomic at the start of the mailbox, and then reads the message.
+  __tsan_release(&mailbox());
   libcaf(this, std::move(what), host);
 }
 
