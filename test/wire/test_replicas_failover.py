@@ -106,6 +106,20 @@ class Failover(LossCase):
         self.assertEqual(self.assert_equal_replicas()[1], {1: b"before", 2: b"after"})
         self.assertEqual([op for op in c.read_to_fence() if b'"error"' not in op], [])
 
+    def test_a_leader_without_a_quorum_does_not_deny_its_deleted_stream(self) -> None:
+        """It cannot know whether the name had a new stream before the call came."""
+        self.form(size=5)
+        old = self.stream()
+        replicas = [old] + [self.named(peer["name"]) for peer in self.group()["replicas"]]
+        if (head := self.named(old.meta()["leader"])) in replicas:
+            self.lead(old := head)
+        c = self.client(old.server).send("SUB info 1\r\n").fence()
+        for node in set(replicas) - {old}:
+            node.server.signal(signal.SIGSTOP)
+            self.addCleanup(node.server.signal, signal.SIGCONT)
+        c.send(pub("$JS.API.STREAM.MSG.GET.S", '{"seq":1}', "info") + pub("$JS.API.STREAM.DELETE.S", "", "ignored"))
+        self.assertEqual(code(next_json(c)[1]), 10008)
+
     def test_the_next_leader_takes_over_timers_copies_and_push_consumers(self) -> None:
         self.form()
         old = self.stream(allow_msg_ttl=True)

@@ -169,7 +169,6 @@ void replica_leader::end_requests() {
   s_.bus.hold_in(nullptr);
   s_.service.end_requests(true);
   s_.service.close();
-  s_.service.refuse_calls(log_.give_up(), make_api_error(api_errc::stream_not_found));
   s_.bus.flush_notices();
 }
 
