@@ -187,6 +187,11 @@ bool group_member::install(log_position at, membership members, std::string stat
   return core_.install(at, std::move(members), std::move(state), now());
 }
 
+void group_member::stand_in(log_position at, std::string state) {
+  wake_soon();
+  core_.stand_in(at, std::move(state), now());
+}
+
 void group_member::send_note(node_id to, std::string_view body) {
   if (failure_.empty()) send(core_.note(to, body));
 }

@@ -143,6 +143,11 @@ public:
   /// continue it stay in the log. False: `at` is before the checkpoint, so it needs a newer state;
   /// or no leader can have such a state.
   bool install(log_position at, membership members, std::string state);
+  /// At the start: the owner's files reach beyond a damaged log, to `at`, but may lack a part of
+  /// the entries before it. They count only if this member wins an election: it begins to receive
+  /// as soon as it hears of another leader.
+  void stand_in(log_position at, std::string state);
+  bool stands_in() const { return core_.log().checkpoint().stands_in; }
 
   // Notes. Those of a node that is no member are dropped, and so are all beyond a bound.
 

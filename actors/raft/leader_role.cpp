@@ -36,6 +36,7 @@ leader_role::leader_role(member_context& context, std::uint64_t round)
     : context_(context), first_index_(context.log.last().index + 1),
       commit_at_beat_(context.log.committed()), commit_a_beat_ago_(commit_at_beat_), round_(round) {
   track_members();
+  context.log.set_stand_in(false); // it has won, so no sound member has a better state
   // The log has to state the members that have elected a leader in doubt.
   if (context.log.is_in_doubt()) append_members(membership{context.log.members()});
   else append(entry_kind::empty, {});

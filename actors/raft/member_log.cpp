@@ -142,6 +142,10 @@ void member_log::begin_receiving() {
   ++promises_made_;
 }
 
+void member_log::set_stand_in(bool stands_in) {
+  if (std::exchange(checkpoint_.stands_in, stands_in) != stands_in) write_checkpoint();
+}
+
 bool member_log::install(log_position at, membership members, std::string state) {
   const bool continues = tail_.holds(at);
   if (at.index < checkpoint_.at.index || (at.index <= committed_ && !continues)) return false;
@@ -149,7 +153,7 @@ bool member_log::install(log_position at, membership members, std::string state)
   if (vote_.term < at.term) set_vote({at.term, {}, {}});
   checkpoint_.at = at;
   checkpoint_.members = members;
-  checkpoint_.is_receiving = false;
+  checkpoint_.is_receiving = checkpoint_.stands_in = false;
   checkpoint_.state = std::move(state);
   if (continues && rules_.install_keeps_entries) {
     durable_ = std::max(durable_, at.index);

@@ -48,6 +48,7 @@ public:
   void end_doubt(log_index since);
   void set_checkpoint(log_position at, std::string state, bool forgets);
   void begin_receiving();
+  void set_stand_in(bool stands_in);
   /// False: `at` lies before the checkpoint, or contradicts a committed entry.
   bool install(log_position at, membership members, std::string state);
 

@@ -92,6 +92,7 @@ bool raft_core::on_append(node_id from, raft_message& message) {
     election_.abandon();
     follower_.emplace(context_, from, message.sender);
   }
+  if (log().checkpoint().stands_in) begin_receiving();
   if (follower_) follower_->on_append(std::move(append));
   return true;
 }
@@ -390,6 +391,10 @@ bool raft_core::install(log_position at, membership members, std::string state, 
   if (follower_) follower_->on_install();
   if (!has_leader()) election_.hurry(now);
   return true;
+}
+
+void raft_core::stand_in(log_position at, std::string state, core_time now) {
+  if (install(at, log().members(), std::move(state), now)) context_.log.set_stand_in(true);
 }
 
 bool raft_core::takes_notes_from(node_id node) const {

@@ -92,6 +92,7 @@ public:
   void begin_receiving();
   bool is_receiving() const;
   bool install(log_position at, membership members, std::string state, core_time now);
+  void stand_in(log_position at, std::string state, core_time now);
   bool takes_notes_from(node_id node) const;
   addressed_message note(node_id to, std::string_view body) const {
     return context_.address(to, owner_note{body});

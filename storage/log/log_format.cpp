@@ -21,7 +21,7 @@ constexpr uint16_t known_format = 1;
 /// The last byte of a frame and of its head, so that a write that broke off shows.
 constexpr char end_mark = '\xff';
 constexpr size_t least_shared_bytes = 2048;
-constexpr uint8_t doubt_flag = 1, receiving_flag = 2;
+constexpr uint8_t doubt_flag = 1, receiving_flag = 2, stand_in_flag = 4;
 
 /// Two sums in one, so that a body need not follow its head in memory.
 uint32_t sum_of(std::string_view head, std::string_view body) {
@@ -195,8 +195,9 @@ record record_of(raft::group_id group, const vote_record& vote) {
 record record_of(raft::group_id group, const checkpoint_record& checkpoint) {
   record one{record_kind::checkpoint, group, value(checkpoint.at.index), value(checkpoint.at.term),
              value(checkpoint.sound_since)};
-  one.detail =
-      (checkpoint.is_in_doubt ? doubt_flag : 0) | (checkpoint.is_receiving ? receiving_flag : 0);
+  one.detail = (checkpoint.is_in_doubt ? doubt_flag : 0)
+               | (checkpoint.is_receiving ? receiving_flag : 0)
+               | (checkpoint.stands_in ? stand_in_flag : 0);
   std::string body;
   put_members(body, checkpoint.members);
   format::put_sized(body, checkpoint.state);
@@ -223,6 +224,7 @@ std::optional<checkpoint_record> checkpoint_of(const record& from) {
   checkpoint.sound_since = raft::log_index{from.third};
   checkpoint.is_in_doubt = (from.detail & doubt_flag) != 0;
   checkpoint.is_receiving = (from.detail & receiving_flag) != 0;
+  checkpoint.stands_in = (from.detail & stand_in_flag) != 0;
   checkpoint.members = take_members(in);
   checkpoint.state = in.sized();
   if (!in.ok()) return std::nullopt;

@@ -23,6 +23,7 @@ struct checkpoint_record {
   bool is_in_doubt = false, is_receiving = false;
   raft::log_index sound_since{}; // the entry that ended the last doubt
   std::string state;             // the state machine's, a few bytes
+  bool stands_in = false;        // the files reach `at`, and the log has lost the entries before it
   bool operator==(const checkpoint_record&) const = default;
 };
 

@@ -303,6 +303,31 @@ TEST_CASE("raft group: a candidate in doubt needs a longer log than a sound vote
   CHECK(is_granted(log_index{2}, true));
 }
 
+TEST_CASE("raft group: a stand-in ends in the write of the next entry", "[raft]") {
+  const auto writes_after = [](bool wins) {
+    core_setup setup;
+    setup.self = node_id{1};
+    setup.start = incarnation{1};
+    setup.first.members.voters = {node_id{1}};
+    if (!wins) setup.first.members.voters.push_back(node_id{2});
+    setup.is_up = [](node_id) { return true; };
+    raft_core core{setup, {}};
+    const log_position files{log_index{7}, term_number{1}};
+    core.stand_in(files, {}, {});
+    append_request append;
+    append.previous = files;
+    append.last = files.index + 1;
+    append.entries.push_back({{append.last, term_number{2}}, entry_kind::empty, nullptr});
+    if (!wins) core.on_message(node_id{2}, {term_number{2}, incarnation{2}, false, append}, {});
+    return core.flush({}).writes;
+  };
+  const storage::log_write own = writes_after(true).back(), other = writes_after(false).back();
+  CHECK(own.entries.size() == 1);
+  CHECK((own.checkpoint && !own.checkpoint->stands_in && !own.checkpoint->is_receiving));
+  CHECK(other.entries.empty());
+  CHECK((other.checkpoint && other.checkpoint->is_receiving));
+}
+
 TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raft]") {
   puppets p{{}};
   p.elect();

@@ -63,6 +63,24 @@ class NodeLog(ReplicaCase):
         self.cluster.start()
         self.assertEqual(list(self.lead(self.late).bodies()), [1, 2, 3, 4])
 
+    def test_the_winner_of_three_lost_logs_may_restart_during_its_transfers(self) -> None:
+        last = max(self.a.store("s.a", bytes(500_000)) for _ in range(30))
+        self.await_current()
+        self.cluster.stop()
+        for node in self.cluster.nodes:
+            for part in files(node, "log/*.log"):
+                part.write_bytes(b"")
+            node.start()
+
+        def not_receiving() -> list[Node]:
+            return [node for node in self.cluster.nodes if "S': this replica is behind" not in node.server.log()]
+
+        wait_until(lambda: len(not_receiving()) == 1, "two transfers")
+        (winner,) = not_receiving()
+        winner.kill()
+        self.cluster.start(winner)
+        self.assertEqual(self.lead(winner).api("STREAM.INFO.S")["state"]["messages"], last)
+
     def test_a_transfer_carries_an_erasure(self) -> None:
         self.late.stop()
         self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])

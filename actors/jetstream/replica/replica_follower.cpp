@@ -16,12 +16,6 @@ constexpr std::size_t most_unwritten_bytes = 32 << 20;
 /// The node's log copies the entries that no checkpoint covers when it retires their part.
 constexpr std::size_t checkpoint_after_bytes = 32 << 20;
 
-/// An earlier start has found files that end at `newest`, beyond the end of the log.
-bool stands_in_for_log(const replica_checkpoint& stored, raft::log_position newest) {
-  return stored.marks.messages == newest && stored.marks.consumers == newest
-         && stored.compares_after == newest.index;
-}
-
 } // namespace
 
 replica_follower::replica_follower(follower_parts parts, bool is_whole)
@@ -38,26 +32,20 @@ replica_follower::replica_follower(follower_parts parts, bool is_whole)
   const raft::log_position newest = newest_mark(marks);
   const bool is_short = marks.messages.index < stored.marks.messages.index
                         || marks.consumers.index < stored.marks.consumers.index;
-  if (is_whole && is_short && p_.member.is_in_doubt() && stands_in_for_log(stored, newest)) {
-    wants_transfer_ = true;
-  } else if (!is_whole || is_short) {
+  if (!is_whole || is_short) {
     log::error("{}: the files of this replica lack a part of what they had; it copies the stream "
                "from its leader",
                p_.label);
     p_.member.begin_receiving();
   } else if (newest.index > p_.member.last().index) {
-    // The log has lost entries, so one file may lack some that the other has. The checkpoint names
-    // the newer mark for both, or a restart before the transfer would trust them.
-    p_.member.install(newest, p_.member.members(),
-                      encode_checkpoint({{newest, newest}, newest.index}));
-    wants_transfer_ = true;
+    p_.member.stand_in(newest, encode_checkpoint({marks, newest.index}));
   } else {
     p_.member.note_committed(newest);
   }
 }
 
 bool replica_follower::is_consistent() const {
-  return !p_.member.is_receiving() && !wants_transfer_
+  return !p_.member.is_receiving() && !p_.member.stands_in()
          && p_.member.applied().index >= newest_mark(p_.files.marks()).index;
 }
 
@@ -65,12 +53,7 @@ bool replica_follower::is_behind_disk() const { return p_.core.unwritten() > mos
 
 void replica_follower::advance() {
   raft::group_member& member = p_.member;
-  // It has won only if no sound replica has its last entry, so there are no better files.
-  if (member.is_leader()) wants_transfer_ = false;
-  const bool has_had_leader = member.leader() != raft::node_id{}
-                              || member.last().index > newest_mark(p_.files.marks()).index;
-  if (member.needs_transfer() || member.is_receiving() || (wants_transfer_ && has_had_leader))
-    receive();
+  if (member.needs_transfer() || member.is_receiving()) receive();
   else apply_entries();
   const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
   p_.alarm.not_after(p_.core.tidy(now), now);
@@ -173,7 +156,6 @@ bool replica_follower::on_written(const commit_unit& unit) {
                 value(transfer_->head().last));
     }
     transfer_.reset();
-    wants_transfer_ = false;
   }
   checkpointed_ = state->at;
   return true;

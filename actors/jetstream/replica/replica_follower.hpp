@@ -58,7 +58,6 @@ private:
   raft::log_index compares_after_{};
   raft::log_position checkpointed_;
   std::size_t unsynced_bytes_ = 0;
-  bool wants_transfer_ = false; // from any other leader; it may still lead itself
   bool has_erasure_ = false;
   std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false);
 };
