@@ -117,7 +117,7 @@ class Failover(LossCase):
         for node in set(replicas) - {old}:
             node.server.signal(signal.SIGSTOP)
             self.addCleanup(node.server.signal, signal.SIGCONT)
-        c.send(pub("$JS.API.STREAM.MSG.GET.S", '{"seq":1}', "info") + pub("$JS.API.STREAM.DELETE.S", "", "ignored"))
+        c.send(pub("$JS.API.STREAM.PURGE.S", "", "info") + pub("$JS.API.STREAM.DELETE.S", "", "ignored"))
         self.assertEqual(code(next_json(c)[1]), 10008)
 
     def test_the_next_leader_takes_over_timers_copies_and_push_consumers(self) -> None:

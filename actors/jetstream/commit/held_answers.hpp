@@ -51,12 +51,12 @@ public:
       f(a.kind, to, headers, cut(a.body_bytes));
     }
   }
-  /// f(call, to) for each response of the API.
+  /// f(call, to, body) for each response of the API.
   template <class F>
   void for_each_call(F&& f) const {
     auto at = answers_.begin();
-    for_each([&](answer_kind, std::string_view to, std::string_view, std::string_view) {
-      if (const api_call call = (at++)->call; call != api_call::unknown) f(call, to);
+    for_each([&](answer_kind, std::string_view to, std::string_view, std::string_view body) {
+      if (const api_call call = (at++)->call; call != api_call::unknown) f(call, to, body);
     });
   }
 

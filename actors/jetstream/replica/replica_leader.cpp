@@ -168,6 +168,8 @@ void replica_leader::end_requests() {
   s_.bus.drop_notices();
   s_.bus.hold_in(nullptr);
   s_.service.end_requests(true);
+  log_.give_up();
+  s_.service.give_back_held();
   s_.service.close();
   s_.bus.flush_notices();
 }

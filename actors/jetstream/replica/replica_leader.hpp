@@ -57,8 +57,7 @@ public:
   bool is_drained() const { return is_draining_ && log_.is_empty() && is_clean(); }
   /// The files have no change that is not committed.
   bool is_clean() const;
-  /// The stream is deleted: its waiting pulls hear that at once. Calls of the API do not, since the
-  /// name may have had a new stream before they came.
+  /// The stream is deleted: its waiting clients hear that at once.
   void end_requests();
   nanos stalled_since() const { return log_.stalled_since(); }
   stream_seq committed() const { return log_.committed(); }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/jetstream/api/awaited_answers.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 
@@ -149,7 +150,7 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
   left_ -= std::ssize(said.body) / json_per_weight;
   if (request.call == api_call::consumer_names || request.call == api_call::consumer_list)
     left_ -= setup_.facts.consumers / steps_per_weight;
-  setup_.manager->answered(origins_.front(), said.body);
+  note_response(said.body);
   commits_->touch_log(turns_.home().now());
   held_answers& out =
       said.confirms_change ? commits_->after_consumers() : commits_->after_messages();
@@ -179,7 +180,7 @@ std::string request_server::step_down(const stream_request& request,
 void request_server::answer(std::string_view headers, std::string_view body,
                             stream_seq depends_on) {
   stream_request& request = serving_->requests.front();
-  if (serving_ == &calls_) setup_.manager->answered(origins_.front(), body);
+  if (serving_ == &calls_) note_response(body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
   // A leader confirms each call with its group; its bus holds the answers to gets.
@@ -189,6 +190,31 @@ void request_server::answer(std::string_view headers, std::string_view body,
     commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body,
                                    serving_ == &calls_ ? request.call : api_call::unknown);
   else bus_.answer(request.reply, headers, body);
+}
+
+void request_server::note_response(std::string_view body) {
+  const api_request_ptr& call = origins_.front();
+  if (commits_->holds_output() && !call->reply.empty()) held_calls_.push_back(call);
+  else setup_.manager->answered(call, body);
+}
+
+void request_server::on_held_response(std::string_view body) {
+  if (held_calls_.empty()) return;
+  setup_.manager->answered(held_calls_.front(), body);
+  held_calls_.pop_front();
+}
+
+void request_server::give_back_held() {
+  for (const api_request_ptr& call : std::exchange(held_calls_, {})) {
+    if (may_pass_again(*call)) {
+      setup_.manager->give_back(call);
+      continue;
+    }
+    const std::string response = error_response(parse_api_subject(call->subject).call,
+                                                make_api_error(api_errc::cluster_not_avail));
+    setup_.manager->answered(call, response);
+    bus_.answer(call->reply, {}, response);
+  }
 }
 
 void request_server::refuse_all(const api_error& why) {

@@ -32,6 +32,13 @@ public:
   /// The stream ends: the manager answers instead.
   void give_back_all();
 
+  // A leader's responses wait for its group, and are counted when they leave, in their order.
+  bool has_held_calls() const { return !held_calls_.empty(); }
+  void on_held_response(std::string_view body);
+  /// The stream is deleted, and its held responses are dropped. The name may have had a new stream
+  /// before these calls came, so reads are routed again, and changes get 10008.
+  void give_back_held();
+
 private:
   struct lane {
     request_queue requests;
@@ -40,6 +47,8 @@ private:
 
   /// Nothing if there is no room.
   stream_request* add(lane& to, std::size_t bytes);
+  /// Counts the response to the first one of calls_, now or when it leaves.
+  void note_response(std::string_view body);
   /// The first one of calls_.
   void refuse_call(const api_error& why);
   /// False if requests are left.
@@ -60,6 +69,7 @@ private:
   std::deque<api_request_ptr> origins_; // one for each of calls_
   std::deque<std::uint64_t> removals_;  // the numbers of its purges and deletions
   consumer_progress progress_;          // of its first one
+  std::deque<api_request_ptr> held_calls_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   // During serve_some().

@@ -264,12 +264,19 @@ void stream_service::send(const held_answers& answers) {
         bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
   if (is_broken) refuse_calls(answers, failure());
+  else if (requests_.has_held_calls())
+    answers.for_each_call([this](api_call, std::string_view, std::string_view body) {
+      requests_.on_held_response(body);
+    });
 }
 
 /// A double ack has no form for an error: its client asks again.
 void stream_service::refuse_calls(const held_answers& answers, const api_error& why) {
-  answers.for_each_call(
-      [&](api_call call, std::string_view to) { bus_.answer(to, {}, error_response(call, why)); });
+  answers.for_each_call([&](api_call call, std::string_view to, std::string_view) {
+    const std::string response = error_response(call, why);
+    requests_.on_held_response(response);
+    bus_.answer(to, {}, response);
+  });
 }
 
 api_error stream_service::failure() const {

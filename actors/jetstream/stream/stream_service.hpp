@@ -79,6 +79,8 @@ public:
   void send(const held_answers& answers);
   /// Tells the callers of the API among them that their outcome is not committed.
   void refuse_calls(const held_answers& answers, const api_error& why);
+  /// See request_server.
+  void give_back_held() { requests_.give_back_held(); }
 
   // While the files do not match the memory.
 
