@@ -36,9 +36,9 @@ class Behaviour:
         clients = self.trio()
         for i, client in enumerate(clients):
             client.send("SUB once.* 1\r\nSUB once.> 2\r\n").fence()
-            for other in clients:
-                if other is not client:
-                    self.reaches(other, client, f"known.{i}")
+            for n, other in enumerate(clients):
+                if other is not client:  # a new subject each time: the end of the last interest may be under way
+                    self.reaches(other, client, f"known.{i}.{n}")
         for client in clients:
             client.read_to_fence()
         sent = 200

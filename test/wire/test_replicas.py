@@ -159,24 +159,21 @@ class Links(ReplicaCase):
         return a
 
     def server_with(self, config: str) -> Server:
-        return self.enterContext(Server("-n", "far", "-sd", self.folder(), config=config))
+        return self.enterContext(Server("-n", "far", "-sd", self.folder(), config=config, monitor=True))
 
     def test_a_plain_node_turns_away_from_a_silent_one(self) -> None:
-        first, _, last = self.form()
-        plain = self.server_with(f'cluster {{ name: west, listen: "127.0.0.1:-1", routes: ["{first.url}"] }}')
+        nodes = self.form()
+        plain = self.server_with(f'cluster {{ name: west, listen: "127.0.0.1:-1", routes: ["{nodes[0].url}"] }}')
         a = Caller(self, plain)
-        a.insist("$JS.API.INFO")
-        last.stop()
-        self.cluster.start(last)
-
-        def is_served_by_the_last() -> bool:
-            return bool(a.attempt("$JS.API.INFO") and last.server.json("/jsz")["api"]["total"])
+        wait_until(lambda: len({route["remote_name"] for route in plain.json("/routez")["routes"]}) == 3, "its routes")
+        for _ in range(20):
+            a.insist("$JS.API.INFO")
+        chosen = max(nodes, key=lambda node: node.server.json("/jsz")["api"]["total"])
 
         def is_answered() -> bool:
             return any(b'"streams"' in op for op in a.c.send(pub("$JS.API.INFO", "", f"{a.inbox}.late")).read_to_fence())
 
-        wait_until(is_served_by_the_last, "the interest of the node that came last")
-        last.server.signal(signal.SIGSTOP)
+        chosen.server.signal(signal.SIGSTOP)
         wait_until(is_answered, "an answer of another node")
 
     def test_a_leaf_node_with_its_own_domain_uses_and_mirrors_a_stream(self) -> None:

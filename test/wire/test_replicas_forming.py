@@ -153,10 +153,11 @@ class Stores(ReplicaCase):
             self.cluster.start()
             a = self.at(nodes[2])
             self.assertEqual(a.api("STREAM.NAMES")["streams"], ["A", "BOTH", "C"])
+            # Until then a server answers from its own copy.
+            wait_until(lambda: [len(glob.glob(n.store + "/troupe/quarantine/*/*.seg")) for n in nodes] == [1, 0, 1], "the quarantine")
             self.assertEqual([self.leader(name) for name in ("A", "BOTH", "C")], nodes)
             self.assertEqual(a.bodies("BOTH"), dict.fromkeys((1, 2, 3), b"n1"))
             self.assertEqual(a.api("CONSUMER.INFO.A.C")["ack_floor"]["stream_seq"], 1)
-            wait_until(lambda: [len(glob.glob(n.store + "/troupe/quarantine/*/*.seg")) for n in nodes] == [1, 0, 1], "the quarantine")
             self.cluster.stop()
         self.cluster.start()
         self.assertEqual(self.at(nodes[0]).store("BOTH"), 4)
