@@ -13,11 +13,6 @@ import unittest
 from harness import RawClient, Server, WireCase, connect_line, free_port, msg, pub, run_binary, server_binary, wait_until
 
 
-def is_stopped(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-        return f.read().rsplit(") ", 1)[1][0] == "T"
-
-
 class Start(WireCase):
     serve = False
 
@@ -304,7 +299,6 @@ class LameDuck(WireCase):
     def test_term_in_the_same_moment_changes_nothing(self):
         def both(server):
             server.signal(signal.SIGSTOP)
-            wait_until(lambda: is_stopped(server.pid), "the process to stand still")
             server.signal(signal.SIGTERM)
             server.signal(signal.SIGUSR2)
             server.signal(signal.SIGCONT)

@@ -142,7 +142,6 @@ class Commands(StatusCase):
         server = self.start(config="")
         server.signal(signal.SIGSTOP)
         self.addCleanup(server.signal, signal.SIGCONT)
-        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
         self.assertIn("did not answer in time", troupe("reload", server.pid, "--timeout=0.1")[1])
 
     @unittest.skipIf(os.geteuid() != 0 or os.environ.get("WIRE_SANITIZED"), "needs root, and a binary that any user can run")

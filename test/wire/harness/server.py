@@ -167,7 +167,11 @@ class Server:
         return self.process.poll() is None
 
     def signal(self, number):
+        """After SIGSTOP it returns when all threads stand: they run on until the one that takes the signal gets a core."""
         self.process.send_signal(number)
+        if number == signal.SIGSTOP and self.process.returncode is None:
+            states = os.WSTOPPED | os.WEXITED | os.WNOHANG | os.WNOWAIT
+            wait_until(lambda: os.waitid(os.P_PID, self.process.pid, states), "the process to stand still")
 
     def wait_exit(self, deadline=DEADLINE):
         try:
