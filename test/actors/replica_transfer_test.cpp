@@ -1,10 +1,11 @@
-// A transfer between two replicas' files, through the encoded notes.
+// A transfer between two replicas' files and the recall of ids, through the encoded notes.
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/transfer_receiver.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "storage/files/memory_file_system.hpp"
@@ -269,4 +270,65 @@ TEST_CASE("transfer: a malformed slice or snapshot is an error, and installs not
   CHECK_FALSE(f.receiver.advance(*f.follower.files, f.listener));
   CHECK_FALSE(f.receiver.is_installed());
   CHECK(f.follower.files->marks() == storage::file_marks{});
+}
+
+TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {
+  constexpr std::uint64_t applied = 20'000;
+  stream_copy leader, follower;
+  std::uint64_t last = 0;
+  const auto publish = [&](std::uint64_t count) {
+    for (; count > 0; --count, ++last)
+      leader.core->add_id(std::to_string(last), stream_seq{last + 1}, 1);
+  };
+  publish(applied);
+  id_recall recall(stream_seq{applied});
+  const raft::term_number term{1};
+  std::size_t pages = 0;
+  for (std::chrono::nanoseconds now{}; !recall.is_done() && pages < 10; ++pages) {
+    publish(5000);
+    const auto lost = recall.take_request(term, now);
+    REQUIRE(lost);
+    CHECK_FALSE(recall.take_request(term, now + 100ms));
+    now = recall.next_due();
+    CHECK(recall.take_request(term, now) == lost);
+    const std::string note = encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core));
+    for (int copy = 0; copy < 2; ++copy)
+      recall.on_note(std::get<ids_note>(transfer_pair::decoded(note)), *follower.core);
+  }
+  CHECK((recall.is_done() && pages > 1));
+  CHECK(follower.core->ids_without_message(stream_seq{last}, UINT64_MAX, SIZE_MAX).ids.size()
+        == applied);
+}
+
+TEST_CASE("recall: it begins anew with the next leader, and ignores other answers") {
+  stream_copy follower;
+  CHECK(id_recall({}).is_done());
+  id_recall recall(stream_seq{9});
+  const auto ask = [&](std::uint64_t term) {
+    return recall.take_request(raft::term_number{term}, 0s).value_or(ids_request{});
+  };
+  recall.on_note({ask(1), {5, {}}}, *follower.core);
+  const ids_request old = ask(1), next = ask(2);
+  CHECK(old.before == 5);
+  CHECK(next == ids_request{raft::term_number{2}, stream_seq{9}});
+  recall.on_note({old, {}}, *follower.core);
+  CHECK_FALSE(recall.is_done());
+  recall.on_note({next, {0, {{"not committed", stream_seq{10}, 1}}}}, *follower.core);
+  CHECK(recall.is_done());
+  CHECK(follower.core->ids_without_message(stream_seq{10}, UINT64_MAX, SIZE_MAX).ids.empty());
+}
+
+TEST_CASE("recall: an id keeps its position, and an earlier use does not replace it") {
+  dedupe_table ids(10ns);
+  ids.add("a", stream_seq{2}, 1);
+  ids.add("b", stream_seq{3}, 5);
+  ids.add("c", stream_seq{4}, 6);
+  ids.add("c", stream_seq{1}, -9);
+  CHECK(ids.find("c", 7) == stream_seq{4});
+  std::string seen;
+  const auto see = [&](const std::string& id, stream_seq, std::int64_t) { seen += id; };
+  const std::uint64_t next = ids.for_page(UINT64_MAX, 1, see);
+  ids.add("d", stream_seq{5}, 12);
+  CHECK(ids.for_page(next, SIZE_MAX, see) == 0);
+  CHECK(seen == "cb");
 }

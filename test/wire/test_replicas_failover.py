@@ -74,6 +74,20 @@ class Failover(LossCase):
     def test_kill_of_a_memory_stream(self) -> None:
         self.survives("kill", storage="memory")
 
+    def test_ids_without_a_message_outlive_a_rolling_restart_and_an_empty_disk(self) -> None:
+        nodes = self.form()
+        self.stream(retention="interest", duplicate_window=LONG)
+        ids = [header(Nats_Msg_Id=f"{n:04000}") for n in range(400)]  # more than the head of a transfer takes
+        self.assertEqual([self.at(nodes[0]).insist("s.a", "", one)["seq"] for one in ids], list(range(1, 401)))
+        for node in nodes:
+            node.stop()
+            if node is nodes[-1]:
+                shutil.rmtree(node.store)
+            self.cluster.start(node)
+            a = self.lead(node)
+            for seq in (1, 200, 400):
+                self.assertEqual(a.insist("s.a", "", ids[seq - 1]), {"stream": "S", "seq": seq, "duplicate": True})
+
     def test_each_confirmed_message_of_a_burst_outlives_the_leader(self) -> None:
         self.form()
         old = self.stream()

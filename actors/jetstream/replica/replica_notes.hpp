@@ -49,7 +49,20 @@ struct slice_note {
   std::string bytes;
 };
 
-using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note>;
+// A follower asks for the ids of removed messages: `id_recall`.
+struct ids_request {
+  raft::term_number term{};
+  stream_seq last{};
+  std::uint64_t before = UINT64_MAX; // a position in the leader's table
+  bool operator==(const ids_request&) const = default;
+};
+struct ids_note {
+  ids_request request;
+  id_page page;
+};
+
+using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note,
+                                  ids_request, ids_note>;
 
 std::string encode_note(const replica_note& note);
 std::optional<replica_note> decode_note(std::string_view bytes);

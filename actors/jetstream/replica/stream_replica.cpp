@@ -53,7 +53,8 @@ std::string group_name_of(const stream_setup& stream) {
 stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
-      member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}) {
+      member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
+      recall_(s_.core.store().totals().last) {
   s_.setup.facts.describe_group = [this] { return describe(); };
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
@@ -126,6 +127,7 @@ void stream_replica::begin_turn() {
   if (!leader_ && !is_finishing_) {
     follower_->advance();
     if (member_.may_serve()) lead();
+    else recall_ids();
   }
   if (leader_) leader_->work();
   if (leader_ && successor_ && !leader_->is_draining()) {
@@ -159,10 +161,23 @@ void stream_replica::read_notes() {
     } else if (std::holds_alternative<head_request>(*note)
                || std::holds_alternative<slice_request>(*note)) {
       if (member_.is_leader()) sender_.on_request(one.from, std::move(*note));
+    } else if (const auto* asked = std::get_if<ids_request>(&*note)) {
+      if (leader_ && asked->term == member_.term())
+        member_.send_note(one.from, encode_note(answer_recall(*asked, s_.core)));
+    } else if (const auto* ids = std::get_if<ids_note>(&*note)) {
+      if (follower_ && !leader_) recall_.on_note(*ids, s_.core);
     } else if (follower_) {
       follower_->on_note(one.from, std::move(*note));
     }
   }
+}
+
+void stream_replica::recall_ids() {
+  if (member_.is_receiving()) recall_ = id_recall(s_.core.store().totals().last);
+  if (recall_.is_done() || member_.is_leader() || !member_.is_current()) return;
+  if (const auto request = recall_.take_request(member_.term(), now()))
+    member_.send_note(member_.leader(), encode_note(*request));
+  s_.alarm.not_after(recall_.next_due());
 }
 
 void stream_replica::answer_transfers() {
@@ -271,6 +286,7 @@ void stream_replica::report_state() {
   else if (member_.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member_.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member_.is_current()) trouble = "group node unhealthy";
+  else if (!recall_.is_done() && !member_.is_leader()) trouble = "stream catching up";
   if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
 }
 

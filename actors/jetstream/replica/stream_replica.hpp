@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "protocol/jetstream/consumer_info.hpp"
@@ -59,6 +60,7 @@ public:
 
 private:
   void read_notes();
+  void recall_ids();
   void lead();
   void check_leader();
   void stop_leading();
@@ -75,6 +77,7 @@ private:
   raft::group_member member_;
   waiting_pulls pulls_;
   transfer_sender sender_;
+  id_recall recall_;
   // These four while it has files.
   storage::consumer_log* log_ = nullptr;
   commit_core* commits_ = nullptr;

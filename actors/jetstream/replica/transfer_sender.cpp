@@ -7,24 +7,25 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t transfer_slice_bytes = 1 << 20;
-/// Bounds the turn that makes a head. Messages that are still there bring their ids themselves.
-constexpr std::size_t most_transferred_ids = 200'000;
+/// Bounds the turn that makes a head. Messages that are still there bring their ids themselves, and
+/// `id_recall` fetches the older ones afterwards.
+constexpr std::size_t transferred_id_bytes = 1 << 20;
 
 } // namespace
 
 result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source& from, nanos now) {
+  const stream_seq last = from.core.store().totals().last;
   std::optional<stream_seq> missing;
   for (auto at = requests_.begin(); at != requests_.end();) {
     const auto& [follower, request] = *at;
     if (const auto* head = std::get_if<head_request>(&request)) {
       hold(follower,
-           head_note{head->transfer, from.at, from.members, from.core.store().totals().last,
-                     from.log_end, from.files.snapshot(),
-                     from.core.ids_without_message(most_transferred_ids)},
+           head_note{head->transfer, from.at, from.members, last, from.log_end,
+                     from.files.snapshot(),
+                     from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids},
            from.at.index, now);
     } else if (const auto& asked = std::get<slice_request>(request);
-               asked.at <= from.at.index && asked.from <= asked.last
-               && asked.last <= from.core.store().totals().last) {
+               asked.at <= from.at.index && asked.from <= asked.last && asked.last <= last) {
       auto slice =
           from.files.read_slice(asked.from, asked.theirs, asked.last, transfer_slice_bytes);
       if (!slice) return slice.error();

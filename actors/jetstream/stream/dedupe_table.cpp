@@ -14,8 +14,10 @@ void dedupe_table::add(std::string_view id, stream_seq seq, std::int64_t now) {
   if (window_.count() <= 0) return;
   forget_old(now, 2);
   const entry& added = by_time_.emplace_back(entry{std::string(id), seq, now});
-  if (by_id_.try_emplace(added.id, &added).second) return;
-  by_id_.erase(id); // its key points into the older entry
+  const auto [known, is_new] = by_id_.try_emplace(added.id, &added);
+  if (is_new) return;
+  if (known->second->seq >= seq) return by_time_.pop_back();
+  by_id_.erase(known); // its key points into the older entry
   by_id_.emplace(added.id, &added);
 }
 
@@ -25,6 +27,7 @@ void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
     const auto at = by_id_.find(by_time_.front().id);
     if (at != by_id_.end() && at->second == &by_time_.front()) by_id_.erase(at);
     by_time_.pop_front();
+    ++forgotten_;
   }
 }
 

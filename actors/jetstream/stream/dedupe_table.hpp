@@ -3,6 +3,7 @@
 // Pure; times are steady ones. Ids are forgotten in the order in which they came, a few at a time.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -22,16 +23,23 @@ public:
   void set_window(std::chrono::nanoseconds window) { window_ = window; }
   /// Which message had this id within the window.
   std::optional<stream_seq> find(std::string_view id, std::int64_t now) const;
+  /// Does nothing if the id is known for this message or a later one.
   void add(std::string_view id, stream_seq seq, std::int64_t now);
   /// Frees up to `at_most` ids that are older than the window.
   void forget_old(std::int64_t now, std::size_t at_most);
   /// Forgets the newest ids, as long as their messages are behind `last`.
   void forget_after(stream_seq last);
-  /// f(id, sequence, time) for up to `count` ids, the oldest of them first.
+  /// f(id, sequence, time) for about `bytes` of the table, backwards from the position `before`.
+  /// Returns the position to go on from, or 0. An id keeps its position while others come and go.
   template <class F>
-  void for_newest(std::size_t count, F f) const {
-    for (std::size_t i = size() > count ? size() - count : 0; i < size(); ++i)
-      f(by_time_[i].id, by_time_[i].seq, by_time_[i].time);
+  std::uint64_t for_page(std::uint64_t before, std::size_t bytes, F f) const {
+    std::uint64_t at = std::min<std::uint64_t>(before, forgotten_ + size());
+    for (std::size_t seen = 0; at > forgotten_ && seen < bytes;) {
+      const entry& one = by_time_[--at - forgotten_];
+      f(one.id, one.seq, one.time);
+      seen += sizeof one + one.id.size();
+    }
+    return at > forgotten_ ? at : 0;
   }
   /// When forget_old() is worth a call.
   std::int64_t next_due() const;
@@ -46,6 +54,7 @@ private:
 
   std::chrono::nanoseconds window_;
   std::deque<entry> by_time_;
+  std::uint64_t forgotten_ = 0;                              // the position of its front
   std::unordered_map<std::string_view, const entry*> by_id_; // the newest entry of each id
 };
 

@@ -20,6 +20,12 @@ struct known_id {
   std::int64_t time = 0;
 };
 
+/// A part of a stream's table of ids.
+struct id_page {
+  std::uint64_t begin = 0; // its position in the table; 0: no id is before it
+  std::vector<known_id> ids;
+};
+
 struct opened_store {
   std::unique_ptr<storage::stream_store> store;
   std::vector<known_id> ids; // in the order of the messages

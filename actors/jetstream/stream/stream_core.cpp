@@ -96,11 +96,13 @@ void stream_core::lead(
   note_removals();
 }
 
-std::vector<known_id> stream_core::ids_without_message(std::size_t newest) const {
-  std::vector<known_id> out;
-  ids_.for_newest(newest, [&](const std::string& id, stream_seq seq, std::int64_t time) {
-    if (!store_->contains(seq)) out.push_back({id, seq, clock_.wall(time)});
-  });
+id_page stream_core::ids_without_message(stream_seq last, std::uint64_t before,
+                                         std::size_t bytes) const {
+  id_page out;
+  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
+    if (seq <= last && !store_->contains(seq)) out.ids.push_back({id, seq, clock_.wall(time)});
+  };
+  out.begin = ids_.for_page(before, bytes, take);
   return out;
 }
 

@@ -80,8 +80,8 @@ public:
   std::int64_t tidy(std::int64_t now);
   /// Takes up limits, TTLs and schedules. `on_skipped_id` hears of the ids that no message keeps.
   void lead(std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id);
-  /// Of the newest ids, those whose messages are gone.
-  std::vector<known_id> ids_without_message(std::size_t newest) const;
+  /// Of a page as in `dedupe_table::for_page`, the ids of messages up to `last` that are gone.
+  id_page ids_without_message(stream_seq last, std::uint64_t before, std::size_t bytes) const;
 
   // The log. Each text follows the stream's name in a line.
 
