@@ -25,9 +25,16 @@ election::election(member_context& context, node_id preferred, core_time now)
                                                              : wait_for_present_leader);
 }
 
+// An odd factor permutes the ids. A stream's group id is random, so the groups of a failed node
+// spread over the others.
+bool election::campaigns_earlier(node_id other) const {
+  const std::uint64_t factor = value(context_.group) | 1;
+  return value(other) * factor < value(context_.self) * factor;
+}
+
 core_time election::stagger(node_id gone) const {
   return campaign_step * std::ranges::count_if(context_.log.members().voters, [&](node_id voter) {
-           return voter < context_.self && voter != gone && context_.is_up(voter);
+           return campaigns_earlier(voter) && voter != gone && context_.is_up(voter);
          });
 }
 
@@ -148,7 +155,8 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
   // The state of a candidate in doubt may stand in for a log that it has lost, and lack a part.
   const bool is_fitter = theirs == ours && message.is_in_doubt && !context_.log.is_in_doubt()
                          && !context_.log.checkpoint().is_receiving;
-  if ((theirs < ours && context_.rules.votes_by_log) || is_fitter) {
+  if ((theirs < ours && context_.rules.votes_by_log)
+      || (is_fitter && context_.rules.prefers_sound_log)) {
     // The candidate has noticed the leader's end, so it will grant what it cannot get.
     is_needed_ = true;
     if (pre_votes_.empty() && votes_.empty() && attempts_ == 0) due_ = now;
@@ -161,7 +169,7 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
     pre_votes_.clear();
     voted_at_ = now;
     due_ = now + 4 * campaign_step + stagger(from) + retry_delay();
-  } else if (pre_votes_.empty() || theirs > ours || from < context_.self) {
+  } else if (pre_votes_.empty() || theirs > ours || campaigns_earlier(from)) {
     // Of two that ask at once, one yields, or they would split the vote.
     pre_votes_.clear();
     if (due_ != never) due_ = std::max(due_, now + campaign_step + stagger(from));

@@ -46,6 +46,7 @@ private:
 
   bool is_quorum(const ballots& granted) const;
   bool may_campaign() const;
+  bool campaigns_earlier(node_id other) const;
   core_time stagger(node_id gone) const;
   core_time retry_delay();
   bool awaits_own_vote(core_time now);

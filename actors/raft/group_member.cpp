@@ -14,6 +14,7 @@ constexpr std::size_t most_waiting_notes = 4096, most_waiting_note_bytes = 64 <<
 
 core_setup core_setup_of(member_setup& setup) {
   core_setup core;
+  core.group = setup.group;
   core.self = setup.port->self();
   core.start = incarnation{random_seed() | 1};
   core.has_log = setup.log != nullptr;

@@ -28,7 +28,7 @@ std::uint64_t leader_role::reached(const Standing& of) const {
   for (const node_id learner : log.members().learners)
     if (context_.rules.asks_learners && log.history().at(log.committed()).is_voter(learner))
       by_all = std::min(by_all, of(learner).reached);
-  if (log.members().voters.size() == 1) return by_all;
+  if (log.members().voters.size() == 1 && context_.rules.demotes_pair_by_ack) return by_all;
   return std::max(by_all, reached_by_majority(log.members().voters, of));
 }
 

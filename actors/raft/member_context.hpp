@@ -20,6 +20,7 @@ inline constexpr core_time never = core_time::max();
 inline constexpr core_time group_beat = std::chrono::seconds{1};
 
 struct core_setup {
+  group_id group{};
   node_id self{};
   incarnation start{}; // random, and new for each core
   bool has_log = true; // false: it orders no writes and no reads
@@ -56,8 +57,8 @@ struct core_effects {
 
 struct member_context {
   explicit member_context(core_setup& setup)
-      : self(setup.self), start(setup.start), has_log(setup.has_log), rules(setup.rules),
-        limits(setup.limits), is_up(std::move(setup.is_up)),
+      : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
+        rules(setup.rules), limits(setup.limits), is_up(std::move(setup.is_up)),
         log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
   member_context& operator=(const member_context&) = delete;
@@ -78,6 +79,7 @@ struct member_context {
         if (node != self) visit(node);
   }
 
+  const group_id group;
   const node_id self;
   const incarnation start;
   const bool has_log;

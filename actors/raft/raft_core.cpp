@@ -92,7 +92,7 @@ bool raft_core::on_append(node_id from, raft_message& message) {
     election_.abandon();
     follower_.emplace(context_, from, message.sender);
   }
-  if (log().checkpoint().stands_in) begin_receiving();
+  if (log().checkpoint().stands_in && context_.rules.replaces_stand_in) begin_receiving();
   if (follower_) follower_->on_append(std::move(append));
   return true;
 }

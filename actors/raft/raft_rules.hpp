@@ -27,6 +27,9 @@ struct safety_rules {
   bool doubts_own_members = true; // a member in doubt goes by those that a leader told it
   bool asks_learners = true;      // where "all voters" make the quorum
   bool install_keeps_entries = true;
+  bool demotes_pair_by_ack = true;
+  bool prefers_sound_log = true; // to one of equal length in doubt
+  bool replaces_stand_in = true; // by a transfer from any other leader
 };
 
 /// In bytes. An entry counts with `entry_overhead` more than its body has.

@@ -1,4 +1,6 @@
 // How soon a toy group reacts, and how much it sends and keeps. Delays and syncs take up to 1 ms.
+#include <map>
+#include <random>
 #include <variant>
 
 #include "test/catch.hpp"
@@ -54,6 +56,19 @@ TEST_CASE("raft group: a new leader serves 150 ms after the old one is gone", "[
     INFO("seed " << seed);
     REQUIRE(serves_within(group, 150ms));
   }
+}
+
+TEST_CASE("raft group: the groups of a failed node spread over the others", "[raft]") {
+  std::map<unsigned, unsigned> led;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    toy_group group{{.voters = 5, .group = group_id{std::mt19937_64{seed}()}}, seed};
+    group.start_voters();
+    group[1].crash();
+    REQUIRE(serves_within(group, 150ms));
+    ++led[group.leader()];
+  }
+  for (const unsigned node : {2U, 3U, 4U, 5U})
+    CHECK(led[node] > 25);
 }
 
 TEST_CASE("raft group: slow disks cost an election two syncs, and no further term", "[raft]") {

@@ -211,9 +211,63 @@ void pair_needs_its_learner(const safety_rules& rules) {
   invariant(p.one.core->is_leader());
 }
 
+void one_of_two_hears_of_its_demotion(const safety_rules& rules) {
+  puppets p{rules, 2};
+  p.elect();
+  p.ack(2, p.end());
+  const log_index before = p.one.log().committed();
+  p.one.core->want_voters(ids({1}));
+  p.one.turn();
+  p.run(100ms);
+  invariant(p.one.log().members().voters == ids({1}));
+  demand(p.one.log().committed() == before, "one of two voters has demoted the other alone");
+  p.ack(2, before + 1);
+  p.run(100ms);
+  invariant(p.one.log().members() == membership{ids({1}), {}});
+  invariant(p.one.log().committed() == p.end());
+}
+
+void doubtful_candidate_needs_a_longer_log(const safety_rules& rules) {
+  const auto is_granted = [&](log_index last, bool is_in_doubt) {
+    puppets p{rules};
+    p.append(2, 1, {}, {1});
+    p.tell(3, 2, vote_request{{last, term_number{1}}, false, true}, is_in_doubt);
+    return p.last<vote_answer>()->is_granted;
+  };
+  invariant(is_granted(log_index{1}, false));
+  demand(!is_granted(log_index{1}, true), "a log in doubt has won against an equal, sound one");
+  invariant(is_granted(log_index{2}, true));
+}
+
+void stand_in_ends_with_the_next_entry(const safety_rules& rules) {
+  const auto writes_after = [&](bool wins) {
+    core_setup setup;
+    setup.self = node_id{1};
+    setup.start = incarnation{1};
+    setup.first.members.voters = {node_id{1}};
+    if (!wins) setup.first.members.voters.push_back(node_id{2});
+    setup.is_up = [](node_id) { return true; };
+    setup.rules = rules;
+    raft_core core{setup, {}};
+    const log_position files{log_index{7}, term_number{1}};
+    core.stand_in(files, {}, {});
+    append_request append;
+    append.previous = files;
+    append.last = files.index + 1;
+    append.entries.push_back({{append.last, term_number{2}}, entry_kind::empty, nullptr});
+    if (!wins) core.on_message(node_id{2}, {term_number{2}, incarnation{2}, false, append}, {});
+    return core.flush({}).writes;
+  };
+  const storage::log_write own = writes_after(true).back(), other = writes_after(false).back();
+  invariant(own.entries.size() == 1);
+  invariant(own.checkpoint && !own.checkpoint->stands_in && !own.checkpoint->is_receiving);
+  demand(other.entries.empty(), "a stand-in follows another leader without a transfer");
+  invariant(other.checkpoint && other.checkpoint->is_receiving);
+}
+
 using rule_switch = bool safety_rules::*;
 
-constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 10> rule_scripts{{
+constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 13> rule_scripts{{
     {&safety_rules::syncs_before_vote, vote_waits_for_its_write},
     {&safety_rules::cuts_pending_writes, old_write_vouches_for_no_new_entry},
     {&safety_rules::commits_own_term, figure_8},
@@ -224,6 +278,9 @@ constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 10> 
     {&safety_rules::doubt_needs_entry, stale_leader_ends_no_doubt},
     {&safety_rules::votes_name_incarnation, forgetful_candidate_gets_no_second_vote},
     {&safety_rules::asks_learners, pair_needs_its_learner},
+    {&safety_rules::demotes_pair_by_ack, one_of_two_hears_of_its_demotion},
+    {&safety_rules::prefers_sound_log, doubtful_candidate_needs_a_longer_log},
+    {&safety_rules::replaces_stand_in, stand_in_ends_with_the_next_entry},
 }};
 constexpr std::array rules_of_seeds{
     &safety_rules::votes_once,         &safety_rules::votes_by_log,
@@ -273,59 +330,6 @@ TEST_CASE("raft group: a seed fails without any one of the other safety rules", 
     CHECK(seed < 1500);
     CHECK(run_toy_seed(seed).fault.empty());
   }
-}
-
-TEST_CASE("raft group: one of two voters is not demoted behind its back", "[raft]") {
-  puppets p{{}, 2};
-  p.elect();
-  p.ack(2, p.end());
-  const log_index before = p.one.log().committed();
-  p.one.core->want_voters(ids({1}));
-  p.one.turn();
-  p.run(100ms);
-  REQUIRE(p.one.log().members().voters == ids({1}));
-  CHECK(p.one.log().committed() == before);
-  p.ack(2, before + 1);
-  p.run(100ms);
-  CHECK(p.one.log().members() == membership{ids({1}), {}});
-  CHECK(p.one.log().committed() == p.end());
-}
-
-TEST_CASE("raft group: a candidate in doubt needs a longer log than a sound voter", "[raft]") {
-  const auto is_granted = [](log_index last, bool is_in_doubt) {
-    puppets p{{}};
-    p.append(2, 1, {}, {1});
-    p.tell(3, 2, vote_request{{last, term_number{1}}, false, true}, is_in_doubt);
-    return p.last<vote_answer>()->is_granted;
-  };
-  CHECK(is_granted(log_index{1}, false));
-  CHECK_FALSE(is_granted(log_index{1}, true));
-  CHECK(is_granted(log_index{2}, true));
-}
-
-TEST_CASE("raft group: a stand-in ends in the write of the next entry", "[raft]") {
-  const auto writes_after = [](bool wins) {
-    core_setup setup;
-    setup.self = node_id{1};
-    setup.start = incarnation{1};
-    setup.first.members.voters = {node_id{1}};
-    if (!wins) setup.first.members.voters.push_back(node_id{2});
-    setup.is_up = [](node_id) { return true; };
-    raft_core core{setup, {}};
-    const log_position files{log_index{7}, term_number{1}};
-    core.stand_in(files, {}, {});
-    append_request append;
-    append.previous = files;
-    append.last = files.index + 1;
-    append.entries.push_back({{append.last, term_number{2}}, entry_kind::empty, nullptr});
-    if (!wins) core.on_message(node_id{2}, {term_number{2}, incarnation{2}, false, append}, {});
-    return core.flush({}).writes;
-  };
-  const storage::log_write own = writes_after(true).back(), other = writes_after(false).back();
-  CHECK(own.entries.size() == 1);
-  CHECK((own.checkpoint && !own.checkpoint->stands_in && !own.checkpoint->is_receiving));
-  CHECK(other.entries.empty());
-  CHECK((other.checkpoint && other.checkpoint->is_receiving));
 }
 
 TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raft]") {

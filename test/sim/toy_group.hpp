@@ -26,6 +26,7 @@ std::vector<node_id> ids(std::initializer_list<unsigned> numbers);
 struct toy_options {
   unsigned voters = 3; // the first ones; the others wait to be added
   unsigned preferred = 1;
+  group_id group{}; // none: voters campaign in the order of their numbers
   bool has_log = true, uses_codec = true, is_traced = false;
   safety_rules rules{};
   group_limits limits{};

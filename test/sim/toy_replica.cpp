@@ -21,6 +21,7 @@ void toy_replica::start() {
   if (core) return;
   const toy_options& options = group_.options;
   core_setup setup;
+  setup.group = options.group;
   setup.self = node_id{number_};
   setup.start = start_ = incarnation{group_.below(UINT64_MAX) + 1};
   setup.has_log = options.has_log;
