@@ -90,11 +90,12 @@ function(troupe_after_go_server test source)
   endif()
 endfunction()
 
-# The wire modules in which memory errors are likeliest: hostile input, links, stores, stops.
+# The wire modules in which memory errors are likeliest: hostile input, links, stores, failovers, stops.
 string(JOIN "|" TROUPE_RISKY_MODULES
        attacks parser headers line_words ".*_hostile" monitor_requests proxy_protocol websocket claims
        cluster cluster_compression gateway leaf leaf_transport reload_links
        jetstream consumers mirrors backup disk_faults "store_.*"
+       replicas_failover private_subjects
        stop lifecycle failures)
 
 # The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,

@@ -16,9 +16,10 @@ foreach(path IN LISTS wire_modules)
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
-# The JetStream modules once more, on three nodes with three replicas.
+# The JetStream modules once more, on three nodes with three replicas. Left out are those about one server's
+# pages or files: jetstream_monitor (see replica_pages), disk_faults, unreadable and store_*.
 set(replicated jetstream jetstream_api jetstream_accounts stream_publishing consumers consumers_push backup)
-set(replicated_thorough stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags)
+set(replicated_thorough stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags reload_jetstream)
 foreach(name IN LISTS replicated replicated_thorough)
   add_test(NAME wire.replicated.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --replicated)

@@ -3,10 +3,11 @@
 import unittest
 from typing import Any
 
-from harness import pub
+from harness import pub, wait_until
 from harness.jetstream import Asker
 from harness.jetstream_accounts import AccountCase, accounts, code, next_json
 from harness.reload_case import IS_TROUPE, ReloadOptionCase, option_rows, troupe_only
+from harness.three_nodes import is_replicated
 
 ON = "jetstream: enabled\n"
 REFUSED = "config reload not supported for "
@@ -135,7 +136,10 @@ class RemovedAccount(AccountCase):
         self.assertIn("1 stored streams of account A stay closed", server.log())
         self.assertEqual(server.json("/jsz")["streams"], 0)
         server.reload(ON + accounts(A=ON, B=ON))
-        self.assertEqual(self.user(server, "A").publish("S", "x")["seq"], 1)
+        a = self.user(server, "A")
+        if is_replicated():
+            wait_until(lambda: a.api("STREAM.INFO.S").get("cluster", {}).get("leader"), "the election")
+        self.assertEqual(a.publish("S", "x")["seq"], 1)
 
 
 if __name__ == "__main__":

@@ -1,9 +1,11 @@
 """How nodes become a JetStream cluster or stay apart, and what they bring: stores, keys, accounts."""
 
 import glob
+import json
 import os
 import pathlib
 import shutil
+import subprocess
 import time
 import unittest
 from typing import Any
@@ -16,6 +18,7 @@ from harness.jetstream_cluster import Node
 from harness.nkeys import ACCOUNT, Key, Operator
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, Caller, ReplicaCase
+from harness.stored import streams_of
 
 
 def has_domain(node: Node) -> bool:
@@ -162,6 +165,18 @@ class Stores(ReplicaCase):
         self.cluster.start()
         self.assertEqual(self.at(nodes[0]).store("BOTH"), 4)
         self.assertEqual(seqs(self.reader(nodes[0]).drain("BOTH.C")), [2, 3, 4])
+
+    def test_one_of_a_release_without_replicas_is_adopted(self) -> None:
+        released = pathlib.Path(self.folder())
+        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / "golden/stores/format-1.tar.gz", "-C", released], check=True)
+        expected = json.loads((released / "expected.json").read_text())["streams"]
+        nodes = self.plan([ON] * 3)
+        nodes[1].store = str(released / "plain")
+        self.cluster.start()
+        a = self.at(nodes[0])
+        self.assertEqual(streams_of(a), expected)
+        for name, stream in expected.items():
+            self.assertEqual(a.store(name + ".new"), stream["state"][3] + 1)
 
     def test_a_later_node_brings_its_streams_and_takes_no_name(self) -> None:
         nodes = self.plan([ON] * 3)
