@@ -273,27 +273,33 @@ TEST_CASE("transfer: a malformed slice or snapshot is an error, and installs not
 }
 
 TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {
-  constexpr std::uint64_t applied = 20'000;
+  constexpr std::uint64_t applied = 8000;
   stream_copy leader, follower;
   std::uint64_t last = 0;
   const auto publish = [&](std::uint64_t count) {
-    for (; count > 0; --count, ++last)
+    for (; count > 0; --count, ++last) {
+      leader.core->store().append("a", {}, {}, 1);
       leader.core->add_id(std::to_string(last), stream_seq{last + 1}, 1);
+      REQUIRE(leader.core->store().remove(stream_seq{last + 1}));
+    }
   };
+  CHECK_FALSE(answer_recall({{}, stream_seq{applied}}, *leader.core));
   publish(applied);
   id_recall recall(stream_seq{applied});
   const raft::term_number term{1};
   std::size_t pages = 0;
   for (std::chrono::nanoseconds now{}; !recall.is_done() && pages < 10; ++pages) {
-    publish(5000);
-    const auto lost = recall.take_request(term, now);
+    publish(1000);
+    const auto lost = recall.take_request(sending_node, term, now);
     REQUIRE(lost);
-    CHECK_FALSE(recall.take_request(term, now + 100ms));
+    CHECK_FALSE(recall.take_request(sending_node, term, now + 100ms));
     now = recall.next_due();
-    CHECK(recall.take_request(term, now) == lost);
-    const std::string note = encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core));
+    CHECK(recall.take_request(sending_node, term, now) == lost);
+    const std::string note =
+        encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core).value_or(ids_note{}));
     for (int copy = 0; copy < 2; ++copy)
-      recall.on_note(std::get<ids_note>(transfer_pair::decoded(note)), *follower.core);
+      recall.on_note(sending_node, std::get<ids_note>(transfer_pair::decoded(note)),
+                     *follower.core);
   }
   CHECK((recall.is_done() && pages > 1));
   CHECK(follower.core->ids_without_message(stream_seq{last}, UINT64_MAX, SIZE_MAX).ids.size()
@@ -305,15 +311,16 @@ TEST_CASE("recall: it begins anew with the next leader, and ignores other answer
   CHECK(id_recall({}).is_done());
   id_recall recall(stream_seq{9});
   const auto ask = [&](std::uint64_t term) {
-    return recall.take_request(raft::term_number{term}, 0s).value_or(ids_request{});
+    return recall.take_request(sending_node, raft::term_number{term}, 0s).value_or(ids_request{});
   };
-  recall.on_note({ask(1), {5, {}}}, *follower.core);
+  recall.on_note(sending_node, {ask(1), {5, {}}}, *follower.core);
   const ids_request old = ask(1), next = ask(2);
   CHECK(old.before == 5);
   CHECK(next == ids_request{raft::term_number{2}, stream_seq{9}});
-  recall.on_note({old, {}}, *follower.core);
+  recall.on_note(sending_node, {old, {}}, *follower.core);
+  recall.on_note(receiving_node, {next, {}}, *follower.core);
   CHECK_FALSE(recall.is_done());
-  recall.on_note({next, {0, {{"not committed", stream_seq{10}, 1}}}}, *follower.core);
+  recall.on_note(sending_node, {next, {0, {{"not committed", stream_seq{10}, 1}}}}, *follower.core);
   CHECK(recall.is_done());
   CHECK(follower.core->ids_without_message(stream_seq{10}, UINT64_MAX, SIZE_MAX).ids.empty());
 }
@@ -323,12 +330,24 @@ TEST_CASE("recall: an id keeps its position, and an earlier use does not replace
   ids.add("a", stream_seq{2}, 1);
   ids.add("b", stream_seq{3}, 5);
   ids.add("c", stream_seq{4}, 6);
-  ids.add("c", stream_seq{1}, -9);
+  ids.add_older("c", stream_seq{1}, -9);
   CHECK(ids.find("c", 7) == stream_seq{4});
   std::string seen;
   const auto see = [&](const std::string& id, stream_seq, std::int64_t) { seen += id; };
   const std::uint64_t next = ids.for_page(UINT64_MAX, 1, see);
   ids.add("d", stream_seq{5}, 12);
+  ids.add_older("z", stream_seq{1}, 4);
   CHECK(ids.for_page(next, SIZE_MAX, see) == 0);
-  CHECK(seen == "cb");
+  CHECK(seen == "cbz");
+  ids.forget_after(stream_seq{4});
+  CHECK((ids.find("z", 12) && !ids.find("d", 12)));
+}
+
+TEST_CASE("recall: a silent peer is asked ever more rarely, and given up") {
+  id_recall recall(stream_seq{9});
+  std::chrono::nanoseconds now{};
+  unsigned requests = 0;
+  for (; requests < 100 && recall.take_request(sending_node, raft::term_number{1}, now); ++requests)
+    now = recall.next_due();
+  CHECK((recall.is_done() && requests == 6 && now > 30s));
 }

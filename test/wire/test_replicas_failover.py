@@ -88,6 +88,18 @@ class Failover(LossCase):
             for seq in (1, 200, 400):
                 self.assertEqual(a.insist("s.a", "", ids[seq - 1]), {"stream": "S", "seq": seq, "duplicate": True})
 
+    def test_ids_outlive_the_rolling_restart_of_a_pair(self) -> None:
+        """A pair has no leader meanwhile, so the restarted node wins some of its streams."""
+        nodes = self.form()
+        names, once = [f"s{n}" for n in range(60)], header(Nats_Msg_Id="once")
+        for name in names:
+            self.stream(name, replicas=2, retention="interest", duplicate_window=LONG)
+            self.at(nodes[0]).insist(name + ".a", "", once)
+        for node in nodes * 2:
+            node.stop()
+            self.cluster.start(node)
+        self.assertEqual([self.at(nodes[0]).insist(name + ".a", "", once)["seq"] for name in names], [1] * len(names))
+
     def test_each_confirmed_message_of_a_burst_outlives_the_leader(self) -> None:
         self.form()
         old = self.stream()

@@ -1,8 +1,8 @@
-// A follower fetches from its leader the message ids that its files do not have: those of removed
-// and skipped messages. Otherwise it would store a repeated job again once it leads.
+// A replica fetches from a peer the message ids that its files do not have: those of removed and
+// skipped messages. Otherwise it would store a repeated job again when it leads.
 //
-// It asks page by page, the newest first, and only up to a sequence that it has applied. So the
-// answers show committed ids, and the leader neither holds them nor keeps any state.
+// It asks page by page, and only up to a sequence that its files have. So the answers show
+// committed ids, and the peer neither holds them nor keeps any state.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -23,18 +23,20 @@ public:
   explicit id_recall(stream_seq last) { request_.last = last; }
 
   bool is_done() const { return request_.last == stream_seq{} || request_.before == 0; }
-  /// For the leader of `term`: the next request, or the last one again if it is overdue.
-  std::optional<ids_request> take_request(raft::term_number term, nanos now);
+  /// The next request, or the last one again if it is overdue. After too many repetitions it gives
+  /// up, and is done.
+  std::optional<ids_request> take_request(raft::node_id peer, raft::term_number term, nanos now);
   nanos next_due() const { return is_done() ? nanos::max() : ask_at_; }
-  /// Only while `core` has no change that is not committed.
-  void on_note(const ids_note& note, stream_core& core);
+  void on_note(raft::node_id from, const ids_note& note, stream_core& core);
 
 private:
+  raft::node_id peer_{};
   ids_request request_;
-  nanos ask_at_ = nanos::min();
+  nanos ask_at_{}; // the minimum: a new request is due
+  nanos patience_{};
 };
 
-/// On the serving leader of the request's term.
-ids_note answer_recall(const ids_request& request, const stream_core& core);
+/// On a replica with open files, in the request's term. None while it lags behind the asker.
+std::optional<ids_note> answer_recall(const ids_request& request, const stream_core& core);
 
 } // namespace troupe::jetstream

@@ -49,11 +49,11 @@ struct slice_note {
   std::string bytes;
 };
 
-// A follower asks for the ids of removed messages: `id_recall`.
+// A replica asks for the ids of removed messages: `id_recall`.
 struct ids_request {
   raft::term_number term{};
   stream_seq last{};
-  std::uint64_t before = UINT64_MAX; // a position in the leader's table
+  std::uint64_t before = UINT64_MAX; // a position in the peer's table
   bool operator==(const ids_request&) const = default;
 };
 struct ids_note {

@@ -38,6 +38,13 @@ raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) 
   return out;
 }
 
+/// The leader; for the leader a follower, if one is in touch.
+raft::node_id source_of_ids(const raft::group_member& member) {
+  for (const raft::peer_status& peer : member.peers())
+    if (member.is_leader() && peer.may_lead) return peer.node;
+  return member.leader();
+}
+
 /// "S-R3F-" and eight characters, as in nats-server.
 std::string group_name_of(const stream_setup& stream) {
   constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuv";
@@ -127,7 +134,6 @@ void stream_replica::begin_turn() {
   if (!leader_ && !is_finishing_) {
     follower_->advance();
     if (member_.may_serve()) lead();
-    else recall_ids();
   }
   if (leader_) leader_->work();
   if (leader_ && successor_ && !leader_->is_draining()) {
@@ -135,6 +141,7 @@ void stream_replica::begin_turn() {
     drained_by_ = now() + longest_drain;
   }
   answer_transfers();
+  recall_ids();
 }
 
 void stream_replica::end_turn() {
@@ -162,10 +169,11 @@ void stream_replica::read_notes() {
                || std::holds_alternative<slice_request>(*note)) {
       if (member_.is_leader()) sender_.on_request(one.from, std::move(*note));
     } else if (const auto* asked = std::get_if<ids_request>(&*note)) {
-      if (leader_ && asked->term == member_.term())
-        member_.send_note(one.from, encode_note(answer_recall(*asked, s_.core)));
+      if (!follower_ || asked->term != member_.term()) continue;
+      if (auto page = answer_recall(*asked, s_.core))
+        member_.send_note(one.from, encode_note(std::move(*page)));
     } else if (const auto* ids = std::get_if<ids_note>(&*note)) {
-      if (follower_ && !leader_) recall_.on_note(*ids, s_.core);
+      if (follower_) recall_.on_note(one.from, *ids, s_.core);
     } else if (follower_) {
       follower_->on_note(one.from, std::move(*note));
     }
@@ -174,9 +182,15 @@ void stream_replica::read_notes() {
 
 void stream_replica::recall_ids() {
   if (member_.is_receiving()) recall_ = id_recall(s_.core.store().totals().last);
-  if (recall_.is_done() || member_.is_leader() || !member_.is_current()) return;
-  if (const auto request = recall_.take_request(member_.term(), now()))
-    member_.send_note(member_.leader(), encode_note(*request));
+  if (recall_.is_done() || !member_.is_current()) return;
+  const raft::node_id peer = source_of_ids(member_);
+  if (peer == member_.self()) return;
+  if (const auto request = recall_.take_request(peer, member_.term(), now()))
+    member_.send_note(peer, encode_note(*request));
+  else if (recall_.is_done())
+    log::warn("{}: {} does not send the ids of removed messages; for one duplicate window this "
+              "replica may store such a message again",
+              label_of(s_.setup), tools_.name_of(peer));
   s_.alarm.not_after(recall_.next_due());
 }
 
@@ -286,7 +300,7 @@ void stream_replica::report_state() {
   else if (member_.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member_.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member_.is_current()) trouble = "group node unhealthy";
-  else if (!recall_.is_done() && !member_.is_leader()) trouble = "stream catching up";
+  else if (!recall_.is_done()) trouble = "stream catching up";
   if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
 }
 

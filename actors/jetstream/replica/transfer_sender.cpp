@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::size_t transfer_slice_bytes = 1 << 20;
 /// Bounds the turn that makes a head. Messages that are still there bring their ids themselves, and
-/// `id_recall` fetches the older ones afterwards.
+/// `id_recall` fetches the rest afterwards.
 constexpr std::size_t transferred_id_bytes = 1 << 20;
 
 } // namespace

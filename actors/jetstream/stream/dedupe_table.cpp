@@ -13,12 +13,21 @@ std::optional<stream_seq> dedupe_table::find(std::string_view id, std::int64_t n
 void dedupe_table::add(std::string_view id, stream_seq seq, std::int64_t now) {
   if (window_.count() <= 0) return;
   forget_old(now, 2);
-  const entry& added = by_time_.emplace_back(entry{std::string(id), seq, now});
+  if (!index(by_time_.emplace_back(entry{std::string(id), seq, now}))) by_time_.pop_back();
+}
+
+void dedupe_table::add_older(std::string_view id, stream_seq seq, std::int64_t time) {
+  if (index(by_time_.emplace_front(entry{std::string(id), seq, time}))) --front_;
+  else by_time_.pop_front();
+}
+
+bool dedupe_table::index(const entry& added) {
   const auto [known, is_new] = by_id_.try_emplace(added.id, &added);
-  if (is_new) return;
-  if (known->second->seq >= seq) return by_time_.pop_back();
+  if (is_new) return true;
+  if (known->second->seq >= added.seq) return false;
   by_id_.erase(known); // its key points into the older entry
   by_id_.emplace(added.id, &added);
+  return true;
 }
 
 void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
@@ -27,7 +36,7 @@ void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
     const auto at = by_id_.find(by_time_.front().id);
     if (at != by_id_.end() && at->second == &by_time_.front()) by_id_.erase(at);
     by_time_.pop_front();
-    ++forgotten_;
+    ++front_;
   }
 }
 

@@ -25,6 +25,8 @@ public:
   std::optional<stream_seq> find(std::string_view id, std::int64_t now) const;
   /// Does nothing if the id is known for this message or a later one.
   void add(std::string_view id, stream_seq seq, std::int64_t now);
+  /// As `add`, but before all others, so that the ids of staged messages stay the newest.
+  void add_older(std::string_view id, stream_seq seq, std::int64_t time);
   /// Frees up to `at_most` ids that are older than the window.
   void forget_old(std::int64_t now, std::size_t at_most);
   /// Forgets the newest ids, as long as their messages are behind `last`.
@@ -33,13 +35,13 @@ public:
   /// Returns the position to go on from, or 0. An id keeps its position while others come and go.
   template <class F>
   std::uint64_t for_page(std::uint64_t before, std::size_t bytes, F f) const {
-    std::uint64_t at = std::min<std::uint64_t>(before, forgotten_ + size());
-    for (std::size_t seen = 0; at > forgotten_ && seen < bytes;) {
-      const entry& one = by_time_[--at - forgotten_];
+    std::uint64_t at = std::min<std::uint64_t>(before, front_ + size());
+    for (std::size_t seen = 0; at > front_ && seen < bytes;) {
+      const entry& one = by_time_[--at - front_];
       f(one.id, one.seq, one.time);
       seen += sizeof one + one.id.size();
     }
-    return at > forgotten_ ? at : 0;
+    return at > front_ ? at : 0;
   }
   /// When forget_old() is worth a call.
   std::int64_t next_due() const;
@@ -52,9 +54,12 @@ private:
     std::int64_t time;
   };
 
+  /// False: the id has an entry that is as new.
+  bool index(const entry& added);
+
   std::chrono::nanoseconds window_;
   std::deque<entry> by_time_;
-  std::uint64_t forgotten_ = 0;                              // the position of its front
+  std::uint64_t front_ = UINT64_MAX / 2; // the position of the first entry; it moves both ways
   std::unordered_map<std::string_view, const entry*> by_id_; // the newest entry of each id
 };
 

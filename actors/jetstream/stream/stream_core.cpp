@@ -79,6 +79,11 @@ void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time)
   ids_.add(id, seq, clock_.steady(time));
 }
 
+void stream_core::add_older_id(const known_id& one) {
+  if (one.seq == store_->totals().last) last_id_ = one.id;
+  ids_.add_older(one.id, one.seq, clock_.steady(one.time));
+}
+
 std::int64_t stream_core::tidy(std::int64_t now) {
   const std::int64_t steady = clock_.steady(now);
   ids_.forget_old(steady, items_per_step);

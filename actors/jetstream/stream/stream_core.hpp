@@ -76,6 +76,8 @@ public:
   void follow(stream_config config);
   void on_followed(const storage::message_view& m);
   void add_id(std::string_view id, stream_seq seq, std::int64_t time);
+  /// Of a committed message; a leader may take it too.
+  void add_older_id(const known_id& one);
   /// A step of the work that removals and old ids leave. Returns when the next is due.
   std::int64_t tidy(std::int64_t now);
   /// Takes up limits, TTLs and schedules. `on_skipped_id` hears of the ids that no message keeps.
