@@ -300,7 +300,7 @@ void stream_replica::report_state() {
   else if (member_.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member_.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member_.is_current()) trouble = "group node unhealthy";
-  else if (!recall_.is_done()) trouble = "stream catching up";
+  else if (!recall_.is_done()) trouble = "replica is fetching message ids";
   if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
 }
 
