@@ -132,7 +132,12 @@ void play_faults(cluster_simulation& world, workload& clients, fault_injector& f
   world.run_until(forming);
   while (world.time < faults.calm_from() && !clients.is_idle())
     world.run_until(world.time + 50ms);
-  await_clients(world, clients, world.time + recovery_time);
+  // A transfer may bring further faults, and the time for the recovery follows the last of them.
+  nanos calm_from = world.time;
+  while (!world.run_until([&] { return clients.is_idle(); }, calm_from + recovery_time)
+         && faults.calm_from() > calm_from)
+    calm_from = faults.calm_from();
+  await_clients(world, clients, calm_from + recovery_time);
   const size_t bursts = shape.jetstream_nodes > 1 ? 2 + world.below(most_bursts - 1) : most_bursts;
   const size_t most_faults = world.below(4) == 0 ? 4 : 2;
   for (size_t burst = 0; burst < bursts && world.fault.empty(); ++burst) {
