@@ -78,6 +78,7 @@ class SlowReaderCase(StatusCase):
     def holds(self, server: Server, reader: RawClient) -> str:
         """The publishers that the reader's problem names, once it has lagged for two seconds."""
         def reasons() -> list[str]:
+            self.assertEqual(server.json("/varz")["slow_consumers"], 0, server.log()[-2000:])
             return [p["reason"] for p in problems(server, "client_lagging")
                     if p["cid"] == reader.info["client_id"] and "publishers that it holds" in p["reason"]]
 
