@@ -13,6 +13,7 @@
 #include "actors/jetstream/manager/manager.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -100,6 +101,7 @@ make_cluster_tools(const jetstream_service::environment& env, const node_storage
   tools->set_name(tools->self, policy->info.server_name);
   tools->system_account = policy->system_account;
   tools->log = storage.log;
+  tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
   network.self = tools->self;
@@ -373,6 +375,8 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   all->uptime = std::chrono::steady_clock::now() - now->started;
   all->directory = now->directory;
   if (now->meta) all->meta = now->board->read();
+  if (const auto& cluster = now->parts.tools->cluster)
+    all->replication = cluster->board->snapshot(*cluster, query.with_cluster_streams);
   jetstream::store_watch& watch = *now->parts.storage->watch;
   if (query.depth == observe::jetstream_depth::consumers) all->store = watch.refreshed();
   else if (query.depth != observe::jetstream_depth::totals) all->store = watch.latest();

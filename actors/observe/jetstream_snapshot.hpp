@@ -19,6 +19,7 @@ namespace troupe::observe {
 struct stream_snapshot {
   stream_info info;
   std::vector<consumer_info> consumers;
+  std::shared_ptr<const group_snapshot> member{}; // nullptr: it has one replica
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {
@@ -46,6 +47,7 @@ struct jetstream_account_snapshot {
   std::vector<stream_snapshot> streams; // those that run
 };
 
+struct replication_snapshot;
 struct store_snapshot;
 
 struct jetstream_snapshot {
@@ -57,6 +59,7 @@ struct jetstream_snapshot {
   api_statistics api;
   std::optional<meta_snapshot> meta;           // nothing: the node cannot join a JetStream cluster
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
+  std::shared_ptr<const replication_snapshot> replication; // with `meta`
   std::chrono::nanoseconds uptime{};
 
   /// It is in a JetStream cluster, or waits to form one.
@@ -71,6 +74,7 @@ enum class jetstream_depth : std::uint8_t { totals, statuses, streams, consumers
 struct jetstream_query {
   jetstream_depth depth = jetstream_depth::totals;
   std::string account{}, stream{}; // empty: all
+  bool with_cluster_streams = false;
 };
 
 /// The members of nats-server's JetStreamStats, without braces.

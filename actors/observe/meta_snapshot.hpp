@@ -3,11 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "protocol/jetstream/cluster_info.hpp"
 
 namespace troupe::observe {
+
+struct group_snapshot;
 
 struct meta_snapshot {
   bool is_single = false;  // no other node can replicate: this one serves the API alone
@@ -22,6 +25,7 @@ struct meta_snapshot {
   std::uint64_t pending = 0; // entries that it has not applied
   bool is_leader = false, is_voter = false, is_current = false;
   bool has_applied_catalog = false; // its streams were opened as a current catalog has them
+  std::shared_ptr<const group_snapshot> member; // nullptr: it has none
 };
 
 } // namespace troupe::observe

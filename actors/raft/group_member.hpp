@@ -67,6 +67,8 @@ public:
   /// None while it knows of no leader that is up.
   node_id leader() const { return core_.leader(); }
   term_number term() const { return core_.log().term(); }
+  node_id voted_for() const { return core_.log().vote().candidate; }
+  log_index first_index() const { return core_.log().tail().before().index + 1; }
   log_position last() const { return core_.log().last(); }
   log_index committed() const { return core_.log().committed(); }
   /// Committed, and durable in this node's log: so far the owner may write its files.

@@ -24,6 +24,7 @@ struct consumer_settings {
   bool logs_all = false;
   /// For infos; may be empty.
   std::function<std::optional<cluster_info>(const consumer_config&)> cluster_of{};
+  std::function<void(const std::string& name)> on_created{}; // may be empty
 };
 
 struct consumer_host {

@@ -114,6 +114,7 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
   consumer_core& added = add(std::move(config), from);
   const consumer_config& its = added.config();
   if (!its.direct) added.events(now_).created();
+  if (host_.settings.on_created) host_.settings.on_created(name);
   if (its.pause_until && now_ < its.pause_until->unix_ns())
     added.events(now_).paused(*its.pause_until);
   return added;

@@ -26,7 +26,8 @@ consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus&
                              stream.tools->max_payload, stream.group.has_value(),
                              [&stream](const consumer_config& of) {
                                return cluster_of_consumer(stream, of);
-                             }},
+                             },
+                             stream.facts.on_consumer_created},
                             [this](consumer_actor& actor) {
                               schedule(actor);
                               turns_.soon();

@@ -15,6 +15,7 @@
 #include "actors/jetstream/meta/founding_core.hpp"
 #include "actors/jetstream/meta/reconciler.hpp"
 #include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/report/domain_report.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -68,6 +69,7 @@ private:
   std::optional<reconciler> reconciler_;
   std::optional<api_router> router_;
   std::optional<catalog_requests> requests_;
+  std::optional<domain_report> domain_report_;
 
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
   std::string failure_;
@@ -107,6 +109,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       });
   router_.emplace(context_, meta_, *calls_, *setup_.front);
   requests_.emplace(context_, *router_, *calls_, *setup_.local);
+  domain_report_.emplace(setup_, context_.port);
   warn_at_ = home().now() + warn_of_wait_after;
   return {
       [this](const start_meta& how) { work([&] { to_manager_ = how.to_manager; }); },
@@ -134,6 +137,7 @@ void meta_actor::on_exit() {
   meta_.reset();
   router_.reset();
   calls_.reset();
+  domain_report_.reset();
 }
 
 // Turns.
@@ -218,6 +222,7 @@ void meta_actor::survey() {
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
   attract_requests();
+  domain_report_->exchange_figures();
   report();
 }
 
@@ -326,6 +331,7 @@ void meta_actor::report() {
     out.is_current = member.is_current();
     out.has_applied_catalog = reconciler_->has_applied_catalog();
     out.pending = member.last().index - std::min(member.last().index, meta_->applied());
+    domain_report_->on_meta_group(member, out);
   }
   setup_.board->write(std::move(out));
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -29,6 +30,7 @@ void reconciler::plan() {
   }
   if (!changes.is_all && changes.streams.empty() && !wants_unlisted_) return;
   const meta_catalog& catalog = meta_.catalog();
+  context_.tools.board->follow(catalog, changes);
   apply_plan next;
   next.domain = domain_;
   next.has_all_streams = changes.is_all;

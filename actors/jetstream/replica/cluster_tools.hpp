@@ -18,12 +18,15 @@ class raft_network;
 
 namespace troupe::jetstream {
 
+class cluster_board;
+
 class cluster_tools {
 public:
   raft::node_id self{};
   std::string system_account;
   std::shared_ptr<raft::log_writer> log;
   std::shared_ptr<raft::raft_network> network;
+  std::shared_ptr<cluster_board> board;
 
   /// Also of a node that was not heard since the start, if the catalog has it.
   std::string name_of(raft::node_id node) const {

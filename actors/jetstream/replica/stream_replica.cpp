@@ -9,8 +9,6 @@
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
-#include "protocol/jetstream/advisory.hpp"
-#include "protocol/nuid.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -45,32 +43,19 @@ raft::node_id source_of_ids(const raft::group_member& member) {
   return member.leader();
 }
 
-/// "S-R3F-" and eight characters, as in nats-server.
-std::string group_name_of(const stream_setup& stream) {
-  constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuv";
-  std::string name = "S-R" + std::to_string(stream.group->peers.size())
-                     + (stream.store.kind == storage::medium::memory ? "M-" : "F-");
-  for (unsigned shift = 0; shift < 40; shift += 5)
-    name += digits[(value(stream.group->id) >> shift) % digits.size()];
-  return name;
-}
-
 } // namespace
 
 stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
       member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
-      recall_(s_.core.store().totals().last) {
-  s_.setup.facts.describe_group = [this] { return describe(); };
+      recall_(s_.core.store().totals().last), report_(s_, {member_, port_, tools_}, files_) {
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
-  report_state();
 }
 
 stream_replica::~stream_replica() {
   leader_.reset();
-  s_.setup.facts.describe_group = nullptr;
   s_.setup.facts.step_down = nullptr;
   s_.bus.watch_pulls(nullptr);
 }
@@ -151,7 +136,7 @@ void stream_replica::end_turn() {
     for (const auto& [to, note] : sender_.take_ready(member_.committed()))
       member_.send_note(to, note);
   check_leader();
-  report_state();
+  report_.on_turn({.is_serving = leader_.has_value(), .is_recalling_ids = !recall_.is_done()});
 }
 
 void stream_replica::read_notes() {
@@ -212,25 +197,8 @@ void stream_replica::answer_transfers() {
 // Roles.
 
 void stream_replica::lead() {
-  leader_since_ = api_time::at(observe::wall_nanoseconds());
   leader_.emplace(s_, leader_parts{member_, *files_, *log_, *commits_, *follower_, pulls_});
-  log::info("JetStream cluster new stream leader for '{} > {}'", s_.setup.account->name(),
-            s_.setup.config.name);
-  const std::string subject = advisory_subject("STREAM.LEADER_ELECTED", s_.setup.config.name);
-  if (!s_.bus.has_interest(subject)) return;
-  const cluster_info group = describe();
-  const std::string id = nuid{}.next();
-  const auto members = [&](json_writer& w) {
-    w.member("stream", s_.setup.config.name);
-    w.member("leader", group.leader);
-    w.key("replicas");
-    write_json(w, group.replicas);
-  };
-  s_.bus.post(
-      {subject,
-       {},
-       write_advisory({"stream_leader_elected", id, leader_since_.unix_ns(), s_.setup.facts.domain},
-                      members)});
+  report_.on_lead();
 }
 
 void stream_replica::check_leader() {
@@ -294,58 +262,12 @@ bool stream_replica::may_flush() const {
 
 // Reports.
 
-void stream_replica::report_state() {
-  std::string_view trouble;
-  if (member_.is_receiving() || member_.needs_transfer()) trouble = "stream catching up";
-  else if (member_.leader() == raft::node_id{}) trouble = "group has no leader";
-  else if (member_.is_in_doubt()) trouble = "replica is in doubt";
-  else if (!member_.is_current()) trouble = "group node unhealthy";
-  else if (!recall_.is_done()) trouble = "replica is fetching message ids";
-  if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
-}
-
-cluster_info stream_replica::describe() const {
-  cluster_info out = s_.setup.facts.cluster.value_or(cluster_info{});
-  out.leader.clear();
-  out.raft_group = group_name_of(s_.setup);
-  if (leader_) out.leader_since = leader_since_;
-  out.system_account = true;
-  out.traffic_account = tools_.system_account;
-  describe_members({member_, port_, tools_}, out);
-  return out;
-}
-
 stream_seq stream_replica::committed() const {
   return leader_ ? leader_->committed() : s_.core.store().totals().last;
 }
 
 std::int64_t stream_replica::consumer_count() const {
   return files_ ? static_cast<std::int64_t>(files_->consumer_count()) : 0;
-}
-
-std::vector<consumer_info> stream_replica::stored_consumers() const {
-  std::vector<consumer_info> out;
-  if (!files_) return out;
-  const api_time asked = api_time::at(observe::wall_nanoseconds());
-  for (const storage::stored_consumer& one : files_->consumers()) {
-    if (storage::is_pseudo_consumer(one.name)) continue;
-    auto config = read_consumer_config(one.config);
-    if (!config || config->direct) continue;
-    consumer_info& info = out.emplace_back();
-    const storage::consumer_state& state = one.state;
-    info.stream_name = s_.setup.config.name;
-    info.name = one.name;
-    info.created = api_time::at(one.created);
-    info.config = std::move(*config);
-    info.delivered = {value(state.delivered.consumer), value(state.delivered.stream), {}};
-    info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
-    info.num_ack_pending = std::ranges::count_if(
-        state.pending, [](const storage::pending_message& m) { return m.time != 0; });
-    info.cluster = cluster_of_consumer(s_.setup, info.config);
-    info.ts = asked;
-  }
-  std::ranges::sort(out, {}, &consumer_info::name);
-  return out;
 }
 
 } // namespace troupe::jetstream

@@ -11,12 +11,11 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 #include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
-#include "protocol/jetstream/consumer_info.hpp"
+#include "actors/jetstream/report/replica_report.hpp"
 
 namespace troupe::jetstream {
 
@@ -55,8 +54,7 @@ public:
   bool is_log_full() const { return is_log_full_; }
   stream_seq committed() const;
   std::int64_t consumer_count() const;
-  /// As far as a follower knows them.
-  std::vector<consumer_info> stored_consumers() const;
+  const replica_report& report() const { return report_; }
 
 private:
   void read_notes();
@@ -66,8 +64,6 @@ private:
   void stop_leading();
   void drop_files();
   void answer_transfers();
-  void report_state();
-  cluster_info describe() const;
   std::optional<api_error> step_down(const stream_placement& wanted);
   nanos now() const { return s_.turns.home().now(); }
 
@@ -85,11 +81,10 @@ private:
   std::optional<replica_follower> follower_;
   std::optional<replica_leader> leader_;
 
+  replica_report report_;
   std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
   nanos drained_by_ = nanos::max();
   nanos hand_over_at_{}; // the earliest, while it has no files
-  api_time leader_since_;
-  std::string_view trouble_; // as told to the manager
   bool is_finishing_ = false, has_failed_ = false, is_log_full_ = false;
   bool is_reading_ = false; // for a transfer
 };

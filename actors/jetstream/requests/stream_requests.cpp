@@ -59,6 +59,7 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
     return {request_step::outcome::again};
 
   stream_info info = make_stream_info(core, facts, now);
+  if (facts.alternates) info.alternates = facts.alternates();
   info.state.subjects = std::move(progress.subjects);
   info.state.deleted.assign(std::ranges::lower_bound(progress.deleted, info.state.first_seq),
                             progress.deleted.end());

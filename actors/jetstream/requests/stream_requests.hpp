@@ -43,7 +43,9 @@ struct stream_facts {
   unknown_fields strict = unknown_fields::refused;
   std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
   std::function<void(stream_info&)> complete; // adds the mirror and the sources
-  // These two are set by a replica.
+  std::function<std::vector<stream_alternate>()> alternates;
+  // These are set by a replica.
+  std::function<void(const std::string& name)> on_consumer_created;
   std::function<cluster_info()> describe_group;
   std::function<std::optional<api_error>(const stream_placement&)> step_down;
 

@@ -139,6 +139,7 @@ void stream_actor::finish_if_done() {
 void stream_actor::release_files() {
   turns_.stop();
   alarm_.cancel();
+  tally_.update(nullptr);
   service_.release();
   replica_.reset();
   upkeep_.reset();
@@ -185,9 +186,10 @@ void stream_actor::deliver_infos() {
 }
 
 caf::result<stream_snapshot_ptr> stream_actor::report(bool with_consumers) {
-  stream_report next(describe());
+  stream_report next(describe(), replica_ ? replica_->report().snapshot() : nullptr);
   consumer_set* consumers = service_.consumers();
-  if (with_consumers && consumers == nullptr && replica_) next.add(replica_->stored_consumers());
+  if (with_consumers && consumers == nullptr && replica_)
+    next.add(replica_->report().stored_consumers());
   if (!with_consumers || consumers == nullptr || next.add_some(*consumers)) return next.take();
   turns_.next_turn();
   return reports_.emplace_back(std::move(next), make_response_promise<stream_snapshot_ptr>())
@@ -218,6 +220,7 @@ void stream_actor::work() {
     alarm_.not_after(life_.next_due());
     if (life_.is_sound()) alarm_.not_after(std::min(commits_->next_due(), upkeep_->next_due()));
     advance_reports();
+    tally_.update(service_.consumers());
     bus_.flush_notices();
   } catch (const std::exception&) {
     service_.close();

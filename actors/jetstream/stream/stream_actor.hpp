@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "actors/jetstream/commit/commit_core.hpp"
+#include "actors/jetstream/report/stream_tally.hpp"
 #include "actors/jetstream/space/stream_upkeep.hpp"
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/stream_files.hpp"
@@ -84,6 +85,7 @@ private:
   stream_bus bus_;
   lifecycle_core life_;
   stream_service service_;
+  stream_tally tally_{setup_};
 
   // These end before the stream answers `finish_stream`.
   std::optional<stream_core> core_;

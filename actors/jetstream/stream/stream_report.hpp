@@ -18,7 +18,11 @@ class stream_report {
 public:
   static constexpr std::size_t consumers_at_once = 256;
 
-  explicit stream_report(stream_info info) { out_->info = std::move(info); }
+  explicit stream_report(stream_info info,
+                         std::shared_ptr<const observe::group_snapshot> member = {}) {
+    out_->info = std::move(info);
+    out_->member = std::move(member);
+  }
 
   /// True once it has all consumers.
   bool add_some(consumer_set& consumers) {

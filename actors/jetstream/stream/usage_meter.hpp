@@ -15,12 +15,15 @@ namespace troupe::jetstream {
 /// Bytes of one kind of storage. Below 0: no limit.
 struct storage_meter {
   std::atomic<std::int64_t> used{0};
+  std::atomic<std::int64_t> others{0}; // in a cluster: of other streams under the same limit
   std::atomic<std::int64_t> limit{-1};
   std::atomic<std::int64_t> warned_at{0};
 
   bool has_room(std::int64_t more) const {
     const std::int64_t most = limit.load(std::memory_order_relaxed);
-    return most < 0 || used.load(std::memory_order_relaxed) + more <= most;
+    return most < 0
+           || used.load(std::memory_order_relaxed) + others.load(std::memory_order_relaxed) + more
+                  <= most;
   }
   /// True once a minute for all streams together, and after a step of the clock.
   bool takes_warning(std::int64_t now) {

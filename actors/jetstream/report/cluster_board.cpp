@@ -1,0 +1,128 @@
+#include "actors/jetstream/report/cluster_board.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/jetstream/meta/meta_replica.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& stream) {
+  const stream_config& config = *catalog.account(stream.account).registry.find(stream.name);
+  listed_stream out;
+  out.id = stream.id;
+  out.account = stream.account;
+  out.name = stream.name;
+  if (config.mirror) out.origin = config.mirror->name;
+  out.storage = config.storage;
+  out.replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
+  out.peers = stream.peers;
+  for (const raft::node_id peer : stream.peers)
+    if (const auto node = catalog.nodes().find(peer); node != catalog.nodes().end())
+      out.cluster = node->second.cluster;
+  return out;
+}
+
+observe::cluster_stream shown_listing(const stream_directory::entry& one,
+                                      const cluster_tools& tools) {
+  observe::cluster_stream out;
+  out.account = one.stream->account;
+  out.name = one.stream->name;
+  out.is_in_memory = one.stream->storage == storage_type::memory;
+  for (const raft::node_id peer : one.stream->peers)
+    out.servers.push_back(tools.name_of(peer));
+  std::ranges::sort(out.servers);
+  if (one.figures.is_served) out.leader = tools.name_of(one.sender);
+  out.has_figures = one.sender != raft::node_id{};
+  out.messages = one.figures.messages;
+  out.bytes = one.figures.bytes;
+  out.consumers = one.figures.consumers;
+  return out;
+}
+
+} // namespace
+
+void cluster_board::count(std::uint64_t observe::replication_counters::*counter,
+                          std::uint64_t more) {
+  const std::lock_guard lock(mutex_);
+  counters_.*counter += more;
+}
+
+void cluster_board::on_repaired(observe::recent_repair repair) {
+  const std::lock_guard lock(mutex_);
+  ++counters_.repairs;
+  counters_.repaired_messages += repair.messages;
+  const auto earlier = std::ranges::find_if(repairs_, [&](const observe::recent_repair& one) {
+    return one.account == repair.account && one.stream == repair.stream;
+  });
+  if (earlier != repairs_.end()) {
+    repair.messages += earlier->messages;
+    repairs_.erase(earlier);
+  }
+  if (repairs_.size() == most_repairs_shown) repairs_.erase(repairs_.begin());
+  repairs_.push_back(std::move(repair));
+}
+
+void cluster_board::forget_old_repairs(std::chrono::nanoseconds now) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(repairs_, [now](const auto& one) { return now - one.time >= repairs_shown_for; });
+}
+
+void cluster_board::post(const std::shared_ptr<figure_slot>& slot, const stream_figures& figures) {
+  {
+    const std::lock_guard lock(slot->mutex);
+    slot->figures = figures;
+    if (std::exchange(slot->is_posted, true)) return;
+  }
+  const std::lock_guard lock(mutex_);
+  posted_.push_back(slot);
+}
+
+std::vector<stream_figures> cluster_board::take_posted() {
+  std::vector<std::shared_ptr<figure_slot>> slots;
+  {
+    const std::lock_guard lock(mutex_);
+    slots.swap(posted_);
+  }
+  std::vector<stream_figures> out;
+  for (const auto& slot : slots) {
+    const std::lock_guard lock(slot->mutex);
+    out.push_back(slot->figures);
+    slot->is_posted = false;
+  }
+  return out;
+}
+
+void cluster_board::follow(const meta_catalog& catalog, const catalog_changes& changes) {
+  const std::lock_guard lock(directory_mutex_);
+  if (!changes.is_all) {
+    for (const stream_directory::name& name : changes.streams) {
+      if (const assignment_ptr stream = catalog.find(name.first, name.second))
+        directory_.put(listing_of(catalog, *stream));
+      else directory_.erase(name);
+    }
+    return;
+  }
+  for (const stream_directory::entry& one : directory_.entries())
+    if (!catalog.find(one.stream->account, one.stream->name))
+      directory_.erase({one.stream->account, one.stream->name});
+  for (const auto& [account, in] : catalog.accounts())
+    for (const auto& [name, stream] : in.streams)
+      directory_.put(listing_of(catalog, *stream));
+}
+
+std::shared_ptr<const observe::replication_snapshot>
+cluster_board::snapshot(const cluster_tools& tools, bool with_streams) {
+  auto out = std::make_shared<observe::replication_snapshot>();
+  out->system_account = tools.system_account;
+  if (with_streams)
+    for (const auto& one : with_directory([](const auto& all) { return all.entries(); }))
+      out->streams.push_back(shown_listing(one, tools));
+  const std::lock_guard lock(mutex_);
+  out->counters = counters_;
+  out->repairs = repairs_;
+  return out;
+}
+
+} // namespace troupe::jetstream

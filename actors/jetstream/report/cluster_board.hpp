@@ -1,0 +1,69 @@
+// The place where a node's streams, its meta actor and monitoring exchange reports, so that none
+// waits for another's turn.
+//
+// Thread: any.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/jetstream/report/stream_directory.hpp"
+#include "actors/observe/replication_snapshot.hpp"
+#include "actors/routing/account.hpp"
+
+namespace troupe::jetstream {
+
+class meta_catalog;
+struct catalog_changes;
+
+/// Of one stream. A busy stream takes only this lock, and the board's once for each `take_posted`.
+struct figure_slot {
+  std::mutex mutex;
+  stream_figures figures;
+  bool is_posted = false;
+};
+
+class cluster_board {
+public:
+  static constexpr std::chrono::hours repairs_shown_for{24};
+  static constexpr std::size_t most_repairs_shown = 100;
+
+  cluster_board(raft::node_id self, const routing::account_ptr& system)
+      : system_account_(system), directory_(self) {}
+
+  routing::account_ptr system_account() const { return system_account_.lock(); }
+
+  void count(std::uint64_t observe::replication_counters::*counter, std::uint64_t more);
+  void on_repaired(observe::recent_repair repair);
+  void forget_old_repairs(std::chrono::nanoseconds now);
+
+  void post(const std::shared_ptr<figure_slot>& slot, const stream_figures& figures);
+  std::vector<stream_figures> take_posted();
+
+  void follow(const meta_catalog& catalog, const catalog_changes& changes);
+  /// Calls `use(stream_directory&)` under its lock.
+  template <class F>
+  auto with_directory(F use) {
+    const std::lock_guard lock(directory_mutex_);
+    return use(directory_);
+  }
+
+  std::shared_ptr<const observe::replication_snapshot> snapshot(const cluster_tools& tools,
+                                                                bool with_streams);
+
+private:
+  const std::weak_ptr<routing::account> system_account_;
+  std::mutex mutex_; // of the next three
+  observe::replication_counters counters_;
+  std::vector<observe::recent_repair> repairs_; // the oldest first
+  std::vector<std::shared_ptr<figure_slot>> posted_;
+  std::mutex directory_mutex_;
+  stream_directory directory_;
+};
+
+} // namespace troupe::jetstream

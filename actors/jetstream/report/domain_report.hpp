@@ -1,0 +1,41 @@
+// Reports of the node as a whole: its member of the meta group, and the figures of its streams,
+// which it exchanges with the other nodes so that an account's limits hold for the cluster.
+//
+// Part of the meta actor.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "actors/jetstream/meta/meta_actor.hpp"
+#include "actors/jetstream/report/figure_outbox.hpp"
+#include "actors/jetstream/report/group_report.hpp"
+
+namespace troupe::jetstream {
+
+class domain_report final : private raft::port_receiver {
+public:
+  domain_report(const meta_setup& setup, raft::raft_port& port);
+  ~domain_report();
+  domain_report(const domain_report&) = delete;
+  domain_report& operator=(const domain_report&) = delete;
+
+  /// At the pace of the beats, outside of matches.
+  void exchange_figures();
+  /// At that pace too, and when the leader has changed. Completes `out`.
+  void on_meta_group(const raft::group_member& member, observe::meta_snapshot& out);
+
+private:
+  bool on_message(raft::node_id from, std::string_view body) override;
+  void on_peers() override {}
+  void apply_usage() const;
+
+  const meta_setup& setup_;
+  raft::raft_port& port_;
+  figure_outbox outbox_;
+  leader_watch watch_;
+  std::optional<api_time> leader_since_;
+  nanos repeat_at_{};
+};
+
+} // namespace troupe::jetstream

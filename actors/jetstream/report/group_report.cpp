@@ -1,0 +1,61 @@
+#include "actors/jetstream/report/group_report.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/report/cluster_board.hpp"
+
+namespace troupe::jetstream {
+
+leader_watch::event watch_leader(const group_view& group, leader_watch& watch) {
+  const raft::group_member& member = group.member;
+  const leader_watch::event what =
+      watch.step(member.leader() != raft::node_id{}, member.term(), group.port.home().now());
+  if (what == leader_watch::event::new_leader && member.is_leader())
+    group.tools.board->count(&observe::replication_counters::elections_won, 1);
+  if (what == leader_watch::event::quorum_lost)
+    group.tools.board->count(&observe::replication_counters::quorum_losses, 1);
+  return what;
+}
+
+std::shared_ptr<const observe::group_snapshot>
+snapshot_group(const raft::group_member& member, const leader_watch& watch,
+               std::optional<api_time> leader_since) {
+  const auto text = [](raft::node_id node) {
+    return node == raft::node_id{} ? std::string() : raft::to_text(node);
+  };
+  auto out = std::make_shared<observe::group_snapshot>();
+  out->self = text(member.self());
+  out->leader = text(member.leader());
+  out->vote = text(member.voted_for());
+  out->term = value(member.term());
+  out->committed = value(member.committed());
+  // A leader runs ahead of the commit; tools subtract the two.
+  out->applied = std::min(value(member.applied().index), out->committed);
+  out->first_index = value(member.first_index());
+  out->last_index = value(member.last().index);
+  out->last_term = value(member.last().term);
+  out->voters = member.members().voters.size();
+  out->leaders_seen = watch.leaders();
+  out->leader_since = leader_since;
+  out->is_voter = member.members().is_voter(member.self());
+  out->is_receiving = member.is_receiving() || member.needs_transfer();
+  out->is_in_doubt = member.is_in_doubt();
+  return out;
+}
+
+std::vector<replica_info> all_replicas(const group_view& group) {
+  cluster_info info;
+  describe_members(group, info);
+  if (!info.leader.empty()) {
+    replica_info& own = info.replicas.emplace_back();
+    own.name = group.tools.name_of(group.member.self());
+    own.peer = raft::to_text(group.member.self());
+    own.current = true;
+    std::ranges::sort(info.replicas, {}, &replica_info::name);
+  }
+  return std::move(info.replicas);
+}
+
+} // namespace troupe::jetstream

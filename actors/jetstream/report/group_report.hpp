@@ -1,0 +1,24 @@
+// The reports that the groups of streams and the meta group have in common.
+//
+// Thread: the member's reactor.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/report/leader_watch.hpp"
+#include "actors/observe/meta_snapshot.hpp"
+
+namespace troupe::jetstream {
+
+/// Steps `watch`, and counts its event on the node's board.
+leader_watch::event watch_leader(const group_view& group, leader_watch& watch);
+std::shared_ptr<const observe::group_snapshot> snapshot_group(const raft::group_member& member,
+                                                              const leader_watch& watch,
+                                                              std::optional<api_time> leader_since);
+/// For advisories, which list the sender too.
+std::vector<replica_info> all_replicas(const group_view& group);
+
+} // namespace troupe::jetstream

@@ -1,0 +1,147 @@
+#include "actors/jetstream/report/replica_report.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/report/group_report.hpp"
+#include "actors/observe/logger.hpp"
+#include "protocol/jetstream/consumer_rules.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// "S-R3F-" and eight characters, as in nats-server.
+std::string group_name_of(const stream_setup& stream) {
+  constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuv";
+  std::string name = "S-R" + std::to_string(stream.group->peers.size())
+                     + (stream.store.kind == storage::medium::memory ? "M-" : "F-");
+  for (unsigned shift = 0; shift < 40; shift += 5)
+    name += digits[(value(stream.group->id) >> shift) % digits.size()];
+  return name;
+}
+
+} // namespace
+
+replica_report::replica_report(const replica_parts& stream, const group_view& group,
+                               const std::optional<storage::replica_files>& files)
+    : s_(stream), group_(group), files_(files) {
+  s_.setup.facts.describe_group = [this] { return describe(); };
+  s_.setup.facts.on_consumer_created = [this](const std::string& name) {
+    if (has_advisories(s_.service.consumers()->find(name)->config()))
+      advisories_.add_new_consumer(name);
+  };
+  report_health();
+}
+
+replica_report::~replica_report() {
+  s_.setup.facts.describe_group = nullptr;
+  s_.setup.facts.on_consumer_created = nullptr;
+}
+
+// Events.
+
+void replica_report::on_turn(standing now) {
+  if (!now.is_serving) leader_since_.reset();
+  is_recalling_ids_ = now.is_recalling_ids;
+  report_health();
+  const leader_watch::event what = watch_leader(group_, watch_);
+  if (what == leader_watch::event::quorum_lost)
+    log::warn("JetStream cluster stream '{} > {}' has NO quorum, stalled", s_.setup.account->name(),
+              s_.setup.config.name);
+  if (what == leader_watch::event::quorum_lost || what == leader_watch::event::quorum_still_lost)
+    advise_lost_quorum();
+  s_.alarm.not_after(watch_.next_due());
+  advisories_.send_some(s_, group_);
+}
+
+void replica_report::on_lead() {
+  leader_since_ = api_time::at(observe::wall_nanoseconds());
+  log::info("JetStream cluster new stream leader for '{} > {}'", s_.setup.account->name(),
+            s_.setup.config.name);
+  advisories_.begin(group_event::leader_elected);
+  for (const auto& [name, consumer] : s_.service.consumers()->all())
+    if (has_advisories(consumer.config())) advisories_.add_consumer(name);
+}
+
+void replica_report::advise_lost_quorum() {
+  advisories_.begin(group_event::quorum_lost);
+  for (consumer_info& one : stored_consumers())
+    if (has_advisories(one.config)) advisories_.add_consumer(std::move(one.name));
+}
+
+/// In nats-server the others have no group.
+bool replica_report::has_advisories(const consumer_config& config) const {
+  return !config.direct && replicas_of(config, s_.setup.config) > 1;
+}
+
+void replica_report::set_hole(bool has_hole) {
+  has_hole_ = has_hole;
+  report_health();
+}
+
+void replica_report::on_repaired(std::uint64_t messages) const {
+  group_.tools.board->on_repaired(
+      {s_.setup.account->name(), s_.setup.config.name, messages, s_.turns.home().now()});
+}
+
+void replica_report::on_scrubbed(std::uint64_t bytes) const {
+  group_.tools.board->count(&observe::replication_counters::scrubbed_bytes, bytes);
+}
+
+// State.
+
+void replica_report::report_health() {
+  const raft::group_member& member = group_.member;
+  std::string_view trouble;
+  if (has_hole_) trouble = observe::hole_trouble;
+  else if (member.is_receiving() || member.needs_transfer()) trouble = "stream catching up";
+  else if (member.leader() == raft::node_id{}) trouble = "group has no leader";
+  else if (member.is_in_doubt()) trouble = "replica is in doubt";
+  else if (!member.is_current()) trouble = "group node unhealthy";
+  else if (is_recalling_ids_) trouble = "replica is fetching message ids";
+  if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
+}
+
+cluster_info replica_report::describe() const {
+  cluster_info out = s_.setup.facts.cluster.value_or(cluster_info{});
+  out.leader.clear();
+  out.raft_group = group_name_of(s_.setup);
+  out.leader_since = leader_since_;
+  out.system_account = true;
+  out.traffic_account = group_.tools.system_account;
+  describe_members(group_, out);
+  return out;
+}
+
+std::shared_ptr<const observe::group_snapshot> replica_report::snapshot() const {
+  return snapshot_group(group_.member, watch_, leader_since_);
+}
+
+std::vector<consumer_info> replica_report::stored_consumers() const {
+  std::vector<consumer_info> out;
+  if (!files_) return out;
+  const api_time asked = api_time::at(observe::wall_nanoseconds());
+  for (const storage::stored_consumer& one : files_->consumers()) {
+    if (storage::is_pseudo_consumer(one.name)) continue;
+    auto config = read_consumer_config(one.config);
+    if (!config || config->direct) continue;
+    consumer_info& info = out.emplace_back();
+    const storage::consumer_state& state = one.state;
+    info.stream_name = s_.setup.config.name;
+    info.name = one.name;
+    info.created = api_time::at(one.created);
+    info.config = std::move(*config);
+    info.delivered = {value(state.delivered.consumer), value(state.delivered.stream), {}};
+    info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
+    info.num_ack_pending = std::ranges::count_if(
+        state.pending, [](const storage::pending_message& m) { return m.time != 0; });
+    info.cluster = cluster_of_consumer(s_.setup, info.config);
+    info.ts = asked;
+  }
+  std::ranges::sort(out, {}, &consumer_info::name);
+  return out;
+}
+
+} // namespace troupe::jetstream

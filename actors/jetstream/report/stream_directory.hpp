@@ -1,0 +1,79 @@
+// All streams of the cluster: their place from the catalog, their figures from their leaders. The
+// figures of a stream whose servers are down stay, until it leaves the catalog.
+//
+// Pure. A change costs O(log streams).
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/jetstream/report/stream_figures.hpp"
+#include "protocol/jetstream/stream_info.hpp"
+#include "protocol/raft/ids.hpp"
+
+namespace troupe::jetstream {
+
+struct listed_stream {
+  std::uint64_t id = 0;
+  std::string account, name;
+  std::string origin; // of a mirror
+  std::string cluster;
+  storage_type storage = storage_type::file;
+  std::int64_t replicas = 1; // as configured; a move has more peers for a while
+  std::vector<raft::node_id> peers;
+};
+
+/// Bytes by the streams' number of replicas, each message counted once.
+using bytes_by_tier = std::map<std::int64_t, std::uint64_t>;
+
+/// The bytes that count against the limit of an account's local streams with `replicas`, beside
+/// their own. A plain limit counts each replica, and these streams get it divided by `replicas`.
+std::int64_t bytes_of_others(std::int64_t replicas, bool is_tiered, const bytes_by_tier& here,
+                             const bytes_by_tier& elsewhere);
+
+class stream_directory {
+public:
+  /// Figures may come before the catalog has their stream.
+  static constexpr std::size_t most_unlisted = 4096;
+
+  struct entry {
+    std::shared_ptr<const listed_stream> stream;
+    stream_figures figures;
+    raft::node_id sender{}; // none: there are no figures yet
+  };
+  using name = std::pair<std::string, std::string>; // account and stream
+
+  explicit stream_directory(raft::node_id self) : self_(self) {}
+
+  void put(listed_stream stream);
+  void erase(const name& stream);
+  void on_figures(raft::node_id from, const stream_figures& figures);
+
+  /// By account and name.
+  std::vector<entry> entries() const;
+  /// Of the account's streams without a replica on this node.
+  const bytes_by_tier& elsewhere(const std::string& account, storage_type kind) const;
+  /// The stream and its mirrors, those of its cluster first. Empty if it has no mirror.
+  std::vector<stream_alternate> alternates(const std::string& account, const std::string& stream,
+                                           const std::string& domain) const;
+
+private:
+  void replace_bytes(const listed_stream& stream, std::uint64_t before, std::uint64_t now);
+  void keep_unlisted(const entry& what);
+
+  raft::node_id self_;
+  std::map<name, entry> by_name_;
+  std::map<std::uint64_t, entry*> by_id_;
+  std::map<std::uint64_t, entry> unlisted_;
+  std::set<std::array<std::string, 3>> mirrors_; // account, origin, mirror
+  std::map<std::pair<std::string, storage_type>, bytes_by_tier> elsewhere_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,30 @@
+// Connects a stream, replicated or not, with the node's `cluster_board`: posts its figures while it
+// is served here, and finds its mirrors. Does nothing outside of a cluster.
+//
+// Part of the stream's actor.
+#pragma once
+
+#include <memory>
+
+#include "actors/jetstream/report/stream_figures.hpp"
+#include "actors/jetstream/stream/stream_spawn.hpp"
+
+namespace troupe::jetstream {
+
+class consumer_set;
+struct figure_slot;
+
+class stream_tally {
+public:
+  explicit stream_tally(stream_setup& setup);
+
+  /// At the end of each turn, and of the stream. nullptr: it is not served here.
+  void update(const consumer_set* consumers);
+
+private:
+  const stream_setup& setup_;
+  stream_figures posted_;
+  std::shared_ptr<figure_slot> slot_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,60 @@
+// The Raft groups of a node and the streams of its JetStream cluster, for monitoring.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/jetstream/cluster_info.hpp"
+
+namespace troupe::observe {
+
+/// The `replica_trouble` of a replica with damaged files.
+inline constexpr std::string_view hole_trouble = "replica is damaged and being repaired";
+
+/// One member of a group. The group's `cluster_info` has its name and the other members.
+struct group_snapshot {
+  std::string self, leader, vote; // peer ids; empty: none
+  std::uint64_t term = 0, committed = 0, applied = 0;
+  std::uint64_t first_index = 0, last_index = 0, last_term = 0; // of the log
+  std::uint64_t voters = 0;
+  std::uint64_t leaders_seen = 0; // terms with a leader, since the member's start
+  std::optional<api_time> leader_since;
+  bool is_voter = false, is_receiving = false, is_in_doubt = false;
+
+  bool is_leader() const { return !leader.empty() && leader == self; }
+};
+
+/// Of all groups, since the start of JetStream.
+struct replication_counters {
+  std::uint64_t elections_won = 0, quorum_losses = 0;
+  std::uint64_t repairs = 0, repaired_messages = 0, scrubbed_bytes = 0;
+};
+
+struct recent_repair {
+  std::string account, stream;
+  std::uint64_t messages = 0;
+  std::chrono::nanoseconds time{}; // of the last one, steady
+};
+
+/// A stream of the catalog, with the figures that its leader has sent last.
+struct cluster_stream {
+  std::string account, name;
+  bool is_in_memory = false;
+  std::vector<std::string> servers; // of its replicas, sorted
+  std::string leader;               // empty: none has reported; it may be down by now
+  bool has_figures = false;
+  std::uint64_t messages = 0, bytes = 0, consumers = 0;
+};
+
+struct replication_snapshot {
+  std::string system_account;
+  replication_counters counters;
+  std::vector<recent_repair> repairs;
+  std::vector<cluster_stream> streams; // if the query asks for them; by account and name
+};
+
+} // namespace troupe::observe
