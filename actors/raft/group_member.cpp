@@ -1,5 +1,6 @@
 #include "actors/raft/group_member.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -122,6 +123,7 @@ void group_member::fail(const std::string& reason) {
 bool group_member::on_message(node_id from, std::string_view body) {
   auto message = decode_message(body);
   if (!message) return false;
+  if (is_in_doubt() && !trusted_.empty() && std::ranges::count(trusted_, from) == 0) return true;
   if (const auto* note = std::get_if<owner_note>(&message->body)) keep_note(from, note->body);
   else if (!core_.on_message(from, std::move(*message), now())) return false;
   wake_();
@@ -176,6 +178,11 @@ bool group_member::hand_over(node_id to) {
   if (!core_.hand_over(to, now())) return false;
   wake_soon();
   return true;
+}
+
+void group_member::seize() {
+  core_.seize(now());
+  wake_soon();
 }
 
 void group_member::begin_receiving() {

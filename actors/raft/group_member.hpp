@@ -131,6 +131,12 @@ public:
   /// False: there is no such voter with `may_lead`.
   bool hand_over(node_id to);
 
+  /// While it is in doubt it ignores all other nodes; empty: none. A removed replica that still
+  /// runs could otherwise win "all voters" among nodes that have left and joined again, empty.
+  void trust_only(std::vector<node_id> nodes) { trusted_ = std::move(nodes); }
+  /// An operator's rescue: it becomes the only voter. Entries that its log lacks are lost.
+  void seize();
+
   // Transfers: the owners of leader and follower exchange the state by notes.
 
   /// The leader's log does not reach back to this member's, or an earlier transfer has not ended.
@@ -181,6 +187,7 @@ private:
   const std::shared_ptr<return_path> return_path_;
   raft_core core_;
   timer timer_;
+  std::vector<node_id> trusted_;
   node_id known_leader_{};
   incarnation leader_process_{};
   std::vector<group_note> notes_;

@@ -357,6 +357,17 @@ std::uint64_t raft_core::begin_round() {
   return round_;
 }
 
+void raft_core::seize(core_time now) {
+  constexpr std::uint64_t beyond_lost_terms = std::uint64_t{1} << 20;
+  adopt_term(term_number{value(log().term()) + beyond_lost_terms});
+  const membership alone{{self()}, {}};
+  context_.log.tell_members(alone);
+  context_.log.append({{log().last().index + 1, log().term()},
+                       entry_kind::members,
+                       std::make_shared<const std::string>(encode_members(alone))});
+  election_.hurry(now);
+}
+
 bool raft_core::want_voters(std::vector<node_id> voters) {
   return leader_ && leader_->want_voters(std::move(voters));
 }

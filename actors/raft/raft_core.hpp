@@ -84,6 +84,7 @@ public:
   std::uint64_t confirmed_round() const { return confirmed_round_; }
   /// False: nothing has changed.
   bool want_voters(std::vector<node_id> voters);
+  void seize(core_time now);
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
 
   // Transfers and notes.

@@ -1,6 +1,7 @@
 #include "protocol/jetstream/cluster_info.hpp"
 
 #include "protocol/jetstream/request_reader.hpp"
+#include "protocol/jetstream/stream_record.hpp"
 
 namespace troupe {
 
@@ -19,6 +20,46 @@ struct json_record<replica_info> {
 };
 
 template <>
+struct json_record<desired_replica> {
+  static constexpr std::string_view go_name = "DesiredPeerInfo";
+  static constexpr auto fields = std::to_array<record_field<desired_replica>>({
+      field<&desired_replica::name>("name"),
+      field_if<&desired_replica::offline>("offline"),
+      field<&desired_replica::peer>("peer"),
+  });
+};
+
+template <>
+struct json_record<desired_origin> {
+  static constexpr std::string_view go_name = "DesiredOrigin";
+  static constexpr auto fields = std::to_array<record_field<desired_origin>>({
+      field<&desired_origin::replicas>("replicas"),
+      field_if<&desired_origin::placement>("placement"),
+  });
+};
+
+template <>
+struct json_record<desired_status> {
+  static constexpr std::string_view go_name = "DesiredStatus";
+  static constexpr auto fields = std::to_array<record_field<desired_status>>({
+      field<&desired_status::description>("description"),
+      field<&desired_status::type>("type"),
+  });
+};
+
+template <>
+struct json_record<desired_info> {
+  static constexpr std::string_view go_name = "DesiredClusterInfo";
+  static constexpr auto fields = std::to_array<record_field<desired_info>>({
+      field<&desired_info::created>("created"),
+      field_if<&desired_info::name>("name"),
+      field_if<&desired_info::replicas>("replicas"),
+      field_if<&desired_info::origin>("origin"),
+      field_if<&desired_info::status>("status"),
+  });
+};
+
+template <>
 struct json_record<cluster_info> {
   static constexpr std::string_view go_name = "ClusterInfo";
   static constexpr auto fields = std::to_array<record_field<cluster_info>>({
@@ -29,6 +70,7 @@ struct json_record<cluster_info> {
       field_if<&cluster_info::system_account>("system_account"),
       field_if<&cluster_info::traffic_account>("traffic_account"),
       field_if<&cluster_info::replicas>("replicas"),
+      field_if<&cluster_info::desired>("desired"),
   });
 };
 

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/jetstream/api_request.hpp"
 #include "protocol/jetstream/api_subject.hpp"
@@ -28,5 +30,35 @@ struct step_down_request {
 
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       step_down_request& out);
+
+/// PEER.REMOVE and PEER.EVACUATE.
+struct peer_request {
+  std::string peer; // a server's name or its peer id
+};
+
+/// SERVER.REMOVE and SERVER.EVACUATE.
+struct server_request {
+  std::string peer, peer_id; // the id wins over the name
+};
+
+/// ACCOUNT.STREAM.MOVE.
+struct move_request {
+  std::string server, cluster, domain; // the server to leave
+  std::vector<std::string> tags;       // for this move only
+};
+
+/// META.RESCUE.
+struct rescue_request {
+  int64_t quorum_needed = 0;
+};
+
+std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
+                                      peer_request& out);
+std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
+                                      server_request& out);
+std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
+                                      move_request& out);
+std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
+                                      rescue_request& out);
 
 } // namespace troupe

@@ -60,6 +60,8 @@ public:
   /// The stream is deleted: its waiting clients hear that at once.
   void end_requests();
   nanos stalled_since() const { return log_.stalled_since(); }
+  /// Of the configuration; 0 while a newer one is not committed.
+  std::uint64_t committed_version() const { return version_after_ ? 0 : version_; }
   stream_seq committed() const { return log_.committed(); }
 
 private:

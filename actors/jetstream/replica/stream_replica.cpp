@@ -136,6 +136,7 @@ void stream_replica::end_turn() {
     for (const auto& [to, note] : sender_.take_ready(member_.committed()))
       member_.send_note(to, note);
   check_leader();
+  follow_wish();
   report_.on_turn({.is_serving = leader_.has_value(), .is_recalling_ids = !recall_.is_done()});
 }
 
@@ -221,6 +222,14 @@ void stream_replica::check_leader() {
   log::warn("{}: no quorum confirms its entries; it takes no messages until one does",
             label_of(s_.setup));
   stop_leading();
+}
+
+void stream_replica::follow_wish() {
+  const bool serves = leader_ && !leader_->is_draining() && !successor_;
+  if (const auto heir = wish_.advance(serves ? leader_->committed_version() : 0)) {
+    successor_ = heir;
+    s_.turns.soon();
+  }
 }
 
 void stream_replica::stop_leading() {

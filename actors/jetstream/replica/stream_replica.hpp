@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "actors/jetstream/members/wish_follower.hpp"
 #include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
@@ -61,6 +62,7 @@ private:
   void recall_ids();
   void lead();
   void check_leader();
+  void follow_wish();
   void stop_leading();
   void drop_files();
   void answer_transfers();
@@ -71,6 +73,7 @@ private:
   const cluster_tools& tools_;
   raft::raft_port& port_;
   raft::group_member member_;
+  wish_follower wish_{s_.setup, member_, port_};
   waiting_pulls pulls_;
   transfer_sender sender_;
   id_recall recall_;

@@ -22,6 +22,8 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
             !is_in_memory() || setup_.group),
       service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
+  for (const known_id& one : std::exchange(setup_.inherited_ids, {}))
+    core_->add_older_id(one);
 }
 
 stream_actor::~stream_actor() = default;
@@ -53,6 +55,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       },
       [this](const finish_stream& how) -> caf::result<caf::unit_t> {
         finishing_ = make_response_promise<caf::unit_t>();
+        if (how.legacy) bequeath(*how.legacy);
         finish(how.deleted);
         return *finishing_;
       },
@@ -99,10 +102,19 @@ void stream_actor::start_parts() {
 
 void stream_actor::change(const change_stream& what) {
   setup_.place = what.place;
+  if (what.tier) core_->usage().move_to(what.tier);
   if (setup_.facts.cluster) setup_.facts.cluster->is_in_catalog = what.place.id != 0;
   setup_.config = what.config;
   if (replica_) replica_->on_change();
   else service_.change(what.config);
+}
+
+void stream_actor::bequeath(stream_legacy& out) {
+  consumer_set* consumers = service_.consumers();
+  if (consumers == nullptr || !life_.is_sound()) return;
+  out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
+  out.consumers = consumers->stored();
+  consumers->end_requests(pull_statuses::leadership_change);
 }
 
 void stream_actor::finish(bool is_deleted) {

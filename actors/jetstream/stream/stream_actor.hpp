@@ -46,6 +46,7 @@ protected:
 private:
   void start_parts();
   void change(const change_stream& what);
+  void bequeath(stream_legacy& out);
   void finish(bool is_deleted);
   void finish_files(bool is_deleted);
   void finish_if_done();

@@ -36,7 +36,7 @@ public:
   stream_core(stream_config config, opened_store store, std::unique_ptr<stream_usage> usage);
 
   const stream_config& config() const { return config_; }
-  const stream_usage& usage() const { return *usage_; }
+  stream_usage& usage() const { return *usage_; }
   /// The new one was checked against the old one. Large removals are finished by advance().
   void change(stream_config config, std::int64_t now);
 

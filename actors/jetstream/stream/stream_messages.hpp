@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/jetstream/consumer/consumer_limits.hpp"
+#include "actors/jetstream/members/peer_wish.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "protocol/jetstream/stream_info.hpp"
 #include "storage/consumer_state.hpp"
@@ -20,21 +21,29 @@ class stream_store;
 
 namespace troupe::jetstream {
 
+struct stream_legacy;
+struct usage_meter;
+
 struct open_stream {};
 /// A stream's entry in the catalog of a cluster.
 struct catalog_place {
-  std::uint64_t id = 0;      // 0: it has none
-  std::uint64_t version = 0; // of its configuration; grows
+  std::uint64_t id = 0;                    // 0: it has none
+  std::uint64_t version = 0;               // of its configuration; grows
+  std::vector<raft::node_id> holders{};    // the nodes that may have a replica
+  std::shared_ptr<const peer_wish> wish{}; // nullptr: they do not change
 };
 struct change_stream {
   stream_config config;
   catalog_place place{};
+  std::shared_ptr<usage_meter> tier{}; // counts its bytes from now on; nullptr: as before
 };
 struct report_stream {
   bool with_consumers = false;
 };
 struct finish_stream {
   bool deleted = false; // its consumers and sources end for good
+  /// The stream fills it: another actor follows at once, with or without a group.
+  std::shared_ptr<stream_legacy> legacy{};
 };
 
 /// A stream's content, for the time of one call on its reactor.

@@ -14,6 +14,7 @@
 #include "actors/jetstream/replica/cluster_tools.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
+#include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
@@ -55,8 +56,15 @@ struct group_setup {
   std::vector<raft::node_id> peers; // the first one is to lead at first
   bool is_sound = false;            // this node has never had a replica of it
   storage::stored_group stored{};
+  std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
   /// Set by any thread that finds a damaged message.
   std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
+};
+
+/// The state of a stream that its files may lack.
+struct stream_legacy {
+  std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
+  std::vector<known_id> ids; // of removed messages, the newest first
 };
 
 struct stream_setup {
@@ -71,6 +79,7 @@ struct stream_setup {
   std::unique_ptr<stream_usage> usage;
   catalog_place place;
   std::optional<group_setup> group;
+  std::vector<known_id> inherited_ids; // of a `stream_legacy`
 };
 
 /// "Stream 'account > name'", for the log.

@@ -57,6 +57,13 @@ public:
     account_->of(kind_).used.fetch_add(more, std::memory_order_relaxed);
     told_ = bytes;
   }
+  /// The stream has moved to another tier.
+  void move_to(std::shared_ptr<usage_meter> account) {
+    const std::int64_t bytes = told_;
+    set(0);
+    account_ = std::move(account);
+    set(bytes);
+  }
   bool server_has_room() const { return server_->of(kind_).has_room(0); }
   bool account_has_room(std::int64_t more) const { return account_->of(kind_).has_room(more); }
   storage_meter& server() const { return server_->of(kind_); }

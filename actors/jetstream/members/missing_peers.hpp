@@ -1,0 +1,21 @@
+// The servers that a group waits for. Thread: the port's reactor.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "actors/jetstream/members/peer_wish.hpp"
+#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/raft/group_member.hpp"
+
+namespace troupe::jetstream {
+
+/// "n1, n2": sorted, and cut off after ten.
+std::string name_list(std::span<const raft::node_id> nodes, const cluster_tools& tools);
+/// " (down: n1, n2)", or nothing if all are up.
+std::string missing_text(std::span<const raft::node_id> nodes, const raft::raft_port& port,
+                         const cluster_tools& tools);
+/// A member is stranded if it has no leader while another member is down.
+stranded_board::standing standing_of(const raft::group_member& member, const raft::raft_port& port);
+
+} // namespace troupe::jetstream

@@ -1,0 +1,45 @@
+// The values that a replica and the catalog exchange about the stream's servers.
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <vector>
+
+#include "protocol/jetstream/cluster_info.hpp"
+#include "protocol/raft/ids.hpp"
+
+namespace troupe::jetstream {
+
+/// A change that is under way, as one version of the stream's entry has it. Immutable.
+struct peer_wish {
+  std::vector<raft::node_id> wanted; // sorted
+  desired_info shown;                // without replicas and status
+  /// Any thread: the group has committed this version, and exactly these voters.
+  std::function<void()> on_reached;
+};
+
+/// The position of a replica whose group lacks a quorum, for a rescue. Any thread.
+class stranded_board {
+public:
+  struct standing {
+    bool is_stranded = false;
+    bool is_whole = false; // its files are not in the middle of a transfer
+    raft::log_position last;
+    bool operator==(const standing&) const = default;
+  };
+
+  standing read() const {
+    const std::lock_guard lock(mutex_);
+    return latest_;
+  }
+  void write(const standing& now) {
+    const std::lock_guard lock(mutex_);
+    latest_ = now;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  standing latest_;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,87 @@
+#include "actors/jetstream/members/wish_follower.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/jetstream/members/missing_peers.hpp"
+#include "protocol/raft/names.hpp"
+
+namespace troupe::jetstream {
+
+wish_follower::wish_follower(stream_setup& stream, raft::group_member& member,
+                             const raft::raft_port& port)
+    : stream_(stream), member_(member), port_(port) {
+  stream_.group->standing->write({});
+  advance(0);
+}
+
+std::optional<raft::node_id> wish_follower::advance(std::uint64_t version) {
+  const catalog_place& place = stream_.place;
+  if (std::exchange(holders_version_, place.version) != place.version)
+    member_.trust_only(place.holders);
+  post_standing();
+  std::optional<wish_step> step;
+  if (place.wish && version == place.version && member_.is_leader())
+    step = next_wish_step({member_.self(), place.wish->wanted, place.holders, member_.members(),
+                           member_.members_at(member_.committed()) == member_.members()});
+  member_.want_voters(step ? step->voters : std::vector<raft::node_id>{});
+  if (place.wish) show(*place.wish, step);
+  else stream_.facts.cluster->desired.reset();
+  if (!step) return std::nullopt;
+  if (step->what == wish_step::phase::handing_over) return choose_heir(*place.wish);
+  if (step->what == wish_step::phase::reached && reported_.lock() != place.wish) {
+    reported_ = place.wish;
+    place.wish->on_reached();
+  }
+  return std::nullopt;
+}
+
+std::optional<raft::node_id> wish_follower::choose_heir(const peer_wish& wish) {
+  constexpr std::chrono::seconds serve_between_attempts{3};
+  if (port_.home().now() < step_down_at_) return std::nullopt;
+  std::vector<raft::node_id> able;
+  for (const raft::peer_status& peer : member_.peers())
+    if (peer.may_lead && peer.is_current && std::ranges::binary_search(wish.wanted, peer.node))
+      able.push_back(peer.node);
+  if (able.empty()) return std::nullopt;
+  step_down_at_ = port_.home().now() + serve_between_attempts;
+  return able[value(stream_.group->id) % able.size()]; // spreads the streams of one server
+}
+
+desired_status wish_follower::status_of(const std::optional<wish_step>& step) const {
+  const cluster_tools& tools = *stream_.tools->cluster;
+  if (member_.leader() == raft::node_id{})
+    return {"waiting for a leader" + missing_text(member_.members().voters, port_, tools),
+            "quorum"};
+  if (!step) return {"waiting for the leader to take up the change", "meta"};
+  const std::string names = name_list(step->awaited, tools);
+  switch (step->what) {
+  case wish_step::phase::blocked:
+    return {"waiting for " + names + " to delete an earlier replica", "blocked"};
+  case wish_step::phase::copying:
+    return {"copying the stream to " + names + missing_text(step->awaited, port_, tools),
+            "catchup"};
+  case wish_step::phase::reached:
+    return {"waiting for the meta leader to record the change", "meta"};
+  default:
+    return {"removing the other peers" + missing_text(stream_.place.wish->wanted, port_, tools),
+            "membership"};
+  }
+}
+
+void wish_follower::show(const peer_wish& wish, const std::optional<wish_step>& step) {
+  desired_info& shown = stream_.facts.cluster->desired.emplace(wish.shown);
+  shown.status = status_of(step);
+  for (const raft::node_id node : wish.wanted)
+    shown.replicas.push_back(
+        {stream_.tools->cluster->name_of(node), !port_.is_up(node), raft::to_text(node)});
+  std::ranges::sort(shown.replicas, {}, &desired_replica::name);
+}
+
+void wish_follower::post_standing() {
+  stranded_board::standing now;
+  if (member_.leader() == raft::node_id{}) now = standing_of(member_, port_);
+  if (std::exchange(posted_, now) != now) stream_.group->standing->write(now);
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,43 @@
+// A replica's part in the changes of its stream's servers: carries `wish_core` while it leads,
+// shows the progress in infos, and posts its position while the group lacks a quorum.
+//
+// A leader follows a wish only once its group has committed that version of the stream's entry, and
+// no later one. So a leader whose catalog lags never returns to an earlier wish.
+//
+// Part of `stream_replica`.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "actors/jetstream/members/peer_wish.hpp"
+#include "actors/jetstream/members/wish_core.hpp"
+#include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/raft/group_member.hpp"
+
+namespace troupe::jetstream {
+
+class wish_follower {
+public:
+  wish_follower(stream_setup& stream, raft::group_member& member, const raft::raft_port& port);
+
+  /// In each turn. `version`: of the committed configuration while this replica serves, else 0.
+  /// Returns the peer that it is to step down for.
+  std::optional<raft::node_id> advance(std::uint64_t version);
+
+private:
+  std::optional<raft::node_id> choose_heir(const peer_wish& wish);
+  desired_status status_of(const std::optional<wish_step>& step) const;
+  void show(const peer_wish& wish, const std::optional<wish_step>& step);
+  void post_standing();
+
+  stream_setup& stream_;
+  raft::group_member& member_;
+  const raft::raft_port& port_;
+  std::weak_ptr<const peer_wish> reported_;
+  stranded_board::standing posted_;
+  std::uint64_t holders_version_ = 0;
+  nanos step_down_at_{}; // the earliest
+};
+
+} // namespace troupe::jetstream
