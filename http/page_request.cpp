@@ -156,7 +156,12 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (page == "JSZ") return answer(in, read_jsz, from, &pages::jsz);
   if (page == "ACCOUNT.JSZ") return answer(in, read_jsz, from, &pages::account_jsz);
   if (page == "IPQUEUESZ") return answer(in, read_ipqueuesz, from, &pages::ipqueuesz);
-  if (page == "RAFTZ") return answer(in, read_raftz, from, &pages::raftz);
+  if (page == "RAFTZ")
+    return answer(in, read_raftz, [&](const raftz_options& wanted) -> result<std::string> {
+      auto groups = from.raftz(wanted);
+      if (!groups && groups.error().code == errc::not_found) return std::string("{}");
+      return groups;
+    });
   if (page == "EXPVARZ") return as_answer(from.expvarz());
   if (page == "ACTORZ") return as_answer(from.actorz());
   if (page == "STATUSZ") return as_answer(from.statusz({}));

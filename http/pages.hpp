@@ -5,18 +5,20 @@
 // server says; its code tells whose fault it is: `unavailable` the node did not answer (503),
 // `not_found` there is no such thing, everything else: the options are bad (400).
 //
-// Any thread but a reactor's and CAF's workers: a page waits until the reactors have answered, for a
-// few seconds at most.
+// Any thread but a reactor's and CAF's workers: a page waits until the reactors have answered, for
+// a few seconds at most.
 #pragma once
 
 #include "http/endpoints/accounts.hpp"
 #include "http/endpoints/connz.hpp"
 #include "http/endpoints/gatewayz.hpp"
+#include "http/endpoints/ipqueuesz.hpp"
 #include "http/endpoints/jsz.hpp"
 #include "http/endpoints/leafz.hpp"
+#include "http/endpoints/raftz.hpp"
 #include "http/endpoints/routez.hpp"
+#include "http/endpoints/streamz.hpp"
 #include "http/endpoints/subsz.hpp"
-#include "http/endpoints/unbuilt.hpp"
 #include "http/monitor_source.hpp"
 #include "http/open_metrics.hpp"
 #include "http/process_usage.hpp"
@@ -50,6 +52,7 @@ public:
   result<std::string> account_jsz(const jsz_options& options);
   result<std::string> raftz(const raftz_options& options);
   result<std::string> ipqueuesz(const ipqueuesz_options& options);
+  result<std::string> streamz(const streamz_options& options);
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);
   std::shared_ptr<const node_status> status() { return board_.current(now_()); }

@@ -45,7 +45,8 @@ std::string escaped(std::string_view path) {
   std::string out;
   for (unsigned char c : path) {
     const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos) out += static_cast<char>(c);
+    if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos)
+      out += static_cast<char>(c);
     else append_escaped(out, c);
   }
   return out;
@@ -64,7 +65,8 @@ std::string html_escaped(std::string_view text) {
   return out;
 }
 
-/// A path with empty parts or dots leads to the one without, as in Go's ServeMux; nothing for others.
+/// A path with empty parts or dots leads to the one without, as in Go's ServeMux; nothing for
+/// others.
 std::optional<response> clean_path_instead(std::string_view path, std::string_view target) {
   auto clean = normalize_base_path(path);
   if (path.ends_with('/') && clean != "/") clean += '/';
@@ -111,6 +113,9 @@ response jsz(pages& from, const query& q) { return answer(from, q, parse_jsz, &p
 response statusz(pages& from, const query& q) {
   return answer(from, q, parse_statusz, &pages::statusz);
 }
+response streamz(pages& from, const query& q) {
+  return answer(from, q, parse_streamz, &pages::streamz);
+}
 response routez(pages& from, const query& q) {
   return answer(from, q, parse_routez, &pages::routez);
 }
@@ -129,7 +134,8 @@ response accountz(pages& from, const query& q) {
 
 response raftz(pages& from, const query& q) {
   auto page = from.raftz(parse_raftz(q));
-  return page ? json(*page) : text(404, page.error().context);
+  if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
+  return as_response(page);
 }
 
 response healthz(pages& from, const query& q) {
@@ -164,6 +170,7 @@ constexpr route routes[] = {
     {"/expvarz", nullptr, expvarz},
     {"/actorz", "/actorz", actorz},
     {"/statusz", "/statusz", statusz},
+    {"/streamz", "/streamz", streamz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
 
@@ -202,10 +209,14 @@ response router::handle(std::string_view target, std::string_view accept) {
   }
   for (auto& file : ui_files())
     if (file.path == path)
-      return {200, std::string(file.content_type), std::string(file.body), false, true,
+      return {200,
+              std::string(file.content_type),
+              std::string(file.body),
+              false,
+              true,
               ui_security_policy};
-  auto found = std::find_if(std::begin(routes), std::end(routes),
-                            [&](auto& r) { return r.path == path; });
+  auto found =
+      std::find_if(std::begin(routes), std::end(routes), [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
   return found->serve ? found->serve(pages_, parsed->params) : metrics(pages_, accept);

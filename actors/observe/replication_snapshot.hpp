@@ -43,6 +43,7 @@ struct recent_repair {
 /// A stream of the catalog, with the figures that its leader has sent last.
 struct cluster_stream {
   std::string account, name;
+  std::vector<std::string> subjects;
   bool is_in_memory = false;
   std::vector<std::string> servers; // of its replicas, sorted
   std::string leader;               // empty: none has reported; it may be down by now

@@ -171,6 +171,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Another server of the JetStream cluster is out of reach"
           runbook_url: docs/troubleshooting.md#jetstream_peer_down
+      - alert: TroupeReplicaDamaged
+        expr: troupe_problems{kind="replica_damaged"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A replica is damaged and not repaired yet"
+          runbook_url: docs/troubleshooting.md#replica_damaged
+      - alert: TroupeReplicaRepaired
+        expr: troupe_problems{kind="replica_repaired"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A replica was damaged on the disk and is repaired"
+          runbook_url: docs/troubleshooting.md#replica_repaired
       - alert: TroupeReplicaBehind
         expr: troupe_problems{kind="replica_behind"} > 0
         for: 1m
@@ -325,3 +339,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The log loses lines"
           runbook_url: docs/troubleshooting.md#log_lines_lost
+  # Trends, which no single survey of a server shows.
+  - name: troupe-replication
+    rules:
+      - alert: TroupeFollowerLags
+        expr: troupe_raft_peer_groups_behind > 0 and troupe_raft_peer_up == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Replicas on {{ $labels.peer }} do not keep up"
+          runbook_url: docs/replicas.md#watching-it
+      # More than three for each group: creating a stream or a rolling restart takes fewer. Short-lived streams count too.
+      - alert: TroupeLeadersFlap
+        expr: increase(troupe_raft_elections_won_total[15m]) > 3 * sum without (role) (troupe_raft_groups)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Leaders keep changing"
+          runbook_url: docs/replicas.md#watching-it

@@ -1,5 +1,6 @@
 #include "http/endpoints/actorz.hpp"
 
+#include "http/endpoints/raft_groups.hpp"
 #include "http/render.hpp"
 
 namespace troupe::http {
@@ -34,13 +35,15 @@ void write_actor(json_writer& w, const observe::actor_snapshot& a) {
 
 } // namespace
 
-std::string render_actorz(const observe::actor_snapshot& root, const std::string& server_id,
+std::string render_actorz(const observe::actor_snapshot& root,
+                          const observe::jetstream_snapshot* streams, const std::string& server_id,
                           wall_time now) {
   return document([&](json_writer& w) {
     w.member("server_id", server_id);
     w.member("now", format_time(now));
     w.key("root");
     write_actor(w, root);
+    if (streams != nullptr) write_raft_summary(w, *streams);
   });
 }
 

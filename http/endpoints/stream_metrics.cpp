@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/observe/store_snapshot.hpp"
+#include "http/endpoints/raft_metrics.hpp"
 
 namespace troupe::http {
 namespace {
@@ -91,6 +92,7 @@ void write_store_metrics(metrics_writer& w, const observe::store_snapshot& store
 void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapshot& all) {
   write_jetstream_totals(w, all);
   if (all.store) write_store_metrics(w, *all.store);
+  write_raft_metrics(w, all);
   std::vector<std::pair<std::string_view, const stream_info*>> streams;
   std::vector<std::pair<std::string_view, const consumer_info*>> consumers;
   for (const observe::jetstream_account_snapshot& account : all.accounts)

@@ -67,6 +67,11 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"jetstream_peer_down", "warning", "",
      "Start that server again under its name, with its store or an empty one. Stop no other server "
      "before it is healthy."},
+    {"replica_damaged", "warning", "",
+     "Keep the stream's other servers up until it is repaired, and check this server's disk."},
+    {"replica_repaired", "warning", "",
+     "Check the disk, and replace it if this happens again. The problem ends after a day, or with "
+     "a restart."},
     {"replica_behind", "warning", "",
      "Stop no other server until it has caught up. If it makes no progress, check this server's "
      "disk and its routes."},

@@ -36,6 +36,8 @@ enum class problem_kind : uint8_t {
   reload_failed,
   foreign_jetstream,
   jetstream_peer_down,
+  replica_damaged,
+  replica_repaired,
   replica_behind,
   log_damaged,
   replication_refused,

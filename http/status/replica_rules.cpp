@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/observe/replication_snapshot.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::http {
@@ -81,6 +82,10 @@ void check_replica(const observe::jetstream_account_snapshot& account,
     f.stream = s.name;
   };
   if (s.replica_trouble.empty()) return;
+  const bool has_hole = s.replica_trouble == observe::hole_trouble;
+  if (has_hole)
+    add(problem_kind::replica_damaged, " is damaged on this server",
+        "its files have lost messages, which it fetches from the other replicas", {});
   const auto name_of = [](const observe::stream_snapshot& one) -> const std::string& {
     return one.info.config.name;
   };
@@ -90,9 +95,19 @@ void check_replica(const observe::jetstream_account_snapshot& account,
   const cluster_info& group = *stream->info.cluster;
   if (group.leader.empty())
     add(problem_kind::no_stream_leader, " has no leader", why_leaderless(group), election_patience);
-  else
+  else if (!has_hole)
     add(problem_kind::replica_behind, " is not current on this server",
         s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
+}
+
+void add_repair(const observe::recent_repair& repair, std::vector<finding>& found) {
+  finding& f = add_cluster_finding(
+      found, problem_kind::replica_repaired,
+      "Stream " + go_quote(repair.stream) + " was repaired on this server",
+      fmt::format("its files were damaged; {} message{} came from the other replicas",
+                  repair.messages, repair.messages == 1 ? "" : "s"));
+  f.account = repair.account;
+  f.stream = repair.stream;
 }
 
 } // namespace
@@ -103,6 +118,9 @@ void find_replica_problems(const survey& node, std::vector<finding>& found) {
   for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts)
     for (const observe::stream_status& stream : account.statuses)
       check_replica(account, stream, found);
+  if (node.jetstream->replication)
+    for (const observe::recent_repair& repair : node.jetstream->replication->repairs)
+      add_repair(repair, found);
 }
 
 } // namespace troupe::http

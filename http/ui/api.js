@@ -33,7 +33,10 @@ import { withQuery } from "./dom.js";
  * @typedef {{account: string, name: string, stream_name: string, paused?: boolean, runsOn?: string, num_pending: number,
  *   num_ack_pending: number, num_redelivered: number, num_waiting: number, ack_floor: {stream_seq: number},
  *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number}}} Consumer
- * @typedef {{account: string, name: string, offline?: string, cluster?: Group, consumer_detail?: Consumer[],
+ * @typedef {{account: string, name: string, subjects: string[], storage: string, leader?: string, servers: {name: string, offline?: boolean}[],
+ *   messages?: number, bytes?: number, consumers?: number}} Placed
+ * @typedef {{server: string, role: string, state: string, lag?: number, isHere: boolean}} Replica
+ * @typedef {{account: string, name: string, offline?: string, cluster?: Group, placed?: Placed, consumer_detail?: Consumer[],
  *   config?: {subjects?: string[], storage: string, retention: string, discard: string, max_msgs: number, max_bytes: number,
  *   max_age: number, num_replicas: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
  *   consumer_count: number}}} Stream
@@ -86,6 +89,24 @@ export async function streams(query) {
   const running = all.flatMap((a) => (a.stream_detail ?? []).map((s) => ({ ...s, account: a.id })));
   return [...offline, ...running.sort((a, b) => (b.state?.bytes ?? 0) - (a.state?.bytes ?? 0))];
 }
+
+/** As `streams`, with those of the other servers of a JetStream cluster: they have only `placed`. @param {Status} of @param {Values} query */
+export async function clusterStreams(of, query) {
+  if (!of.jetstream?.cluster) return streams(query);
+  /** @type {[Stream[], {streams: Placed[]}]} */
+  const [local, catalog] = await Promise.all([streams(query), get("streamz", { acc: query.acc, limit: 1e6 })]);
+  const key = (/** @type {Stream | Placed} */ s) => `${s.name} ${s.account}`;
+  const all = new Map(local.map((s) => [key(s), s]));
+  for (const placed of catalog.streams) all.set(key(placed), { ...all.get(key(placed)), account: placed.account, name: placed.name, placed });
+  const size = (/** @type {Stream} */ s) => (s.state ?? s.placed)?.bytes ?? 0;
+  return [...all.values()].sort((a, b) => Number(isUnserved(b)) - Number(isUnserved(a)) || size(b) - size(a));
+}
+
+/** A replica on this server knows it first. @param {Stream} s */
+export const leaderOf = (s) => (s.cluster ?? s.placed)?.leader;
+
+/** @param {Stream} s */
+export const isUnserved = (s) => Boolean(s.offline || ((s.placed || s.cluster?.raft_group) && !leaderOf(s)));
 
 /** Whether this server has a replica that does not lead. @param {Stream} stream */
 export const isFollower = ({ cluster }) => Boolean(cluster?.raft_group && !cluster.leader_since);

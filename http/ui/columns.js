@@ -1,9 +1,9 @@
 // The columns of each kind of thing, with the links to its details.
-import { isFollower } from "./api.js";
+import { isFollower, isUnserved, leaderOf } from "./api.js";
 import { bytes, count, moment, percent, whole } from "./format.js";
 
 /**
- * @import {Account, Actor, Connection, Consumer, Link, Peer, Route, Stream, Subscription, Traffic} from "./api.js"
+ * @import {Account, Actor, Connection, Consumer, Link, Peer, Replica, Route, Stream, Subscription, Traffic} from "./api.js"
  * @import {Column} from "./table.js"
  * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number}} Subject
  */
@@ -83,27 +83,39 @@ export const accounts = [
 /** What this server does for it. @param {Stream} s */
 export function streamState(s) {
   if (s.offline) return `offline: ${s.offline}`;
+  if (!s.config) return s.placed?.leader ? `on ${s.placed.leader}` : "no leader";
   if (!s.cluster?.raft_group) return "running";
   if (!s.cluster.leader) return "no leader";
   return isFollower(s) ? `follows ${s.cluster.leader}` : "leader";
 }
 
 /** @param {Stream} s */
-const replicasDown = (s) => (s.cluster?.replicas ?? []).filter((r) => r.offline).length;
+const replicasDown = (s) => (s.placed?.servers ?? s.cluster?.replicas ?? []).some((r) => r.offline);
+
+/** The leader has a star, as in the reports of the nats tool. @param {Stream} s */
+const servers = (s) => s.placed?.servers.map((r) => r.name + (r.offline ? " (down)" : r.name === leaderOf(s) ? "*" : "")).join(", ");
 
 /** @type {Column<Stream>[]} */
 export const streams = [
   { title: "Stream", value: (s) => s.name, to: (s) => ["stream", { acc: s.account, name: s.name }] }, account,
-  { title: "State", value: streamState, hot: (s) => s.offline || streamState(s) === "no leader" },
-  { title: "Replicas", value: (s) => s.config && `${s.config.num_replicas}${replicasDown(s) ? `, ${replicasDown(s)} down` : ""}`, hot: replicasDown },
-  { title: "Subjects", value: (s) => s.config?.subjects?.join(", ") },
-  { title: "Storage", value: (s) => s.config?.storage },
+  { title: "State", value: streamState, hot: isUnserved },
+  { title: "Replicas", value: (s) => servers(s) ?? s.config?.num_replicas, hot: replicasDown, wrap: true },
+  { title: "Subjects", value: (s) => (s.config ?? s.placed)?.subjects?.join(", ") },
+  { title: "Storage", value: (s) => (s.config ?? s.placed)?.storage },
   { title: "Retention", value: (s) => s.config?.retention },
-  { title: "Messages", value: (s) => s.state?.messages, format: whole },
-  { title: "Bytes", value: (s) => s.state?.bytes, format: bytes },
+  { title: "Messages", value: (s) => (s.state ?? s.placed)?.messages, format: whole },
+  { title: "Bytes", value: (s) => (s.state ?? s.placed)?.bytes, format: bytes },
   { title: "First", value: (s) => s.state?.first_seq, format: whole },
   { title: "Last", value: (s) => s.state?.last_seq, format: whole },
-  { title: "Consumers", value: (s) => s.state?.consumer_count, format: whole },
+  { title: "Consumers", value: (s) => s.state?.consumer_count ?? s.placed?.consumers, format: whole },
+];
+
+/** @type {Column<Replica>[]} */
+export const replicas = [
+  { title: "Server", value: (r) => r.server + (r.isHere ? " (this one)" : "") },
+  { title: "Role", value: (r) => r.role },
+  { title: "State", value: (r) => r.state, hot: (r) => r.state !== "up" && r.state !== "current" },
+  { title: "Entries behind", value: (r) => r.lag, format: whole },
 ];
 
 /** @type {Column<Consumer>[]} */

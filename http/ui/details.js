@@ -42,7 +42,8 @@ export async function connection(place) {
 
 /** @type {Load} */
 export async function account({ params: { acc = "$G" }, status }) {
-  const [all, clients, streams] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }), api.streams({ acc })]);
+  const [all, clients, streams] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }),
+    api.clusterStreams(status, { acc })]);
   const a = all.find((one) => one.acc === acc);
   if (!a) return { nodes: [heading(`Account ${acc}`), note("This server has no such account.")] };
   return {
@@ -53,7 +54,7 @@ export async function account({ params: { acc = "$G" }, status }) {
       ["Slow consumers", a.slow_consumers]]),
     heading(clients.total > pageSize ? `First ${pageSize} connections` : "Connections"), table(columns.connections, clients.rows),
     ...(streams.length > 0 ? [heading("Streams"), table(columns.streams, streams)] : [])],
-    pauseMs: status.connections + 10 * all.length + streamsPause(status),
+    pauseMs: status.connections + 10 * all.length + streamsPause(status) + streams.length,
   };
 }
 
@@ -69,16 +70,33 @@ export async function subject(place) {
   };
 }
 
-/** Only the leader knows how far the others are. @param {api.Stream} s */
-const otherReplicas = (s) => s.cluster?.replicas?.map((r) =>
-  `${r.name} (${r.offline ? "down" : api.isFollower(s) ? "up" : r.current ? "current" : "catching up"})`).join(", ");
+/** Only the leader knows how far the others are. @param {api.Stream} s @param {api.Status} status */
+function replicaTable(s, status) {
+  const rows = (s.placed?.servers ?? []).map(({ name, offline }) => {
+    const isHere = name === status.server_name;
+    const known = s.cluster?.leader_since ? s.cluster.replicas?.find((r) => r.name === name) : undefined;
+    const progress = known && (known.current ? "current" : "catching up");
+    return { server: name, isHere, role: name === api.leaderOf(s) ? "leader" : "replica", lag: known && (known.lag ?? 0),
+      state: offline ? "down" : isHere && s.offline ? "offline" : progress ?? "up" };
+  });
+  return rows.length > 0 ? [heading("Replicas"), table(columns.replicas, rows)] : [];
+}
+
+/** A stream that does not run on this server. @param {api.Stream} s @param {api.Placed} placed */
+const streamElsewhere = (s, placed) => [heading("State"), facts([
+  ["Name", copyable(s.name)], ["Account", accountLink(s.account)], ["On this server", s.offline ? columns.streamState(s) : "no replica"],
+  ["Subjects", placed.subjects.join(", ")], ["Storage", placed.storage],
+  ["Holds", placed.messages !== undefined && volume(placed.messages, placed.bytes ?? 0)], ["Consumers", placed.consumers]]),
+note(placed.leader ? `The dashboard of ${placed.leader} has its configuration and consumers.` : "It has no leader in reach. Figures are the last that one has sent.")];
 
 /** @type {Load} */
 export async function stream(place) {
   const { acc, name } = place.params;
   const top = [heading(`Stream ${name}`), problemsOf(place.status, (p) => p.account === acc && p.stream === name)];
-  const s = (await api.streams({ acc, consumers: 1 })).find((one) => one.name === name);
-  const pauseMs = streamsPause(place.status);
+  const all = await api.clusterStreams(place.status, { acc, consumers: 1 });
+  const s = all.find((one) => one.name === name);
+  const pauseMs = streamsPause(place.status) + all.length;
+  if (s?.placed && !s.config) return { nodes: [...top, ...streamElsewhere(s, s.placed), ...replicaTable(s, place.status)], pauseMs };
   if (!s?.config || !s.state) return { nodes: [...top, note(s?.offline ?? "This server has no such stream.")], pauseMs };
   const { config, state } = s;
   const limits = [config.max_msgs > 0 && `${whole(config.max_msgs)} messages`, config.max_bytes > 0 && bytes(config.max_bytes),
@@ -86,11 +104,11 @@ export async function stream(place) {
   return {
     nodes: [...top, heading("State"), facts([
       ["Name", copyable(name)], ["Account", accountLink(acc)], ["Subjects", config.subjects?.join(", ")],
-      ["On this server", s.cluster?.raft_group && columns.streamState(s)], ["Replicas", otherReplicas(s)],
+      ["On this server", s.cluster?.raft_group && columns.streamState(s)],
       ["Storage", `${config.storage}, retention by ${config.retention}`], ["Limits", limits ? `${limits}; discards ${config.discard} messages` : "none"],
       ["Holds", volume(state.messages, state.bytes)], ["Sequences", `${whole(state.first_seq)} to ${whole(state.last_seq)}`],
       ["Last message", state.messages > 0 && moment(state.last_ts)]]),
-    heading("Consumers"), ...listing(columns.consumers, api.consumersOf([s]), place)],
+    ...replicaTable(s, place.status), heading("Consumers"), ...listing(columns.consumers, api.consumersOf([s]), place)],
     pauseMs,
   };
 }

@@ -23,10 +23,10 @@ function whereStreamsAre({ cluster, jetstream_peers: peers }) {
     : "JetStream is off. Start the server with -js to store messages.";
 }
 
-/** @param {api.Status} status @param {api.Status["jetstream"]} js */
-const storageNote = (status, js = status.jetstream) => note(js
+/** @param {api.Status} status @param {string} inCluster @param {api.Status["jetstream"]} js */
+const storageNote = (status, inCluster, js = status.jetstream) => note(js
   ? `Files: ${bytes(js.storage)} of ${bytes(js.max_storage)}; the disk has ${bytes(js.disk_free)} free. Memory: ${bytes(js.memory)} of ${bytes(js.max_memory)}.`
-    + (js.cluster ? " Listed are the streams with a replica on this server; a consumer's backlog shows on its stream's leader." : "")
+    + (js.cluster ? ` That is this server alone. ${inCluster}` : "")
   : whereStreamsAre(status));
 
 /** @type {Load} */
@@ -82,14 +82,16 @@ export async function accounts(place) {
 
 /** @type {Load} */
 export async function streams(place) {
-  const rows = await api.streams({ acc: place.params.acc });
-  return { nodes: [...listing(columns.streams, rows, place), storageNote(place.status)], pauseMs: streamsPause(place.status) };
+  const rows = await api.clusterStreams(place.status, { acc: place.params.acc });
+  const scope = "Listed are the streams of the whole cluster; a star marks the leader.";
+  return { nodes: [...listing(columns.streams, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) + rows.length };
 }
 
 /** @type {Load} */
 export async function consumers(place) {
   const rows = api.consumersOf(await api.streams({ acc: place.params.acc, consumers: 1 }));
-  return { nodes: [...listing(columns.consumers, rows, place), storageNote(place.status)], pauseMs: streamsPause(place.status) };
+  const scope = "Listed are the consumers of streams with a replica here; the backlog shows on the stream's leader.";
+  return { nodes: [...listing(columns.consumers, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) };
 }
 
 /** @type {Load} */

@@ -1,93 +1,144 @@
-// What operators are told of a cluster: what happened to its links, and which are missing.
-#include <string>
+#include <set>
 
-#include "actors/cluster/cluster_report.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/report/figure_outbox.hpp"
+#include "actors/jetstream/report/leader_watch.hpp"
 #include "test/catch.hpp"
 
-using namespace troupe;
-using namespace troupe::cluster;
-
+namespace troupe::jetstream {
 namespace {
 
-constexpr link_id first{1}, second{2}, third{3};
+using namespace std::chrono_literals;
+
+constexpr raft::node_id reporting_node{1}, near_peer{2}, far_peer{3};
+
+listed_stream listed(std::uint64_t id, const char* name, const std::vector<raft::node_id>& peers,
+                     const char* origin = "", const char* cluster = "west") {
+  return {id, "A", name, origin, cluster, storage_type::file, std::ssize(peers), peers};
+}
+
+stream_figures served_bytes(std::uint64_t id, std::uint64_t bytes) {
+  return {id, true, 1, bytes, 0};
+}
 
 } // namespace
 
-TEST_CASE("link history: an address where nobody answers keeps the last reason", "[cluster]") {
-  links::link_history history;
-  history.dialed(first, "a:1");
-  history.complained(first, "connection refused");
-  history.ended(first, closed_reason::client_closed);
-  CHECK(history.of_link(first) == nullptr);
-  REQUIRE(history.of_address("a:1") != nullptr);
-  CHECK(history.of_address("a:1")->last_error == "connection refused");
-  CHECK(history.of_address("a:1")->losses == 0);
+TEST_CASE("cluster report: an election is no lost quorum, and a lost one repeats", "[jetstream]") {
+  using event = leader_watch::event;
+  constexpr raft::term_number first{1}, second{2};
+  leader_watch watch;
+  CHECK(watch.step(false, {}, 0s) == event::none);
+  CHECK(watch.step(false, {}, 9s) == event::none);
+  CHECK(watch.step(true, first, 9s) == event::new_leader);
+  CHECK(watch.step(false, first, 10s) == event::none);
+  CHECK(watch.step(true, first, 12s) == event::none);
+  CHECK(watch.step(false, first, 20s) == event::none);
+  CHECK(watch.next_due() == 23s);
+  CHECK(watch.step(false, first, 23s) == event::quorum_lost);
+  CHECK(watch.step(false, first, 42s) == event::none);
+  CHECK(watch.step(false, first, 43s) == event::quorum_still_lost);
+  CHECK(watch.step(true, second, 44s) == event::new_leader);
+  CHECK(watch.leaders() == 2);
 }
 
-TEST_CASE("link history: losses are those of a server, whoever dialed", "[cluster]") {
-  links::link_history history;
-  history.dialed(first, "a:1");
-  history.admitted(first, "n2");
-  CHECK(history.of_link(first)->address == "a:1");
-  history.ended(first, closed_reason::stale_connection);
-  history.admitted(second, "n2"); // it dialed this server
-  CHECK(history.of_link(second)->losses == 1);
-  history.ended(second, closed_reason::client_closed);
-  CHECK(history.of_address("a:1")->losses == 2);
-  CHECK(history.of_address("a:1")->server == "n2");
+TEST_CASE("cluster report: a stream elsewhere counts once, while it is listed", "[jetstream]") {
+  stream_directory all(reporting_node);
+  const auto sums = [&] { return all.elsewhere("A", storage_type::file); };
+  all.on_figures(near_peer, served_bytes(7, 100));
+  CHECK(sums().empty());
+  all.put(listed(7, "S", {near_peer, far_peer}));
+  CHECK(sums() == bytes_by_tier{{2, 100}});
+  all.on_figures(far_peer, served_bytes(7, 60));
+  all.on_figures(near_peer, {7, false, 1, 100, 0});
+  CHECK(sums() == bytes_by_tier{{2, 60}});
+  CHECK(all.entries().at(0).figures.is_served);
+  CHECK(all.elsewhere("A", storage_type::memory).empty());
+  CHECK(all.elsewhere("B", storage_type::file).empty());
+  all.put(listed(7, "S", {reporting_node, near_peer, far_peer}));
+  CHECK(sums().empty());
+  all.put(listed(7, "S", {far_peer}));
+  CHECK(sums() == bytes_by_tier{{1, 60}});
+  all.put(listed(8, "S", {far_peer}));
+  all.on_figures(far_peer, served_bytes(7, 60));
+  CHECK(sums().empty());
 }
 
-TEST_CASE("link history: a needless connection is no loss", "[cluster]") {
-  links::link_history history;
-  history.dialed(first, "a:1");
-  history.admitted(first, "n2");
-  history.ended(first, closed_reason::duplicate_route);
-  CHECK(history.of_address("a:1")->losses == 0);
-  CHECK(history.of_address("a:1")->last_error.empty());
+TEST_CASE("cluster report: figures of unknown streams are bounded", "[jetstream]") {
+  stream_directory all(reporting_node);
+  for (std::uint64_t id = 0; id <= stream_directory::most_unlisted; ++id)
+    all.on_figures(near_peer, served_bytes(id, 1));
+  all.put(listed(0, "S", {near_peer}));
+  CHECK(all.elsewhere("A", storage_type::file).empty());
 }
 
-TEST_CASE("link history: an address belongs to the server that answers there now", "[cluster]") {
-  links::link_history history;
-  history.dialed(first, "a:1");
-  history.admitted(first, "old");
-  history.ended(first, closed_reason::client_closed);
-  history.dialed(second, "a:1");
-  history.admitted(second, "new");
-  CHECK(history.of_address("a:1")->server == "new");
-  CHECK(history.of_address("a:1")->losses == 0);
+TEST_CASE("cluster report: a plain limit counts replicas, a tier its streams", "[jetstream]") {
+  const bytes_by_tier here{{1, 30}, {3, 100}}, elsewhere{{1, 60}, {3, 1000}};
+  CHECK(bytes_of_others(1, false, here, elsewhere) == 300 + 60 + 3000);
+  CHECK(bytes_of_others(3, false, here, elsewhere) == (30 + 60 + 3000) / 3);
+  CHECK(bytes_of_others(1, true, here, elsewhere) == 60);
+  CHECK(bytes_of_others(3, true, here, elsewhere) == 1000);
+  CHECK(bytes_of_others(1, false, {}, {{4, UINT64_MAX}, {5, UINT64_MAX}}) > 0);
 }
 
-TEST_CASE("link history: the oldest without a connection makes room", "[cluster]") {
-  links::link_history history(2);
-  history.admitted(first, "stays");
-  history.dialed(second, "b:1");
-  history.ended(second, closed_reason::client_closed);
-  history.dialed(third, "c:1");
-  CHECK(history.of_link(first)->server == "stays");
-  CHECK(history.of_address("b:1") == nullptr);
-  CHECK(history.of_address("c:1") != nullptr);
+TEST_CASE("cluster report: alternates of the stream's cluster come first", "[jetstream]") {
+  stream_directory all(reporting_node);
+  all.put(listed(1, "S", {near_peer}));
+  all.put(listed(2, "FAR", {far_peer}, "S", "east"));
+  all.put(listed(3, "NEAR", {near_peer}, "S"));
+  all.put(listed(4, "OTHER", {near_peer}, "T"));
+  std::string names;
+  for (const stream_alternate& one : all.alternates("A", "S", ""))
+    names += one.name + "@" + one.cluster + " ";
+  CHECK(names == "S@west NEAR@west FAR@east ");
+  all.erase({"A", "FAR"});
+  all.put(listed(3, "NEAR", {near_peer}));
+  CHECK(all.alternates("A", "S", "").empty());
 }
 
-TEST_CASE("cluster report: links are actors below the cluster", "[cluster]") {
-  const observe::wall_time now = observe::wall_now();
-  observe::route_snapshot there, missing;
-  there.rid = 4;
-  there.remote_name = "n2";
-  there.start = now - std::chrono::seconds(9);
-  there.pending_bytes = 12;
-  missing.address = "a:1";
-  missing.losses = 2;
-  missing.last_error = "refused";
-  const observe::actor_snapshot root =
-      as_actors({.name = "west", .port = 0, .routes = {there}, .missing = {missing}}, now);
-  CHECK(root.kind == "cluster");
-  REQUIRE(root.children.size() == 2);
-  CHECK(root.children[0].name == "n2");
-  CHECK(root.children[0].state == "running");
-  CHECK(root.children[0].uptime == std::chrono::seconds(9));
-  CHECK(root.children[0].link->pending_bytes == 12);
-  CHECK(root.children[1].name == "a:1");
-  CHECK(root.children[1].state == "connecting");
-  CHECK(root.children[1].restarts == 2);
-  CHECK(root.children[1].last_error == "refused");
+TEST_CASE("cluster report: messages of figures are bounded, and leave none out", "[jetstream]") {
+  constexpr std::uint64_t streams = 2 * figure_outbox::most_per_message;
+  figure_outbox out;
+  out.set_peers({{near_peer, raft::incarnation{1}}});
+  std::set<std::uint64_t> heard;
+  const auto take = [&] {
+    const std::vector<stream_figures> taken = out.take(near_peer);
+    for (const stream_figures& one : taken)
+      heard.insert(one.id);
+    return taken.size();
+  };
+  for (std::uint64_t tick = 0; tick < 2; ++tick) {
+    for (std::uint64_t id = 1; id <= streams; ++id)
+      out.put(served_bytes(id, tick));
+    CHECK(take() == figure_outbox::most_per_message);
+  }
+  CHECK(heard.size() == streams);
+  take();
+  CHECK(take() == 0);
+  heard.clear();
+  for (std::uint64_t n = 0; n < streams / figure_outbox::repeated_at_once; ++n) {
+    out.repeat_some();
+    take();
+  }
+  CHECK(heard.size() == streams);
+  out.put({1, false, 0, 0, 0});
+  out.set_peers({{near_peer, raft::incarnation{2}}});
+  CHECK(take() == figure_outbox::most_per_message);
+  CHECK(take() == figure_outbox::most_per_message - 1);
 }
+
+TEST_CASE("cluster report: repairs are shown for a day, and counted for good", "[jetstream]") {
+  cluster_board board(reporting_node, nullptr);
+  const cluster_tools tools;
+  for (std::size_t n = 0; n < cluster_board::most_repairs_shown; ++n)
+    board.on_repaired({"A", std::to_string(n), 0, 0h});
+  board.on_repaired({"A", "S", 2, 0h});
+  board.on_repaired({"A", "S", 3, 1h});
+  CHECK(board.snapshot(tools, false)->repairs.size() == cluster_board::most_repairs_shown);
+  board.forget_old_repairs(24h);
+  CHECK(board.snapshot(tools, false)->repairs.at(0).messages == 5);
+  board.forget_old_repairs(25h);
+  CHECK(board.snapshot(tools, false)->repairs.empty());
+  CHECK(board.snapshot(tools, false)->counters.repaired_messages == 5);
+}
+
+} // namespace troupe::jetstream

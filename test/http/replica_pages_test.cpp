@@ -1,3 +1,5 @@
+#include "actors/observe/replication_snapshot.hpp"
+#include "http/endpoints/raft_metrics.hpp"
 #include "http/endpoints/stream_supervision.hpp"
 #include "http/status/problem_rules.hpp"
 #include "test/catch.hpp"
@@ -95,4 +97,23 @@ TEST_CASE("replica pages: only the leader judges consumers", "[http]") {
   node.stream.info.cluster->leader_since.emplace();
   CHECK(node.problems_after(0s).empty());
   CHECK(node.problems_after(1h) == "consumer_stalled");
+}
+
+TEST_CASE("replica pages: damage is a problem at once, and its repair leaves one", "[http]") {
+  following_node node;
+  node.status.replica_trouble = observe::hole_trouble;
+  CHECK(node.fault().ends_with("'A > S' is not current: replica is damaged and being repaired"));
+  CHECK(node.problems_after(0s) == "replica_damaged");
+  CHECK(node.problems_after(1h) == "replica_damaged");
+  node.status.replica_trouble.clear();
+  const auto replication = std::make_shared<observe::replication_snapshot>();
+  replication->repairs.push_back({"A", "S", 7, {}});
+  replication->counters.repaired_messages = 7;
+  node.all->replication = replication;
+  CHECK(node.fault().empty());
+  CHECK(node.problems_after(1s) == "replica_repaired");
+  CHECK(find_problems(node.evidence).at(0).stream == "S");
+  metrics_writer w;
+  write_raft_metrics(w, *node.all);
+  CHECK(w.finish().find("troupe_raft_repaired_messages_total 7\n") != std::string::npos);
 }

@@ -19,6 +19,7 @@ sys.path.insert(0, str(ROOT / "test" / "wire"))
 
 from harness import free_port, toolbox, wait_until  # noqa: E402
 from harness.certificates import Authority  # noqa: E402
+from harness.cluster_case import cluster_url  # noqa: E402
 from harness.jetstream import Asker  # noqa: E402
 from harness.server import die_with_parent  # noqa: E402
 from harness.status_case import LOGIN, USERS, StatusCase  # noqa: E402
@@ -44,9 +45,12 @@ class Observe(StatusCase):
         tls = f"tls {{ {Authority().issue('n').config} }}\nallow_non_tls: true\n"
         self.server = self.start("-js", "-sd", "{dir}", monitor=True,
                                  config=USERS + tls + 'server_name: a\ncluster { name: west, listen: "127.0.0.1:-1" }')
-        self.node([self.server])
+        self.start("-js", "-sd", "{dir}", "--routes", cluster_url(self.server),
+                   config=USERS + 'server_name: b\ncluster { name: west, listen: "127.0.0.1:-1" }')
+        wait_until(lambda: self.server.json("/jsz").get("meta_cluster", {}).get("cluster_size") == 2, "a JetStream cluster", 30)
         a = Asker(self, self.server, **LOGIN)
-        a.create('S"{}', subjects=["s"])
+        a.create('S"{}', subjects=["s"], num_replicas=2)
+        wait_until(lambda: "already leader" in str(a.api('STREAM.LEADER.STEPDOWN.S"{}', {"placement": {"preferred": "a"}})), "the lead")
         a.api('CONSUMER.CREATE.S"{}.c', {"stream_name": 'S"{}', "config": {"durable_name": "c"}})
         self.fail_login(self.server)
 

@@ -4,7 +4,8 @@ import os
 import re
 import unittest
 
-from harness import WireCase, msg, pub
+from harness import WireCase, msg, pub, wait_until
+from harness.cluster_case import cluster_url
 from harness.openmetrics import Malformed, parse
 from harness.server import is_troupe
 
@@ -76,6 +77,9 @@ class Metrics(WireCase):
         config = self.config + 'server_name: s\ncluster { name: a, listen: "127.0.0.1:-1" }\n'
         self.server = self.start("-js", "-sd", "{dir}", config=config, monitor=True)
         self.server.reload(config)
+        self.assertNotIn("troupe_raft_groups", self.families())
+        self.start("-js", "-sd", "{dir}", "-n", "other", "--routes", cluster_url(self.server), config=config)
+        wait_until(lambda: "troupe_raft_groups" in self.families(), "a JetStream cluster")
         with open(DOCS, encoding="utf-8") as f:
             described = set(re.findall(r"^\| `(troupe\w*)` \|", f.read(), re.M))
         ending = {"counter": "_total", "info": "_info", "gauge": "", "histogram": ""}

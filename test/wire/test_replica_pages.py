@@ -1,4 +1,4 @@
-"""A JetStream cluster in /jsz, /healthz, /statusz and /ui, and `troupe cluster found`."""
+"""A JetStream cluster in /jsz, /raftz, /healthz, /statusz, /metrics and /ui, and `troupe cluster found`."""
 
 import json
 import os
@@ -10,6 +10,7 @@ from typing import Any
 
 from harness import Server, browser, wait_until
 from harness.jetstream import Asker
+from harness.openmetrics import parse
 from harness.peer import nats_tool
 from harness.server import free_port, run_binary
 from harness.status_case import StatusCase, problems
@@ -24,6 +25,10 @@ def health(server: Server, query: str = "") -> tuple[int, Any]:
 
 def streams(server: Server, query: str) -> list[Any]:
     return server.json(f"/jsz?streams=1&{query}")["account_details"][0].get("stream_detail", [])
+
+
+def metric(server: Server, name: str, **labels: str) -> Any:
+    return parse(server.http("/metrics")[2].decode())[f"troupe_{name}"]["samples"].get(tuple(labels.items()))
 
 
 class PagesCase(StatusCase):
@@ -90,6 +95,40 @@ class ThreeNodes(PagesCase):
         self.assertEqual(self.js.api("INFO")["consumers"], 1)
         self.assertEqual(system.publish("$SYS.REQ.SERVER.PING.JSZ", {"leader_only": True})["server"]["name"], meta_leader)
 
+    def test_groups_and_the_lag_of_a_follower(self) -> None:
+        leader, late = self.nodes[self.leader], self.followers[1]
+        name = self.js.api("STREAM.INFO.S")["cluster"]["raft_group"]
+        groups = {at: node.json(f"/raftz?acc=$G&group={name}")["$G"][name] for at, node in self.nodes.items()}
+        for at, group in groups.items():
+            self.assertEqual([group[f] for f in ("state", "leader", "size", "quorum_needed")],
+                             ["LEADER" if at == self.leader else "FOLLOWER", groups[self.leader]["id"], 3, 2])
+            self.assertEqual({peer: one["name"] for peer, one in group["peers"].items()}, {groups[n]["id"]: n for n in groups if n != at})
+            self.assertEqual(metric(self.nodes[at], "stream_leader", account="$G", stream="S"), at == self.leader)
+        self.assertEqual([sum(metric(node, "raft_groups", role=role) for node in self.nodes.values())
+                          for role in ("leader", "follower", "leaderless")], [2, 4, 0])
+        self.assertEqual(sum(metric(node, "raft_meta_leader") for node in self.nodes.values()), 1)
+        self.assertGreaterEqual(metric(leader, "raft_elections_won"), 1)
+        self.assertEqual([list(leader.json("/raftz")["$SYS"]), leader.json("/raftz?acc=nope"), leader.json("/raftz?group=x")], [["_meta_"], {}, {}])
+        system = Asker(self, leader, user="sys", **{"pass": "p"})
+        self.assertEqual(list(system.publish("$SYS.REQ.SERVER.PING.RAFTZ", {"account": "$G"})["data"]["$G"]), [name])
+
+        def lag() -> Any:
+            return metric(leader, "stream_replica_lag_entries", account="$G", stream="S")
+
+        wait_until(lambda: lag() == 0, "all acks")
+        self.nodes.pop(late).kill()
+        js = Asker(self, leader)
+        for _ in range(5):
+            js.publish("s")
+        wait_until(lambda: metric(leader, "raft_peer_up", peer=late) == 0, "a peer that is down")
+        group = leader.json("/raftz?acc=$G")["$G"][name]
+        self.assertEqual([lag(), leader.json("/actorz")["raft"]["groups"][1]["lag"],
+                          group["committed"] - group["peers"][groups[late]["id"]]["last_replicated_index"]], [5] * 3)
+        self.assertGreaterEqual(metric(leader, "raft_peer_lag_entries", peer=late), 5)
+        self.assertGreaterEqual(metric(leader, "raft_peer_groups_behind", peer=late), 1)
+        self.start(late)
+        wait_until(lambda: lag() == metric(leader, "raft_peer_groups_behind", peer=late) == 0, "the catch-up")
+
     @unittest.skipUnless(nats_tool(), "no nats tool")
     def test_the_nats_tool_reports_and_moves_the_meta_leader(self) -> None:
         def nats(*args: str) -> str:
@@ -110,6 +149,7 @@ class ThreeNodes(PagesCase):
         self.nodes.pop(self.leader).kill()
         self.assertIn("2 of its 3 servers are out of reach", self.problem(last, "no_meta_leader")["reason"])
         self.assertEqual(self.problem(last, "no_stream_leader")["stream"], "S")
+        wait_until(lambda: metric(last, "raft_quorum_losses") == metric(last, "raft_groups", role="leaderless") == 2, "two lost quorums")
         for query in "", "?js-meta-only=1":
             self.assertEqual(health(last, query), (503, {"status": "unavailable", "error": NO_LEADER}))
         self.assertEqual(health(last, "?details=1")[1]["errors"][-1], {"type": "JETSTREAM", "error": NO_LEADER})
@@ -144,6 +184,29 @@ class ThreeNodes(PagesCase):
             page.shows("#table", f"follows {self.leader}")
             page.follow("Consumers")
             page.shows("#table", f"pull, on {self.leader}")
+            self.assertEqual(page.events, [])
+
+    def test_the_dashboard_has_the_streams_of_other_servers(self) -> None:
+        browser.require()
+        name = "<b&'LONE"
+        home = self.js.create(name, subjects=["lone"])["cluster"]["leader"]
+        for _ in range(17):
+            self.js.publish("lone", "x")
+        here = self.leader if home != self.leader else self.followers[0]
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{self.nodes[here].monitor_port}/ui#streams")
+            page.shows("#table", name, f"on {home}", "lone", "17", ", ".join(n + "*" * (n == self.leader) for n in "abc"))
+            page.save("cluster-streams")
+            page.follow(name)
+            page.shows("main", "no replica", "17 messages", f"The dashboard of {home}")
+            page.save("cluster-stream-elsewhere")
+            self.nodes.pop(home).kill()
+            page.follow("Streams")
+            page.shows("#table", "no leader", f"{home} (down)", "17")
+            page.save("cluster-streams-down")
+            page.value("location.hash = '#stream?acc=$G&name=S'")
+            page.shows("main", f"{here} (this one)", "leader", "down")
+            page.save("cluster-stream")
             self.assertEqual(page.events, [])
 
 

@@ -27,7 +27,9 @@ consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus&
                              [&stream](const consumer_config& of) {
                                return cluster_of_consumer(stream, of);
                              },
-                             stream.facts.on_consumer_created},
+                             [&tell = stream.facts.on_consumer_created](const std::string& name) {
+                               if (tell) tell(name);
+                             }},
                             [this](consumer_actor& actor) {
                               schedule(actor);
                               turns_.soon();

@@ -15,6 +15,7 @@ listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& s
   out.account = stream.account;
   out.name = stream.name;
   if (config.mirror) out.origin = config.mirror->name;
+  out.subjects = config.subjects;
   out.storage = config.storage;
   out.replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
   out.peers = stream.peers;
@@ -29,6 +30,7 @@ observe::cluster_stream shown_listing(const stream_directory::entry& one,
   observe::cluster_stream out;
   out.account = one.stream->account;
   out.name = one.stream->name;
+  out.subjects = one.stream->subjects;
   out.is_in_memory = one.stream->storage == storage_type::memory;
   for (const raft::node_id peer : one.stream->peers)
     out.servers.push_back(tools.name_of(peer));

@@ -28,6 +28,7 @@ struct listed_stream {
   storage_type storage = storage_type::file;
   std::int64_t replicas = 1; // as configured; a move has more peers for a while
   std::vector<raft::node_id> peers;
+  std::vector<std::string> subjects{};
 };
 
 /// Bytes by the streams' number of replicas, each message counted once.

@@ -143,9 +143,9 @@ std::vector<std::string> stream_core::take_warnings(std::int64_t now) {
   const auto report = [&](storage_meter& meter, const char* owner, const char* option) {
     if (!meter.takes_warning(now)) return;
     warn(std::string("refuses messages: JetStream ") + (is_memory ? "memory" : "file")
-         + " resource limits exceeded for " + owner + ", with " + std::to_string(meter.used.load())
-         + " of " + std::to_string(meter.limit.load()) + " bytes in use; remove messages or raise "
-         + option);
+         + " resource limits exceeded for " + owner + ", with "
+         + std::to_string(meter.used + meter.others) + " of " + std::to_string(meter.limit.load())
+         + " bytes in use; remove messages or raise " + option);
   };
   if (std::exchange(server_refused_, false))
     report(usage_->server(), "server", is_memory ? "max_memory_store" : "max_file_store");

@@ -17,6 +17,7 @@ class Node:
         self.url = f"nats://127.0.0.1:{free_port()}"
         self.routes: list[Node] = []
         self.is_up = False
+        self.binary: str | None = None
         self.server: Server
 
     def __repr__(self) -> str:
@@ -28,7 +29,7 @@ class Node:
 
     def start(self) -> None:
         assert not self.is_up, f"{self} runs already"
-        self.server = Server("-n", self.name, "-sd", self.store, config=self._file(), monitor=True)
+        self.server = Server("-n", self.name, "-sd", self.store, config=self._file(), monitor=True, binary=self.binary)
         self.is_up = True
 
     def reload(self, config: str) -> None:

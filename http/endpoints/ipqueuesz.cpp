@@ -1,10 +1,8 @@
-#include "http/endpoints/unbuilt.hpp"
+#include "http/endpoints/ipqueuesz.hpp"
 
 #include "http/render.hpp"
 
 namespace troupe::http {
-
-raftz_options parse_raftz(const query& params) { return {params.get("acc"), params.get("group")}; }
 
 result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
   ipqueuesz_options out;
@@ -13,10 +11,6 @@ result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
     return good.error();
   out.filter = params.get("queues");
   return out;
-}
-
-result<std::string> render_raftz(const raftz_options&) {
-  return troupe::error{errc::not_found, "No Raft nodes registered"};
 }
 
 std::string render_ipqueuesz(const ipqueuesz_options& options, const observe::node_snapshot& node) {
