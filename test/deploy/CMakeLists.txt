@@ -10,7 +10,7 @@ foreach(path IN LISTS deploy_modules)
   get_filename_component(module ${path} NAME_WE)
   string(REPLACE "test_" "" name ${module})
   add_test(NAME deploy.${name} COMMAND ${Python3_EXECUTABLE} -B ${path})
-  set_tests_properties(deploy.${name} PROPERTIES TIMEOUT 180 LABELS deploy COST ${TROUPE_LONG_TEST}
+  set_tests_properties(deploy.${name} PROPERTIES TIMEOUT 360 LABELS deploy COST ${TROUPE_LONG_TEST}
                        ENVIRONMENT "NATS_SERVER_BIN=$<TARGET_FILE:troupe>")
   troupe_after_go_server(deploy.${name} ${path})
 endforeach()

@@ -59,7 +59,7 @@ class Judgement(unittest.TestCase):
 
     def test_a_node_that_is_gone(self) -> None:
         """What is for it is lost; the others have to recover."""
-        kill = Event("kill", ("n2",), 105, gone="n2")
+        kill = Event("kill", ("n2",), 105, gone=("n2",))
         outcome, outside = self.judge([path("n1", "n2", [(105, 130)]), path("n1", "n3", [(105, 106)])], kill).outcomes
         self.assertEqual((outcome.lost, outside.lost, outcome.recovered), (260, 0, True))
         self.assertAlmostEqual(outcome.recovery, 0.9)

@@ -1,6 +1,7 @@
 """--jetstream of the three tools: the nodes replicate, and a PubAck whose message is gone is counted."""
 
 import json
+import os
 import re
 import sys
 import unittest
@@ -12,7 +13,7 @@ sys.path.insert(0, f"{TREE}/deploy/lib")
 
 from faults.address import Address, connect  # noqa: E402
 from faults.cluster import Cluster, give_jetstream, plan  # noqa: E402
-from faults.pubacks import AckedStream  # noqa: E402
+from faults.jetstream.trials import Trials  # noqa: E402
 from faults.workload import Load, Workload  # noqa: E402
 from raw_client import pub  # noqa: E402
 
@@ -68,18 +69,36 @@ class LocalCluster(JetStreamCase):
 
 
 class Count(unittest.TestCase):
+    def run_load(self, **rates: float) -> Any:
+        """The one trial, when its clients have ended."""
+        self.address = Address("127.0.0.1", self.enterContext(Server("-js", "-sd", "{dir}")).port)
+        load = Load(0, 0, 0, **rates)
+        workload = Workload({"a": self.address}, load)
+        self.trials = Trials(workload, load)
+        self.trials.start()
+        (trial,) = self.trials.running
+        wait_until(lambda: len(list(trial.clients[0].acknowledged())) >= 5, "PubAcks")
+        workload.stop()
+        return trial
+
     def test_a_missing_and_a_replaced_message(self) -> None:
-        with Server("-js", "-sd", "{dir}") as server:
-            address = Address("127.0.0.1", server.port)
-            workload = Workload({"a": address}, Load(0, 0, 0))
-            stream = AckedStream(workload, 200)
-            stream.start()
-            wait_until(lambda: len(stream.storers[0].acknowledged_at) >= 5, "PubAcks")
-            workload.ended.set()
-            self.assertEqual(stream.tally().lost, [])
-            self.assertTrue(api(address, f"STREAM.MSG.DELETE.{stream.name}", seq=2)["success"])
-            stream.storers[0].sequences[4] = 4  # as if two PubAcks had named one sequence
-            self.assertEqual(stream.tally().lost, [2, 4])
+        stream = self.run_load(jetstream=200)
+        self.assertEqual(self.trials.tally()["jetstream"].lost, [])
+        self.assertTrue(api(self.address, f"STREAM.MSG.DELETE.{stream.name}", seq=2)["success"])
+        stream.clients[0].sequences[4] = 4  # as if two PubAcks had named one sequence
+        tally = self.trials.tally()["jetstream"]
+        self.assertEqual(tally.lost, [2, 4])
+        self.assertIn("differ in 1 message (sequences 2)", tally.differences[0])
+        self.assertIn("two writes got revision 4", tally.contradictions)
+
+    def test_a_job_that_comes_again_and_one_that_never_comes(self) -> None:
+        publisher = self.run_load(work_queue=200).clients[0]
+        tally = self.trials.tally()["work_queue"]
+        self.assertEqual((tally.lost, tally.came_again), ([], []))
+        self.trials.api.retry(lambda session: session.request_all(publisher.subject, [publisher.body(1)]), 0)
+        publisher.sequences.append(1 << 40)
+        tally = self.trials.tally()["work_queue"]
+        self.assertEqual((tally.lost, tally.came_again), ([f"a/{len(publisher.sent)}"], ["a/1"]))
 
 
 class Faults(JetStreamCase):
@@ -129,6 +148,40 @@ class Upgrade(JetStreamCase):
         node = self.start(1).nodes[0]
         self.assertRegex(self.upgrade(self.forgetful(), 2), "cannot be created: n1: .*deploy/cluster --jetstream")
         self.assertTrue(node.alive())
+
+
+class UpgradeGates(JetStreamCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.nodes = self.start(3, "--jetstream").nodes
+
+    def upgrade(self, *args: str, code: int, restart: str = "true") -> str:
+        """As the user's own nodes. Each restart leaves a mark."""
+        text = "".join(f'[node.{n.name}]\nurl = "{n.address}"\nmonitor = "{n.monitor}"\n'
+                       f'restart = "touch {self.path(n.name)}; {restart}"\n' for n in self.nodes)
+        return self.run_tool("rolling-upgrade", self.write("nodes.toml", text), "--wait", "1", *args, code=code).stderr
+
+    def restarted(self) -> list[str]:
+        return [node.name for node in self.nodes if os.path.exists(self.path(node.name))]
+
+    def test_no_mix_and_no_certain_downtime(self) -> None:
+        self.assertIn("n1 replicates with n2, n3 by Troupe's protocol", self.upgrade("--to-nats-server", code=2))
+        self.assertNotIn("error", api(self.nodes[0].address, "STREAM.CREATE.S", name="S", num_replicas=2))
+        self.assertIn("the stream $G > S needs 2 of its 2 servers", self.upgrade(code=2))
+        self.assertEqual(self.restarted(), [])
+        self.upgrade("--allow-downtime", "--wait", "30", code=0)
+        self.assertEqual(self.restarted(), ["n1", "n2", "n3"])
+
+    def test_a_repair_takes_no_second_node_down(self) -> None:
+        self.cluster("kill", "n3")
+        self.assertRegex(self.upgrade("--repair", code=1), r"stopped before n1, .* the meta group needs 2 .* \(n3: down or behind\)")
+        self.assertEqual(self.restarted(), [])
+
+    def test_healthz_gates_the_next_node(self) -> None:
+        others = " ".join(str(node.process.pid) for node in self.nodes[1:])
+        said = self.upgrade(code=1, restart=f"kill -KILL {others}; while curl -fso /dev/null {self.nodes[0].monitor}/healthz; do sleep 0.1; done")
+        self.assertIn("stopped at n1: /healthz of n1: JetStream", said)
+        self.assertEqual(self.restarted(), ["n1"])
 
 
 if __name__ == "__main__":

@@ -20,6 +20,8 @@ SECONDS = 60
 class ToolCase(unittest.TestCase):
     """A folder for each test; the cluster in it is ended."""
 
+    seconds = SECONDS  # for one run of a tool
+
     def setUp(self) -> None:
         self.folder = tempfile.mkdtemp(prefix="deploy-")
         self.addCleanup(shutil.rmtree, self.folder)
@@ -41,7 +43,7 @@ class ToolCase(unittest.TestCase):
 
     def run_tool(self, tool: str, *args: str, code: int | None = 0, **environment: str) -> subprocess.CompletedProcess[str]:
         done = subprocess.run([sys.executable, os.path.join(TREE, "deploy", tool), *args], capture_output=True, text=True,
-                              timeout=SECONDS, env={**os.environ, **environment}, preexec_fn=die_with_parent, check=False)
+                              timeout=self.seconds, env={**os.environ, **environment}, preexec_fn=die_with_parent, check=False)
         if code is not None:
             self.assertEqual(done.returncode, code, f"{tool} {args}\n{done.stdout}\n{done.stderr}")
         self.assertNotIn("Traceback", done.stderr)

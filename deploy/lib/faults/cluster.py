@@ -9,7 +9,7 @@ import shutil
 import signal
 import socket
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from local_process import free_port
@@ -147,6 +147,8 @@ class Cluster:
         self.password = password
         self.own_session = own_session
         self.seeds = seeds
+        self.sync_always = False
+        self.before_exec: dict[str, Callable[[], None]] = {}  # by node; runs in its new process
 
     # -- the folder
 
@@ -185,6 +187,10 @@ class Cluster:
         """Of the user sys, who sees the servers: nats --user sys --password "$(cat FILE)" server list."""
         return os.path.join(self.folder, "sys.password")
 
+    @property
+    def system(self) -> dict[str, str]:
+        return {"user": "sys", "pass": self.password}
+
     # -- nodes
 
     def node(self, name: str) -> Node:
@@ -211,7 +217,7 @@ class Cluster:
         _write(config, self.config(node))
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.log(node) + ".start")
-        node.process = processes.start([node.server, "-c", config], self.log(node) + ".start", self.own_session)
+        node.process = processes.start([node.server, "-c", config], self.log(node) + ".start", self.own_session, self.before_exec.get(node.name))
         self.save()
         try:
             wait_until(lambda: self._greets(node), "its greeting", START_SECONDS)
@@ -244,7 +250,8 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
 """ + self._jetstream(node) + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node))
 
     def _jetstream(self, node: Node) -> str:
-        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)} }}\n" if node.jetstream else ""
+        sync = ", sync_interval: always" if self.sync_always else ""
+        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)}{sync} }}\n" if node.jetstream else ""
 
     def _seeds(self, cluster: str) -> list[Node]:
         return [n for n in self.nodes if n.cluster == cluster][:self.seeds]

@@ -15,13 +15,14 @@ RANGES_MAX = 20
 
 @dataclass
 class Event:
-    """A fault, or a step of an upgrade, as it took place. It has no end when a node is `gone` for good."""
+    """A fault, or a step of an upgrade, as it took place. It has no end when nodes are `gone` for good."""
 
     name: str
     nodes: tuple[str, ...]
     began: float
     ended: float | None = None
-    gone: str | None = None
+    gone: tuple[str, ...] = ()
+    detail: str = ""  # what it did, or the servers' answer
 
 
 @dataclass
@@ -106,7 +107,7 @@ def judge(paths: list[Path], events: list[Event], began: float) -> Verdict:
         else:
             loss.late += 1
         event = outcome.event
-        if event is None or event.gone in (path.sender, path.receiver):
+        if event is None or path.sender in event.gone or path.receiver in event.gone:
             continue
         outcome.reach = max(outcome.reach, at + AFTER_SECONDS)
         if at > healed(event):
@@ -129,7 +130,7 @@ def fitting(outcomes: list[Outcome], path: Path, at: float) -> Outcome | None:
         event = outcome.event
         if event is None or at < event.began - BEFORE_SECONDS:
             continue
-        if event.gone in (path.sender, path.receiver):
+        if path.sender in event.gone or path.receiver in event.gone:
             return outcome
         if at <= outcome.reach:
             near = 1 if path.kind == "queue" else len({path.sender, path.receiver} & set(event.nodes))

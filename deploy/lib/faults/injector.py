@@ -11,7 +11,7 @@ from local_process import free_port
 from .address import Address
 from .cluster import Cluster, Node, create, executable, give_jetstream, plan, plan_super
 from .proxy import Proxies
-from .scenario import LINK_FAULTS, UNDO, Fault, Scenario
+from .scenario import LINK_FAULTS, STEPS, UNDO, Fault, Scenario
 from .text import Problem, plain
 
 COMMAND_SECONDS = 900
@@ -19,13 +19,18 @@ STOP_SECONDS = 10
 
 
 class Nodes(Protocol):
-    """Where faults happen. `begin` and `end` return when the fault is there, or when it has been taken back."""
+    """Where faults happen. `begin` and `end` return when the fault is there, or when it has been taken back, with
+    details for the report."""
 
     addresses: dict[str, Address]
+    system: dict[str, str] | None  # a login of the system account
 
-    def begin(self, fault: Fault) -> None: ...
+    def settle(self) -> None:
+        """Makes durable what was written before the scenario begins."""
 
-    def end(self, fault: Fault) -> None: ...
+    def begin(self, fault: Fault) -> str: ...
+
+    def end(self, fault: Fault) -> str: ...
 
     def deaths(self) -> list[str]:
         """What is known of nodes that ended without a fault."""
@@ -36,13 +41,16 @@ class Nodes(Protocol):
 class LocalNodes:
     def __init__(self, scenario: Scenario, servers: list[str], folder: str) -> None:
         nodes = plan_super(servers, scenario.nodes, 0) if scenario.is_super else plan(servers, len(scenario.nodes), 0)
-        if scenario.load.jetstream:
+        if scenario.load.stored:
             give_jetstream(nodes)
         self.cluster: Cluster = create(folder, nodes, own_session=False, seeds=scenario.seeds)
+        self.cluster.sync_always = scenario.sync_always
+        self.system: dict[str, str] | None = self.cluster.system
         self.addresses = {n.name: n.address for n in nodes}
         self.proxies = Proxies(lambda: {n.process.pid: n.name for n in nodes if n.process})
         self.down: set[str] = set()
         try:
+            self.prepare(scenario)
             for node in nodes:
                 node.advertised = free_port()
                 node.link_advertised = {kind: free_port() for kind in node.link_ports}
@@ -54,6 +62,12 @@ class LocalNodes:
             self.close()
             raise
 
+    def prepare(self, scenario: Scenario) -> None:
+        """Runs before the first node starts."""
+
+    def settle(self) -> None:
+        pass
+
     def start(self, node: Node, server: str | None = None) -> None:
         # The proxy cannot refuse a connection later on as the system does when nobody listens.
         self.proxies.open(node.name, node.advertised, node.route_port)
@@ -62,10 +76,10 @@ class LocalNodes:
         self.down.discard(node.name)
         self.cluster.start_node(node, server)
 
-    def begin(self, fault: Fault) -> None:
+    def begin(self, fault: Fault) -> str:
         if fault.kind in LINK_FAULTS:
             self.proxies.apply(self.pairs(fault), fault)
-            return
+            return ""
         node = self.cluster.node(fault.nodes[0])
         if node.process is None or not node.alive():
             if fault.kind != "restart":
@@ -85,19 +99,21 @@ class LocalNodes:
                 node.process.end(STOP_SECONDS)
         if fault.kind == "restart":
             self.start(node, executable(fault.server) if fault.server else None)
+        return ""
 
-    def end(self, fault: Fault) -> None:
+    def end(self, fault: Fault) -> str:
         if fault.kind in LINK_FAULTS:
             self.proxies.apply(self.pairs(fault), None)
-            return
+            return ""
         node = self.cluster.node(fault.nodes[0])
         if fault.kind == "pause":
             if node.process:
                 node.process.signal(signal.SIGCONT)
-            return
+            return ""
         if node.process:
             node.process.end(STOP_SECONDS)
         self.start(node)
+        return ""
 
     def pairs(self, fault: Fault) -> list[tuple[str, str]]:
         """The name of a cluster stands for all its nodes."""
@@ -106,8 +122,10 @@ class LocalNodes:
         return [(a, b) for a in here for b in others if a != b]
 
     def deaths(self) -> list[str]:
-        return [f"{n.name} ended by itself; the end of its log:\n{self.cluster.last_words(n)}"
-                for n in self.cluster.nodes if n.name not in self.down and not n.alive()]
+        return [self.obituary(n) for n in self.cluster.nodes if n.name not in self.down and not n.alive()]
+
+    def obituary(self, node: Node) -> str:
+        return f"{node.name} ended by itself; the end of its log:\n{self.cluster.last_words(node)}"
 
     def close(self) -> None:
         self.cluster.stop()
@@ -121,7 +139,8 @@ class OwnNodes:
     def __init__(self, scenario: Scenario) -> None:
         self.nodes = scenario.own
         self.addresses = {name: node.address for name, node in self.nodes.items()}
-        for fault in scenario.faults:
+        self.system = scenario.system
+        for fault in (fault for fault in scenario.faults if fault.kind not in STEPS):
             needed = [fault.kind] + ([UNDO[fault.kind]] if fault.kind in UNDO and self.undone(fault) else [])
             for command in needed:
                 if command not in self.nodes[fault.nodes[0]].commands:
@@ -150,11 +169,16 @@ class OwnNodes:
         if process.returncode:
             raise Problem(f"the command {command} of {name} ended with {process.returncode}:\n{plain(output[-2000:])}")
 
-    def begin(self, fault: Fault) -> None:
+    def begin(self, fault: Fault) -> str:
         self.run(fault.kind, fault)
+        return ""
 
-    def end(self, fault: Fault) -> None:
+    def end(self, fault: Fault) -> str:
         self.run(UNDO[fault.kind], fault)
+        return ""
+
+    def settle(self) -> None:
+        pass
 
     def deaths(self) -> list[str]:
         return []

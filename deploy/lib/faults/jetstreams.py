@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from .address import FAILURES, Address, connect
+from .jetstream.groups import members
 from .pages import fetch
 
 REMEDY = ("They are not one JetStream cluster of Troupe nodes, as far as their /jsz shows, and Troupe joins none of nats-server: "
@@ -14,6 +15,7 @@ class JetStream:
     of_troupe: bool
     server: str
     members: frozenset[str] = frozenset()  # of its meta group, by their server names
+    clustered: bool = False
 
     def replicates_with(self, other: "JetStream") -> bool:
         return self.of_troupe and other.of_troupe and other.server in self.members
@@ -34,8 +36,7 @@ def jetstream_of(address: Address, monitor: str | None) -> JetStream | None:
     if not isinstance(page.get("config"), dict) or page.get("disabled"):
         return None
     meta = page.get("meta_cluster") or {}
-    names = [meta.get("leader"), *(replica.get("name") for replica in meta.get("replicas") or [])]
-    return JetStream(of_troupe, server, frozenset(filter(None, names)))
+    return JetStream(of_troupe, server, frozenset(members(meta)), bool(meta))
 
 
 def survey(addresses: dict[str, Address], monitors: dict[str, str | None]) -> dict[str, JetStream]:

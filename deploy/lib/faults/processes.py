@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -80,12 +81,18 @@ class Process:
         return {"pid": self.pid, "started": self.started, "boot": self.boot}
 
 
-def start(argv: list[str], log: str, own_session: bool) -> Process:
+def start(argv: list[str], log: str, own_session: bool, before_exec: Callable[[], None] | None = None) -> Process:
     """Its output goes to the file `log`. Without a session of its own the process ends with the thread that calls."""
+    def prepare() -> None:
+        if not own_session:
+            die_with_parent()
+        if before_exec:
+            before_exec()
+
     with open(log, "ab") as out:
         try:
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
-                                     start_new_session=True, preexec_fn=None if own_session else die_with_parent)
+                                     start_new_session=True, preexec_fn=None if own_session and not before_exec else prepare)
         except OSError as e:
             raise Problem(f"{argv[0]} cannot be started: {e.strerror}") from None
     found = _stat(child.pid)  # a child that has ended stays there until it is asked for

@@ -124,6 +124,7 @@ class Proxies:
             for number in self._up[node].keys() - ports.keys():
                 port = ports[number] = socket.create_server((HOST, number))
                 port.setblocking(False)
+                port.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # inherited; Nagle would add 40 ms to a link
                 self._loop.add_reader(port, self._accept, port, node, self._up[node][number])
 
     def _accept(self, port: socket.socket, node: str, target: int) -> None:

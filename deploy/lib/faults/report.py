@@ -2,14 +2,17 @@
 
 import json
 from collections import Counter
+from dataclasses import asdict
 from typing import Any
 
 from .expectations import Loss, Outcome, Verdict
+from .jetstream.trial import Tally
 from .run import Result
-from .scenario import Scenario
+from .scenario import Expect, Scenario
 from .text import Problem, count, plain, seconds
 
 PATHS_SHOWN = 6
+CONTRADICTIONS_SHOWN = 100
 
 
 def check(scenario: Scenario, result: Result) -> list[str]:
@@ -28,9 +31,24 @@ def check(scenario: Scenario, result: Result) -> list[str]:
         limit = expect.recovery_within
         failed += [f"recovery_within = {seconds(limit)}: after {o.event.name} it took {recovery(o)}"
                    for o in verdict.outcomes if o.event and (o.recovery > limit or not o.recovered)]
-    if result.pubacks and len(result.pubacks.lost) > expect.lost_pubacks:
-        failed.append(f"lost_pubacks = {expect.lost_pubacks}: there were {len(result.pubacks.lost):,}")
-    return failed + result.failures
+    return failed + check_jetstream(expect, list(result.tallies.values())) + result.failures
+
+
+def check_jetstream(expect: Expect, tallies: list[Tally]) -> list[str]:
+    counts = [("lost_pubacks", expect.lost_pubacks, sum(len(t.lost) for t in tallies)),
+              ("repeated_after_ack", expect.repeated_after_ack, sum(len(t.came_again) for t in tallies)),
+              ("redeliveries", expect.redeliveries, sum(t.redeliveries for t in tallies)),
+              ("failed_requests", expect.failed_requests, sum(t.requests - t.served for t in tallies))]
+    failed = [f"{name} = {limit}: there were {seen:,}" for name, limit, seen in counts if limit is not None and seen > limit]
+    for t in tallies:
+        if expect.linearizable and t.contradictions:
+            failed.append(f"linearizable: {t.title} has {count(len(t.contradictions), 'contradiction')}, such as: {t.contradictions[0]}")
+        if expect.replicas_agree and t.differences:
+            failed.append(f"replicas_agree: {'; '.join(t.differences)}")
+        if expect.served_within is not None and t.gap > expect.served_within:
+            failed.append(f"served_within = {seconds(expect.served_within)}: {t.title} served nothing for {seconds(t.gap)}")
+        failed += [f"{t.title}: {cause}" for cause in t.unread]
+    return failed
 
 
 def named(path: str) -> str:
@@ -50,7 +68,7 @@ def ranges(loss: Loss) -> str:
 def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
     verdict = result.verdict
     lines = [f"{count(verdict.sent, 'message')} in {scenario.seconds:g} s; {verdict.lost:,} lost, "
-             f"{sum(verdict.duplicates.values()):,} duplicates, {sum(verdict.out_of_order.values()):,} out of order"]
+             f"{sum(verdict.duplicates.values()):,} duplicates, {sum(verdict.out_of_order.values()):,} out of order"] if verdict.sent else []
     for outcome in verdict.outcomes:
         event = outcome.event
         if event is None:
@@ -65,9 +83,11 @@ def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
                 after = f"messages pass again after {seconds(outcome.recovery)}"
             else:
                 after = "no loss after it" if event.ended else "the others go on"
-            lines.append(f"\n{event.began - verdict.began:.1f} s  {event.name}{length}: {outcome.lost:,} lost, {after}")
+            what = f"{event.began - verdict.began:.1f} s  {event.name}{length}"
+            lines.append(f"\n{what}: {outcome.lost:,} lost, {after}" if verdict.sent else what)
+            lines += [f"       {event.detail}"] if event.detail else []
         lines += losses(outcome)
-    lines += ["", str(result.pubacks), ""] if result.pubacks else [""]
+    lines += ["", *map(str, result.tallies.values()), ""] if result.tallies else [""]
     lines += [f"FAILED  {failure}" for failure in failed] or ["all expectations hold"]
     return plain("\n".join(lines))
 
@@ -102,26 +122,31 @@ def to_json(scenario: Scenario, result: Result, failed: list[str]) -> dict[str, 
 
     def outcome(o: Outcome) -> dict[str, Any]:
         event = o.event
-        return {"fault": event.name if event else None,
+        return {"fault": event.name if event else None, "detail": event.detail if event else "",
                 "at": round(event.began - verdict.began, 3) if event else None,
                 "seconds": round(event.ended - event.began, 3) if event and event.ended else None,
                 "lost": o.lost, "recovery_seconds": round(o.recovery, 3) if o.recovered else None,
                 "paths": [{"path": p.path, "lost": p.lost, "while_reconnecting": p.away, "late": p.late, "ranges": p.ranges}
                           for p in o.losses.values()]}
 
-    acks = result.pubacks
-    stored = {"jetstream": {"messages": acks.published, "pubacks": acks.acknowledged, "lost_pubacks": len(acks.lost),
-                            "longest_gap_seconds": round(acks.gap, 3)}} if acks else {}
+    stored = {workload: tally_json(tally) for workload, tally in result.tallies.items()}
     return {"ok": not failed, "failed": failed, "seconds": scenario.seconds, "messages": verdict.sent, "lost": verdict.lost,
             "duplicates": verdict.duplicates, "out_of_order": verdict.out_of_order,
             "longest_gap": {"seconds": round(verdict.gap.seconds, 3), "path": verdict.gap.path},
-            "faults": [outcome(o) for o in verdict.outcomes[:-1]], "without_fault": outcome(verdict.outcomes[-1]), **stored}
+            "faults": [outcome(o) for o in verdict.outcomes[:-1]], "without_fault": outcome(verdict.outcomes[-1]), **stored,
+            "timeline": asdict(result.timeline)}
 
 
-def write(path: str, report: dict[str, Any]) -> None:
+def tally_json(tally: Tally) -> dict[str, Any]:
+    return {"messages": tally.requests, "pubacks": tally.served, "lost_pubacks": len(tally.lost), "failed": tally.failed,
+            "longest_gap_seconds": round(tally.gap, 3), "replicas_read": tally.replicas, "differences": tally.differences,
+            "redeliveries": tally.redeliveries, "repeated_after_ack": len(tally.came_again),
+            "contradictions": tally.contradictions[:CONTRADICTIONS_SHOWN]}
+
+
+def write(path: str, report: dict[str, Any] | str) -> None:
     try:
-        with open(path, "w", encoding="utf-8") as f:
-            json.dump(report, f, indent=1)
-            f.write("\n")
+        with open(path, "w", encoding="utf-8", errors="replace") as f:
+            f.write(report if isinstance(report, str) else json.dumps(report, indent=1) + "\n")
     except OSError as e:
         raise Problem(f"the report cannot be written to {path}: {e.strerror}") from None

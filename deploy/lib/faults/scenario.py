@@ -8,11 +8,18 @@ from typing import Any
 
 from .address import Address, parse
 from .cluster import CLUSTERS, NODES_MAX, super_names
+from .disk.store import FILES
 from .text import Problem, plain
 from .workload import JETSTREAM_RATE, MESSAGES_MAX, Load
 
 NODE_FAULTS = ("kill", "pause", "lame_duck", "restart")
 LINK_FAULTS = ("cut", "silence", "delay", "slow")
+DRIVE_FAULTS = ("power_cut", "full", "slow_disk")
+FILE_FAULTS = ("flip", "cut_file")
+DISK_FAULTS = (*DRIVE_FAULTS, *FILE_FAULTS, "wipe")
+STEPS = ("lead", "scale", "remove_peer", "remove_server")  # requests to JetStream
+KINDS = (*NODE_FAULTS, *LINK_FAULTS, *DISK_FAULTS, *STEPS)
+REPLICAS_MAX = 5
 # The command that takes a fault back, on nodes of the user's own.
 UNDO = {"kill": "start", "lame_duck": "start", "pause": "resume", **dict.fromkeys(LINK_FAULTS, "heal")}
 COMMANDS = (*NODE_FAULTS, *LINK_FAULTS, "start", "resume", "heal")
@@ -22,6 +29,7 @@ SECONDS_MAX = 4 * 3600
 DELAY_MAX = 10
 RATE_MAX = 20_000
 BYTES_MAX = 100_000_000  # a second
+STORED_MAX = 2_000_000_000
 TAIL_SECONDS = 5  # of load after the last fault, when nothing else is said
 
 _SPAN = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|min|m|h)")
@@ -32,17 +40,42 @@ _SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([KM]?)B?(?:/s)?")
 @dataclass(frozen=True)
 class Fault:
     kind: str
-    nodes: tuple[str, ...]  # one, or the two ends of a link
+    nodes: tuple[str, ...]  # one, the two ends of a link, or all whose disks fail together
     at: float
     lasts: float | None = None  # None: until the end
     server: str | None = None
     delay: float = 0
     rate: float = 0  # bytes a second
+    files: str = ""
+    replicas: int = 0
+    may_fail: bool = False
+
+    @property
+    def is_instant(self) -> bool:
+        """It leaves nothing to take back."""
+        return self.kind in ("restart", *STEPS) or (self.kind in FILE_FAULTS and self.lasts is None)
+
+    @property
+    def stops_nodes(self) -> bool:
+        return self.kind in ("kill", "lame_duck", "power_cut", "wipe", *FILE_FAULTS) and not self.is_instant
+
+    @property
+    def destroys(self) -> bool:
+        """It could harm streams other than those of the workloads."""
+        return self.kind in (*DISK_FAULTS, "remove_server")
+
+    @property
+    def layer(self) -> str:
+        """Faults of different layers may overlap on a node."""
+        if self.kind in LINK_FAULTS:
+            return "links"
+        return "process" if self.kind in NODE_FAULTS or self.stops_nodes else self.kind
 
     def __str__(self) -> str:
         more = {"restart": f" with {self.server}" if self.server else "", "delay": f" by {self.delay * 1000:g} ms",
-                "slow": f" to {self.rate / 1000:g} KB/s"}.get(self.kind, "")
-        return f"{self.kind.replace('_', ' ')} {' | '.join(self.nodes)}{more}"
+                "slow": f" to {self.rate / 1000:g} KB/s", "slow_disk": f" by {self.delay * 1000:g} ms",
+                "scale": f"to {self.replicas}"}.get(self.kind, f" ({self.files})" if self.files else "")
+        return f"{self.kind.replace('_', ' ')} {(' | ' if self.kind in LINK_FAULTS else ', ').join(self.nodes)}{more}"
 
 
 @dataclass(frozen=True)
@@ -56,12 +89,18 @@ class OwnNode:
 
 @dataclass(frozen=True)
 class Expect:
-    duplicates: int
-    out_of_order: int
-    lost_without_fault: int
-    lost: int | None
-    recovery_within: float | None
+    duplicates: int = 0
+    out_of_order: int = 0
+    lost_without_fault: int = 0
+    lost: int | None = None
+    recovery_within: float | None = None
     lost_pubacks: int = 0
+    repeated_after_ack: int = 0
+    linearizable: bool = True
+    replicas_agree: bool = True
+    failed_requests: int | None = None
+    redeliveries: int | None = None
+    served_within: float | None = None
 
 
 @dataclass(frozen=True)
@@ -75,6 +114,8 @@ class Scenario:
     expect: Expect
     seconds: float
     is_super: bool = False
+    sync_always: bool = False
+    damage_seed: int = 0
 
 
 class Reader:
@@ -99,6 +140,13 @@ class Reader:
         if not 0 <= value <= most:
             raise Problem(f"{self.where}: {key} is from 0 to {most:g}")
         return float(value)
+
+    def replicas(self, key: str) -> int:
+        """0 if it is left out."""
+        value: int | None = self.take(key, int)
+        if value is not None and not 1 <= value <= REPLICAS_MAX:
+            raise Problem(f"{self.where}: {key} is from 1 to {REPLICAS_MAX}")
+        return value or 0
 
     def span(self, key: str, default: float | None = None) -> float | None:
         """Seconds of "250ms", "2s", "1.5min" or a plain number of seconds."""
@@ -180,13 +228,25 @@ def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
     expect = read_expect(Reader(top.take("expect", dict, {}), "expect"))
     last = max((f.at + (f.lasts or 0) for f in faults), default=0.0)
     seconds = top.span("duration", last + (expect.recovery_within or TAIL_SECONDS) + 1) or 0.0
+    sync_always, damage_seed = top.take("sync_always", bool, False), top.take("damage_seed", int, 0)
     top.done()
+    if own and sync_always:
+        raise Problem("sync_always is for local nodes; your own have their configuration")
+    for fault in faults:
+        if own and fault.destroys:
+            raise Problem(f"{fault}: that is for local nodes, whose stores the tool has created. On your own, put it into a `kill` command")
+        if fault.kind in (*DISK_FAULTS, *STEPS) and not load.stored:
+            raise Problem(f"{fault} needs a workload with jetstream, work_queue or kv")
+        if fault.kind == "remove_server" and len(nodes) == 1:
+            raise Problem(f"{fault}: it is the only one")
+    if load.stored * load.stored_size * seconds > STORED_MAX:
+        raise Problem(f"that load would store more than {STORED_MAX / 1e9:g} GB on a node: lower its rates or stored_size")
     if seconds <= last:
         raise Problem(f"duration: the last fault begins or ends after {last:g} s; leave time to recover from it")
-    if (load.stream + load.requests + load.queue + load.jetstream) * seconds > MESSAGES_MAX:
+    if (load.stream + load.requests + load.queue + load.stored) * seconds > MESSAGES_MAX:
         raise Problem(f"that load for {seconds:g} s is more than {MESSAGES_MAX:,} messages: lower its rates")
     login = parse(f"{system}@localhost").login if system else None
-    return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds, is_super)
+    return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds, is_super, sync_always, damage_seed)
 
 
 def read_load(load: Reader, jetstream: bool) -> Load:
@@ -195,19 +255,22 @@ def read_load(load: Reader, jetstream: bool) -> Load:
     plain_kind = "stream" if "stream" in load.table else "core"
     stream, requests, queue, stored = (load.number(kind, 0, RATE_MAX) for kind in (plain_kind, "requests", "queue", "jetstream"))
     stored = stored or (JETSTREAM_RATE if jetstream else 0)
+    work_queue, kv = (load.number(kind, 0, RATE_MAX) for kind in ("work_queue", "kv"))
+    replicas, direct_gets = load.replicas("replicas"), load.take("direct_gets", bool, False)
+    stored_size = load.size("stored_size", "0", 0, 512 << 10)
     clients = load.take("clients", str, "stay")
     subject = load.take("subject", str, "_troupe")
     size = load.size("size", "0", 0, 512 << 10)
     load.done()
     if (stream + requests + queue) * size > BYTES_MAX:
         raise Problem(f"workload: at most {BYTES_MAX / 1e6:.0f} MB a second")
-    if not stream + requests + queue + stored:
-        raise Problem("workload needs messages: core, requests, queue or jetstream")
+    if not stream + requests + queue + stored + work_queue + kv:
+        raise Problem("workload needs messages: core, requests, queue, jetstream, work_queue or kv")
     if clients not in ("stay", "move"):
         raise Problem('workload: clients is "stay" (each at its node) or "move" (to the next node when theirs is gone)')
     if not re.fullmatch(r"[\w-]+(\.[\w-]+)*", subject) or len(subject) > 100:
         raise Problem("workload: subject is the beginning of a subject, without wildcards")
-    return Load(stream, requests, queue, clients == "move", subject, size, stored)
+    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size)
 
 
 def read_expect(expect: Reader) -> Expect:
@@ -216,8 +279,13 @@ def read_expect(expect: Reader) -> Expect:
     lost = expect.take("lost", int)
     recovery = expect.span("recovery_within")
     lost_pubacks = expect.take("lost_pubacks", int, 0)
+    # A scenario that accepts losses accepts their consequences, unless it says otherwise.
+    linearizable, replicas_agree = (expect.take(key, bool, not lost_pubacks) for key in ("linearizable", "replicas_agree"))
+    found = Expect(duplicates, out_of_order, lost_without_fault, lost, recovery, lost_pubacks, expect.take("repeated_after_ack", int, 0),
+                   linearizable, replicas_agree, expect.take("failed_requests", int), expect.take("redeliveries", int),
+                   expect.span("served_within"))
     expect.done()
-    return Expect(duplicates, out_of_order, lost_without_fault, lost, recovery, lost_pubacks)
+    return found
 
 
 def own_nodes(tables: dict[str, Any]) -> dict[str, OwnNode]:
@@ -245,7 +313,7 @@ def read_faults(tables: list[Any], nodes: list[str], clusters: tuple[str, ...]) 
     faults.sort(key=lambda f: f.at)
     for i, a in enumerate(faults):
         for b in faults[i + 1:]:
-            same = (a.kind in LINK_FAULTS) == (b.kind in LINK_FAULTS) and touch(a, b)
+            same = a.layer == b.layer and touch(a, b)
             if same and a.kind != "restart" and (a.lasts is not None and b.at < a.at + a.lasts):
                 raise Problem(f"two faults at a time: {a} at {a.at:g} s lasts until {a.at + a.lasts:g} s, "
                               f"{b} begins at {b.at:g} s")
@@ -255,31 +323,41 @@ def read_faults(tables: list[Any], nodes: list[str], clusters: tuple[str, ...]) 
 def touch(a: Fault, b: Fault) -> bool:
     """Whether they concern the same node, or the same link. One node stands for all its links."""
     common = set(a.nodes) & set(b.nodes)
-    return bool(common) and len(common) == min(len(a.nodes), len(b.nodes))
+    return bool(common) and (a.layer != "links" or len(common) == min(len(a.nodes), len(b.nodes)))
+
+
+def read_targets(fault: Reader, kind: str, nodes: list[str]) -> tuple[str, ...]:
+    named = fault.take(kind, (str, list))
+    if named == "all" and kind in DISK_FAULTS:
+        return tuple(nodes)
+    named = [named] if isinstance(named, str) else named
+    if not named or any(name not in nodes for name in named) or len(set(named)) != len(named):
+        raise Problem(f"{fault.where}: {kind} names {plain(repr(named))}; the nodes are {', '.join(nodes)}")
+    if kind not in DISK_FAULTS and len(named) not in ((1, 2) if kind in LINK_FAULTS else (1,)):
+        raise Problem(f"{fault.where}: {kind} takes " +
+                      ("two nodes, or one for all its links" if kind in LINK_FAULTS else "one node"))
+    return tuple(named)
 
 
 def read_fault(fault: Reader, nodes: list[str], clusters: tuple[str, ...]) -> Fault:
-    kinds = [kind for kind in (*NODE_FAULTS, *LINK_FAULTS) if kind in fault.table]
+    kinds = [kind for kind in KINDS if kind in fault.table]
     if len(kinds) != 1:
-        raise Problem(f"{fault.where} needs one of {', '.join((*NODE_FAULTS, *LINK_FAULTS))}")
+        raise Problem(f"{fault.where} needs one of {', '.join(KINDS)}")
     kind = kinds[0]
-    if kind in LINK_FAULTS:
-        nodes = [*nodes, *clusters]
-    named = fault.take(kind, (str, list))
-    named = tuple([named] if isinstance(named, str) else named)
-    if any(name not in nodes for name in named) or len(set(named)) != len(named):
-        raise Problem(f"{fault.where}: {kind} names {plain(repr(list(named)))}; the nodes are {', '.join(nodes)}")
-    if len(named) not in ((1, 2) if kind in LINK_FAULTS else (1,)):
-        raise Problem(f"{fault.where}: {kind} takes " +
-                      ("two nodes, or one for all its links" if kind in LINK_FAULTS else "one node"))
+    replicas = fault.replicas(kind) if kind == "scale" else 0
+    named = () if replicas else read_targets(fault, kind, [*nodes, *clusters] if kind in LINK_FAULTS else nodes)
     at = fault.span("at")
     if at is None:
         raise Problem(f'{fault.where} needs a time: at = "2s"')
-    lasts = fault.span("for") if kind != "restart" else None
+    lasts = fault.span("for") if kind not in ("restart", *STEPS) else None
     server = fault.take("server", str) if kind == "restart" else None
-    delay = fault.span("by", 0.1) if kind == "delay" else 0
+    delay = fault.span("by", 0.1) if kind in ("delay", "slow_disk") else 0
     if delay and delay > DELAY_MAX:
-        raise Problem(f"{fault.where}: by is at most {DELAY_MAX} s; silence holds everything back")
+        raise Problem(f"{fault.where}: by is at most {DELAY_MAX} s" + ("; silence holds everything back" if kind == "delay" else ""))
     rate = fault.size("to", "64KB/s", 1000, 1_000_000_000) if kind == "slow" else 0
+    files = fault.take("files", str, "messages") if kind in FILE_FAULTS else ""
+    if kind in FILE_FAULTS and files not in FILES:
+        raise Problem(f"{fault.where}: files is one of {', '.join(FILES)}")
+    may_fail = kind in STEPS and fault.take("may_fail", bool, False)
     fault.done()
-    return Fault(kind, named, at, lasts, server, delay or 0, rate)
+    return Fault(kind, named, at, lasts, server, delay or 0, rate, files, replicas, may_fail)

@@ -5,20 +5,31 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
 from typing import Protocol
 
+from . import pages, quorum
 from .address import FAILURES, Address, connect
 from .cluster import Cluster, Node, is_nats_server
 from .expectations import Event
 from .injector import OwnNodes
-from .jetstreams import REMEDY, sharing, survey
+from .jetstreams import REMEDY, jetstream_of, sharing, survey
 from .readiness import troubles
 from .scenario import Fault, Scenario
-from .text import Problem, plain, seconds
+from .text import Problem, count, plain, seconds
 
 CHECK_SECONDS = 30
+CATCH_UP_SECONDS = 600
+POLL_SECONDS = 0.25
 TRY_SECONDS = 10
 LAME_DUCK_SECONDS = 60  # twice what the configuration of deploy/cluster has
+
+
+@dataclass(frozen=True)
+class Gates:
+    wait: float  # for a node to catch up
+    allow_downtime: bool
 
 
 class Upgradable(Protocol):
@@ -48,7 +59,7 @@ class LocalUpgrade:
             self.try_out(node)
         self.addresses = {n.name: n.address for n in cluster.nodes}
         self.monitors: dict[str, str | None] = {n.name: n.monitor for n in cluster.nodes}
-        self.system: dict[str, str] | None = {"user": "sys", "pass": cluster.password}
+        self.system: dict[str, str] | None = cluster.system
 
     def try_out(self, node: Node) -> None:
         """Whether the new version takes the node's configuration, before the node is touched."""
@@ -56,6 +67,9 @@ class LocalUpgrade:
         if node.jetstream and is_nats_server(server) and not is_nats_server(node.server):
             raise Problem(f"nothing was changed: {node.name} has JetStream, and {server} is nats-server, which cannot read its streams. "
                           f"Name Troupe as the --server of {node.name}")
+        if node.jetstream and not node.alive() and is_nats_server(node.server) and not is_nats_server(server):
+            raise Problem(f"nothing was changed: {node.name} is a stopped member of nats-server's JetStream cluster, which Troupe cannot join. "
+                          "docs/moving-from-nats-server.md has the steps")
         try:
             done = subprocess.run([server, "-t", "-c", self.cluster.config_file(node)], stdin=subprocess.DEVNULL, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TRY_SECONDS, errors="replace")
@@ -125,6 +139,10 @@ def refuse_second_jetstream(nodes: Upgradable, repair: bool) -> None:
     """Before any node is touched. `repair` accepts a second JetStream that is there already."""
     found = survey(nodes.addresses, nodes.monitors)
     for name in nodes.waiting():
+        if name in found and not nodes.becomes_troupe(name):
+            if peers := [other for other in found if other != name and found[name].replicates_with(found[other])]:
+                raise Problem(f"nothing was changed, because {name} replicates with {', '.join(peers)} by Troupe's protocol, which "
+                              "nats-server does not speak. docs/moving-from-nats-server.md has the way back")
         others = sharing(name, found)
         if others and not (repair and found[name].of_troupe) and nodes.becomes_troupe(name):
             hint = ". If the new version is nats-server, say --to-nats-server" if isinstance(nodes, OwnUpgrade) else ""
@@ -138,18 +156,63 @@ def second_jetstreams(nodes: Upgradable) -> list[str]:
     return [f"{one} and {other} each have a JetStream of their own" for one, other in sorted(pairs)]
 
 
-def upgrade(nodes: Upgradable, subject: str, known: list[str], events: list[Event], note: Callable[[str], None]) -> None:
+def groups_by_node(nodes: Upgradable, names: list[str]) -> list[tuple[str, quorum.Group]]:
+    """Server names and their groups. A node that is down has none: replacing it takes nothing away."""
+    found = survey(nodes.addresses, nodes.monitors)
+    jsz = quorum.fetch(found, nodes.monitors)
+    return [(found[name].server, group) for name in names if name in found for group in quorum.groups_of(found[name].server, jsz)]
+
+
+def refuse_certain_downtime(nodes: Upgradable, note: Callable[[str], None]) -> None:
+    """Before any node is touched."""
+    groups = groups_by_node(nodes, nodes.waiting())
+    for server, group in groups:
+        if objection := group.objection(server, at_best=True):
+            raise Problem(plain(f"nothing was changed, because without {server} {objection}. Give it three, or pass --allow-downtime"))
+    if single := [group.name for _, group in groups if group.size == 1 and group.name.startswith("the stream")]:
+        note(plain(f"{count(len(single), 'stream')} with one replica will be away during a restart, or lost if in memory, such as {single[0]}"))
+
+
+def patiently(check: Callable[[], list[str]], deadline: float, note: Callable[[str], None]) -> list[str]:
+    """Repeats a check until it finds nothing; returns what is left at the deadline."""
+    began = noted = time.monotonic()
+    while (found := check()) and time.monotonic() < began + deadline:
+        if time.monotonic() > noted + TRY_SECONDS:
+            noted = time.monotonic()
+            note(plain(f"waiting: {found[0]}"))
+        time.sleep(POLL_SECONDS)
+    return [plain(text) for text in found]
+
+
+def objections(nodes: Upgradable, name: str) -> list[str]:
+    return [text for server, group in groups_by_node(nodes, [name]) if (text := group.objection(server))]
+
+
+def unhealthy(nodes: Upgradable, name: str) -> list[str]:
+    """For a node with JetStream, no answer is a bad answer."""
+    status, page = pages.answer(nodes.monitors[name], "healthz", TRY_SECONDS)
+    return [] if status == 200 else [f"/healthz of {name}: {(page or {}).get('error', status or 'no answer')}"]
+
+
+def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, events: list[Event], note: Callable[[str], None]) -> None:
     """Each step is an event, so that losses can be told by step. `known` is what was wrong before."""
     done: list[str] = []
     accepted = known + second_jetstreams(nodes)
     for name in nodes.waiting():
+        if not gates.allow_downtime and (wrong := patiently(partial(objections, nodes, name), gates.wait, note)):
+            raise Problem(f"stopped before {name}, because without it {'; '.join(wrong[:3])}. Bring those servers back, or pass "
+                          "--allow-downtime" + (f"\nto go back: {nodes.way_back(done)}" if done else ""))
+        # A node that was not healthy before is under repair, and may need the next ones to get well.
+        gated = jetstream_of(nodes.addresses[name], nodes.monitors[name]) and not unhealthy(nodes, name)
         before = version(nodes.addresses[name])
         event = Event(name, (name,), time.monotonic())
         events.append(event)
         done.append(name)
         try:
             nodes.replace(name)
-            found = troubles(nodes.addresses, nodes.monitors, subject, CHECK_SECONDS, known) + second_jetstreams(nodes)
+            found = patiently(partial(unhealthy, nodes, name), gates.wait, note) if gated else []
+            found = found or troubles(nodes.addresses, nodes.monitors, subject, CHECK_SECONDS, known)
+            found += second_jetstreams(nodes)
             wrong = [trouble for trouble in found if trouble not in accepted]
         except Problem as problem:
             wrong = [str(problem)]

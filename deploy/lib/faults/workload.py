@@ -6,10 +6,12 @@ group and answers. Nothing is shared but the lists that one thread writes and `p
 
 from __future__ import annotations  # array[float] is for type checkers only
 
+import json
 import secrets
 import threading
 import time
 from array import array
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from raw_client import RawClient, pub
@@ -70,7 +72,17 @@ class Load:
     clients_move: bool = False
     subject: str = "_troupe"
     size: int = 0  # bytes that each message has more than it needs
-    jetstream: float = 0  # to a file stream; pubacks.py sends these
+    # The workloads of jetstream/.
+    jetstream: float = 0
+    work_queue: float = 0
+    kv: float = 0
+    replicas: int = 0  # 0: three where that can be had, else one
+    direct_gets: bool = False
+    stored_size: int = 0
+
+    @property
+    def stored(self) -> float:
+        return self.jetstream + self.work_queue + self.kv
 
 
 @dataclass(frozen=True)
@@ -94,6 +106,7 @@ class Member(threading.Thread):
     """A client that stays connected as well as it can."""
 
     tick = 0.1  # at most so long in `handle` before the next `speak`
+    leaves_lame_duck = False  # if clients move: as soon as it has its answers, and before the server closes it
 
     def __init__(self, load: "Workload", node: str, role: str) -> None:
         super().__init__(name=f"{role} {node}", daemon=True)
@@ -123,14 +136,22 @@ class Member(threading.Thread):
 
     def serve(self, client: RawClient) -> None:
         client.send(self.greeting() + "PING\r\n")
+        leave_by = 0.0
         while not self.load.ended.is_set():
             end = time.monotonic() + self.tick
-            self.speak(client)
+            if not leave_by:
+                self.speak(client)
+            elif not self.busy() or end > leave_by:
+                return
             try:
                 while True:
                     op = client.read_op(end)
                     if op.startswith(b"MSG "):
                         self.handle(client, op)
+                    elif op.startswith(b"HMSG "):
+                        self.handle_headers(client, op)
+                    elif op.startswith(b"INFO ") and self.leaves_lame_duck and self.load.clients_move and json.loads(op[5:]).get("ldm"):
+                        leave_by = end + SETTLE_SECONDS
                     elif op == b"PONG\r\n" and self.lost_at is not None:
                         if len(self.away) < NOTES_MAX:
                             self.away.append((self.lost_at, time.monotonic()))
@@ -147,6 +168,13 @@ class Member(threading.Thread):
 
     def handle(self, client: RawClient, message: bytes) -> None:
         raise NotImplementedError
+
+    def handle_headers(self, client: RawClient, message: bytes) -> None:
+        """A message with headers, or a status."""
+
+    def busy(self) -> bool:
+        """Whether it waits for an answer. Other threads call this too."""
+        return False
 
 
 class Talker(Member):
@@ -225,7 +253,10 @@ class Workload:
         self.nodes = nodes
         self.rates = {"stream": load.stream, "queue": load.queue, "requests": load.requests}
         self.clients_move = load.clients_move
+        self.direct_gets = load.direct_gets
+        self.members: list[Member] = []  # that were started
         self.filling = "x" * load.size
+        self.stored_filling = "x" * load.stored_size
         self.prefix = f"{load.subject}.{secrets.token_hex(6)}"
         self.quiet = threading.Event()
         self.ended = threading.Event()
@@ -236,10 +267,15 @@ class Workload:
         names = list(self.nodes)
         return self.nodes[names[(names.index(home) + (turn if self.clients_move else 0)) % len(names)]]
 
+    def add(self, members: Iterable[Member]) -> None:
+        for member in members:
+            member.start()
+            self.members.append(member)
+
     def start(self, deadline: float = FLOW_SECONDS) -> list[str]:
         """Returns when messages pass on all paths; at the deadline the paths on which none does."""
-        for member in (*self.listeners.values(), *self.talkers.values()):
-            member.start()
+        if any(self.rates.values()):
+            self.add((*self.listeners.values(), *self.talkers.values()))
         end = time.monotonic() + deadline
         while (silent := [str(p) for p in self.paths() if not any(p.arrived)]) and time.monotonic() < end:
             self.ended.wait(0.1)
@@ -249,10 +285,11 @@ class Workload:
         """Gives what is under way some time to arrive."""
         self.quiet.set()
         end = time.monotonic() + SETTLE_SECONDS
-        while time.monotonic() < end and any(p.sent and not p.arrived[-1] for p in self.paths(last=True)):
+        while time.monotonic() < end and (any(p.sent and not p.arrived[-1] for p in self.paths(last=True))
+                                          or any(member.busy() for member in self.members)):
             self.ended.wait(0.05)
         self.ended.set()
-        for member in (*self.listeners.values(), *self.talkers.values()):
+        for member in self.members:
             member.join(JOIN_SECONDS)
 
     def paths(self, last: bool = False) -> list[Path]:

@@ -1,0 +1,1 @@
+"""Faults of the disks of local nodes."""

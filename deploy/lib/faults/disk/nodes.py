@@ -1,0 +1,109 @@
+"""Local nodes whose stores this run has created, so that their disks may fail."""
+
+import signal
+import subprocess
+
+from ..cluster import Node
+from ..injector import STOP_SECONDS, LocalNodes
+from ..scenario import DISK_FAULTS, DRIVE_FAULTS, Fault, Scenario
+from ..text import Problem, count
+from .drive import Drive
+from .store import Store
+from .syscalls import NEEDS
+
+
+class DiskNodes(LocalNodes):
+    def __init__(self, scenario: Scenario, servers: list[str], folder: str) -> None:
+        self.stores: dict[str, Store] = {}
+        self.drives: dict[str, Drive] = {}
+        self.died: list[str] = []  # by themselves, before a fault started them again
+        super().__init__(scenario, servers, folder)
+
+    def prepare(self, scenario: Scenario) -> None:
+        for node in self.cluster.nodes:
+            kinds = {fault.kind for fault in scenario.faults if node.name in fault.nodes}
+            if not node.jetstream and kinds & set(DISK_FAULTS):
+                raise Problem(f"{node.name} has no JetStream, so it has no disk that could fail")
+            self.stores[node.name] = Store(self.cluster.store(node), f"{scenario.damage_seed} {node.name}")
+            if kinds & set(DRIVE_FAULTS):
+                self.drives[node.name] = Drive(self.stores[node.name])
+                self.cluster.before_exec[node.name] = self.drives[node.name].attach
+
+    def start(self, node: Node, server: str | None = None) -> None:
+        try:
+            super().start(node, server)
+        except subprocess.SubprocessError:
+            raise Problem(f"the kernel refuses the filter for {node.name}: {NEEDS}") from None
+
+    def settle(self) -> None:
+        for drive in self.drives.values():
+            drive.sync()
+
+    def begin(self, fault: Fault) -> str:
+        if fault.kind not in DISK_FAULTS:
+            return super().begin(fault)
+        if fault.stops_nodes:
+            self.kill_together([self.cluster.node(name) for name in fault.nodes])
+        return "; ".join(filter(None, (self.strike(name, fault) for name in fault.nodes)))
+
+    def kill_together(self, nodes: list[Node]) -> None:
+        processes = [node.process for node in nodes if node.process]
+        self.died += [self.obituary(node) for node in nodes if node.name not in self.down and not node.alive()]
+        for process in processes:
+            process.signal(signal.SIGKILL)
+        for node in nodes:
+            self.down.add(node.name)
+            self.proxies.refuse(node.name)
+        for process in processes:
+            try:
+                if process.child:
+                    process.child.wait(STOP_SECONDS)  # for all its threads: one may still be in a write
+            except subprocess.TimeoutExpired:
+                raise Problem(f"process {process.pid} does not end on KILL") from None
+
+    def strike(self, name: str, fault: Fault) -> str:
+        if fault.kind == "power_cut":
+            return f"{name} lost {count(self.drives[name].cut_power(), 'unsynced byte')}"
+        if fault.kind == "full":
+            self.drives[name].refused = 0
+            self.drives[name].set_full(True)
+        elif fault.kind == "slow_disk":
+            self.drives[name].delayed, self.drives[name].delay = 0, fault.delay
+        elif fault.kind == "wipe":
+            self.stores[name].wipe()
+        else:
+            places = self.stores[name].damage(fault.files, cut=fault.kind == "cut_file")
+            return f"{name}: " + ", ".join(places[:5]) + (" ..." if len(places) > 5 else "")
+        return ""
+
+    def end(self, fault: Fault) -> str:
+        if fault.kind not in DISK_FAULTS:
+            return super().end(fault)
+        return "; ".join(filter(None, (self.restore(name, fault) for name in fault.nodes)))
+
+    def restore(self, name: str, fault: Fault) -> str:
+        if fault.kind == "full":
+            self.drives[name].set_full(False)
+            return f"{name}: {count(self.drives[name].refused, 'write')} refused"
+        if fault.kind == "slow_disk":
+            self.drives[name].delay = 0
+            return f"{name}: {count(self.drives[name].delayed, 'sync')} delayed"
+        node = self.cluster.node(name)
+        try:
+            if not node.alive():
+                self.start(node)
+        except Problem:
+            if node.alive():
+                raise
+            return f"{name} does not start"  # a finding, which `deaths` reports with the log
+        return ""
+
+    def deaths(self) -> list[str]:
+        unreliable = [f"the disk faults of {name} are unreliable, because a call could not be followed: {drive.failure}"
+                      for name, drive in self.drives.items() if drive.failure]
+        return self.died + super().deaths() + unreliable
+
+    def close(self) -> None:
+        super().close()
+        for drive in self.drives.values():
+            drive.close()

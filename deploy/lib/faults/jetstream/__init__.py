@@ -1,0 +1,1 @@
+"""Workloads for JetStream, and their checkers."""
