@@ -83,6 +83,7 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   if (block.has("strict")) o.strict = block.flag("strict");
   o.max_buffered_msgs = block.integer("max_buffered_msgs");
   o.max_buffered_size = bytes_in(block, "max_buffered_size", 0);
+  o.max_ha_assets = limits.integer("max_ha_assets");
   o.max_request_batch = limits.integer("max_request_batch");
   o.max_ack_pending = limits.integer("max_ack_pending");
   if (const auto most = limits.integer("default_max_consumers")) o.default_max_consumers = most;

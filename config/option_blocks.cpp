@@ -378,7 +378,7 @@ constexpr option_row blocks[] = {
      "Disk operations at once."},
     {"jetstream_limits", "max_ack_pending", integer, "", live, built,
      "Unacknowledged messages."},
-    {"jetstream_limits", "max_ha_assets", integer, "", restart, unbuilt, "Replicated assets."},
+    {"jetstream_limits", "max_ha_assets", integer, "", live, built, "Replicated streams per server."},
     {"jetstream_limits", "max_request_batch", integer, "", live, built, "Messages per pull."},
     {"jetstream_limits", "default_max_consumers", integer, "1000", live, built,
      "Consumers of a stream that names no number."},

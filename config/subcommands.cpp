@@ -46,13 +46,17 @@ std::vector<subcommand> make_subcommands() {
         flag("--limit", "<number>", "Connections to show (default: 20)")},
        ""},
       {"cluster",
-       "found [<pid>|<pid file>]",
-       "End a server's wait for others, so that it founds its JetStream cluster",
-       "Use it on one server, and only if the missing ones have no streams of a cluster: two "
-       "clusters with streams never merge.\n"
+       "<command> [<pid>|<pid file>]",
+       "Found or rescue a JetStream cluster, or raise its protocol level",
+       "found: ends a server's wait for others. Use it on one server, and only if the missing ones "
+       "have no streams of a cluster: two clusters with streams never merge.\n"
+       "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "
+       "up. Messages that only the missing servers have are LOST. <stream> may be ACCOUNT/STREAM.\n"
+       "raise-level: uses the newest protocol that all servers speak; older releases cannot join "
+       "afterwards.\n"
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
-       {json, timeout},
-       "found"},
+       {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
+       "found rescue raise-level"},
       {"store",
        "<command>",
        "Check, dump or import the streams of a stopped server",
@@ -60,6 +64,34 @@ std::vector<subcommand> make_subcommands() {
        {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")},
        "check dump import"},
   };
+}
+
+bool is_among_words(const std::string& word, std::string_view all) {
+  return word.find(' ') == word.npos
+         && (" " + std::string(all) + " ").find(" " + word + " ") != word.npos;
+}
+
+/// The arguments that are no flags. Returns what is wrong with them.
+std::string set_command_words(operator_command& out, const subcommand& command,
+                              std::span<const std::string> words) {
+  if (!command.verbs.empty()) {
+    if (words.empty()) return out.help ? "" : "name a command: " + command.verbs;
+    if (!is_among_words(words[0], command.verbs)) return "unknown command " + go_quote(words[0]);
+    out.verb = words[0];
+    words = words.subspan(1);
+  }
+  if (out.all && out.verb != "rescue") return "--all belongs to rescue";
+  if (out.verb == "rescue" && !out.all && !out.help) {
+    if (words.empty() || words[0].empty() || words[0] == "*") return "name a stream, or give --all";
+    out.stream = words[0];
+    words = words.subspan(1);
+  }
+  for (const std::string& word : words) {
+    // An empty one is mostly a variable that is not set: the default may be another server.
+    if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
+    out.target = word;
+  }
+  return {};
 }
 
 /// Returns what the flag expects if `text` is not that.
@@ -71,10 +103,7 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
   }
   if (flag == "--sort") {
     out.sort = text;
-    const std::string all = " " + std::string(top_orders);
-    const bool known =
-        text.find(' ') == text.npos && (all + " ").find(" " + text + " ") != all.npos;
-    return known ? "" : "one of" + all;
+    return is_among_words(text, top_orders) ? "" : "one of " + std::string(top_orders);
   }
   double n = 0;
   const char* const end = text.data() + text.size();
@@ -121,17 +150,11 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   if (command == nullptr) return wrong("no such command");
   operator_command out;
   out.name = args[0];
-  bool lacks_verb = !command->verbs.empty();
+  std::vector<std::string> words;
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];
-    if (!arg.starts_with('-') && std::exchange(lacks_verb, false)) {
-      if (arg != command->verbs) return wrong("unknown command " + go_quote(arg));
-      continue;
-    }
     if (!arg.starts_with('-')) {
-      // An empty one is mostly a variable that is not set: the default may be another server.
-      if (arg.empty() || !out.target.empty()) return wrong("unexpected argument " + go_quote(arg));
-      out.target = arg;
+      words.push_back(arg);
       continue;
     }
     const size_t equals = arg.find('=');
@@ -141,9 +164,9 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
       out.help = true;
     } else if (std::ranges::none_of(command->flags, is_named)) {
       return wrong("unknown flag " + go_quote(arg));
-    } else if (name == "--json") {
-      if (equals != arg.npos) return wrong("--json takes no value");
-      out.json = true;
+    } else if (name == "--json" || name == "--all") {
+      if (equals != arg.npos) return wrong(name + " takes no value");
+      (name == "--json" ? out.json : out.all) = true;
     } else {
       std::string value;
       if (equals != arg.npos) value = arg.substr(equals + 1);
@@ -152,7 +175,8 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
         return wrong(wanted.insert(0, name + " takes ") + ", not " + go_quote(value));
     }
   }
-  if (lacks_verb && !out.help) return wrong("name a command: " + command->verbs);
+  if (std::string why = set_command_words(out, *command, words); !why.empty())
+    return wrong(std::move(why));
   return out;
 }
 

@@ -32,8 +32,9 @@ inline constexpr std::string_view top_orders =
 /// A call of reload, cluster, status or top.
 struct operator_command {
   std::string name;
-  std::string target; // a pid, a pid file or an address; empty: the default
-  bool help = false, json = false;
+  std::string target;       // a pid, a pid file or an address; empty: the default
+  std::string verb, stream; // of `cluster`
+  bool help = false, json = false, all = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};
   int64_t count = 0, limit = 20;

@@ -41,12 +41,28 @@ ucred credentials_of_peer(int fd) {
   return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 ? peer : ucred{};
 }
 
+result<std::string> run_command(int fd, const command_listener::command& command) {
+  constexpr int patience_ms = 2000;
+  if (!command.is_cluster_order) return command.run({});
+  std::string argument(1024, '\0');
+  pollfd waiting{fd, POLLIN, 0};
+  ::poll(&waiting, 1, patience_ms);
+  const ssize_t size = ::recv(fd, argument.data(), argument.size(), MSG_DONTWAIT);
+  if (size <= 0 || size == std::ssize(argument))
+    return error{errc::malformed, "the argument is missing or too long"};
+  argument.resize(static_cast<size_t>(size));
+  return command.run(argument);
+}
+
 void answer_command(int fd, const command_listener::command& command) {
   const ucred peer = credentials_of_peer(fd);
   std::string answer = "-permission denied: run this as root or as the server's user";
   if (peer.pid != 0 && (peer.uid == 0 || peer.uid == ::geteuid())) {
-    const auto done = command.run();
-    answer = done ? "+" + *done : "-refused, nothing has changed: " + done.error().context;
+    const auto done = run_command(fd, command);
+    if (done) answer = "+" + *done;
+    else if (command.is_cluster_order && done.error().code == errc::io_failed)
+      answer = "-" + done.error().context;
+    else answer = "-refused, nothing has changed: " + done.error().context;
   }
   ::send(fd, answer.data(), std::min(answer.size(), command_answer_max),
          MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -107,7 +123,7 @@ void command_listener::serve(const std::stop_token& stop,
 }
 
 result<std::string> request_command(const std::string& name, pid_t server,
-                                    std::chrono::milliseconds timeout) {
+                                    std::chrono::milliseconds timeout, std::string_view argument) {
   const auto failed = [&](const std::string& why) {
     return error{errc::unavailable, "process " + std::to_string(server) + why};
   };
@@ -118,11 +134,14 @@ result<std::string> request_command(const std::string& name, pid_t server,
     return failed(
         std::string(" is not a Troupe server that is ready. Run this in the server's container")
         + (name == "reload" ? "; for nats-server or an older Troupe use --signal reload" : ""));
+  if (!argument.empty()) ::send(fd, argument.data(), argument.size(), MSG_NOSIGNAL);
   pollfd waiting{fd, POLLIN, 0};
   if (::poll(&waiting, 1, static_cast<int>(timeout.count())) <= 0)
     return failed(" did not answer in time. It may still " + name + ": see its log");
   std::string answer(command_answer_max, '\0');
-  const ssize_t size = ::recv(fd, answer.data(), answer.size(), 0);
+  ssize_t size = ::recv(fd, answer.data(), answer.size(), 0);
+  // A server that refuses the user leaves the argument unread; its answer follows the reset.
+  if (size < 0 && errno == ECONNRESET) size = ::recv(fd, answer.data(), answer.size(), 0);
   if (size <= 0) return failed(" gave no answer: see its log");
   std::string text = answer.substr(1, static_cast<size_t>(size) - 1);
   if (answer[0] != '+') return error{errc::malformed, std::move(text)};

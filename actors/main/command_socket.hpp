@@ -1,9 +1,9 @@
-// Both ends of `troupe reload` and `troupe cluster found`: a signal cannot carry the result back.
+// Both ends of `troupe reload` and `troupe cluster`: a signal cannot carry the result back.
 //
 // Each command has an abstract Unix socket named after it and the process, so it needs no file and
-// no option. A connection is the request, and the server reads nothing from it. The server serves
-// root and its own user, who may signal it anyway; the command checks that the listener is that
-// process.
+// no option. A connection is the request, and the server reads at most one packet from it. The
+// server serves root and its own user, who may signal it anyway; the command checks that the
+// listener is that process.
 #pragma once
 
 #include <sys/types.h>
@@ -11,6 +11,7 @@
 #include <chrono>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -18,12 +19,17 @@
 
 namespace troupe {
 
+/// No stream has this name.
+inline constexpr std::string_view all_streams_argument = "*";
+
 class command_listener {
 public:
   struct command {
     std::string name;
     /// Runs on the listener's own thread. An error means that nothing has changed.
-    std::function<result<std::string>()> run;
+    std::function<result<std::string>(const std::string& argument)> run;
+    /// It needs an argument, and its error `io_failed` means that a part may be done.
+    bool is_cluster_order = false;
   };
 
   ~command_listener() { stop(); }
@@ -40,6 +46,7 @@ private:
 
 /// The result of the server's command of that name, or why it could not be asked.
 result<std::string> request_command(const std::string& name, pid_t server,
-                                    std::chrono::milliseconds timeout);
+                                    std::chrono::milliseconds timeout,
+                                    std::string_view argument = {});
 
 } // namespace troupe

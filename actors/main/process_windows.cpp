@@ -177,16 +177,22 @@ void process_windows::commit(const reload_plan& plan, monitor_ptr fresh,
 }
 
 void process_windows::start_background() {
-  const auto reload = [this]() -> result<std::string> {
+  const auto reload = [this](const std::string&) -> result<std::string> {
     if (auto done = node_.reload(); !done) return done.error();
     return node_.options()->config_digest;
   };
-  const auto found = [this] {
+  const auto found = [this](const std::string&) {
     auto awaited = node_.found_cluster();
     if (awaited) log::warn("JetStream no longer waits for {}: the operator has ended the wait", *awaited);
     return awaited;
   };
-  const auto listening = commands_.start({{"reload", reload}, {"found", found}});
+  using verb = jetstream::operator_order::verb;
+  const auto rescue = [this](const std::string& stream) {
+    return node_.order_cluster(verb::rescue, stream == all_streams_argument ? "" : stream);
+  };
+  const auto raise = [this](const std::string&) { return node_.order_cluster(verb::raise_level, {}); };
+  const auto listening = commands_.start(
+      {{"reload", reload}, {"found", found}, {"rescue", rescue, true}, {"raise-level", raise, true}});
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
   try {

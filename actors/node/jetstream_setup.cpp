@@ -234,13 +234,19 @@ result<void> check_system_account(const config::server_options& options) {
 } // namespace
 
 struct jetstream_service::engine {
+  void finish() {
+    if (finishing.exchange(true)) return;
+    if (meta) caf::anon_send(meta, jetstream::finish_meta{});
+    caf::anon_send(manager, jetstream::finish_all{});
+  }
+
   jetstream::manager_parts parts;
   jetstream::manager_handle manager;
   jetstream::meta_handle meta; // null: the node cannot join a JetStream cluster
   std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
   std::string directory; // of the files, one level below store_dir
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
-  std::atomic<bool> finishing{false};
+  std::atomic<bool> finishing{false}, is_removed{false};
   std::shared_ptr<std::atomic<bool>> finished = std::make_shared<std::atomic<bool>>(false);
 };
 
@@ -285,7 +291,14 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->parts = make_manager_parts(env_, std::move(storage));
   if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
-  if (made->meta) caf::anon_send(made->meta, jetstream::start_meta{weak_sender(made->manager)});
+  const auto disable = [weak = std::weak_ptr(made)] {
+    const auto now = weak.lock();
+    if (!now) return;
+    now->is_removed = true;
+    now->finish();
+  };
+  if (made->meta)
+    caf::anon_send(made->meta, jetstream::start_meta{weak_sender(made->manager), disable});
   made->parts.storage->commits->on_streams_opened();
   made->manager->attach_functor([finished = made->finished] { *finished = true; });
   if (is_real_disk) log_store(made->parts);
@@ -341,16 +354,20 @@ void jetstream_service::fetch_claims(const std::string& name) const {
 }
 
 void jetstream_service::finish() const {
-  const auto now = running();
-  if (!now || now->finishing.exchange(true)) return;
-  if (now->meta) caf::anon_send(now->meta, jetstream::finish_meta{});
-  caf::anon_send(now->manager, jetstream::finish_all{});
+  if (const auto now = running()) now->finish();
 }
 
 bool jetstream_service::found_cluster() const {
   const auto now = running();
   if (!now || !now->meta) return false;
   caf::anon_send(now->meta, jetstream::found_domain{});
+  return true;
+}
+
+bool jetstream_service::order_cluster(jetstream::operator_order order) const {
+  const auto now = running();
+  if (!now || !now->meta || now->finishing) return false;
+  caf::anon_send(now->meta, std::move(order));
   return true;
 }
 
@@ -368,7 +385,7 @@ void jetstream_service::close() {
 result<observe::jetstream_snapshot_ptr>
 jetstream_service::report(const observe::jetstream_query& query) const {
   const auto now = running();
-  if (!now) return observe::jetstream_snapshot_ptr{};
+  if (!now || now->is_removed) return observe::jetstream_snapshot_ptr{};
   auto all = now->parts.catalog->report(*now->parts.system, query);
   if (!all) return all.error();
   jetstream::api_front& front = *now->parts.front;

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/members/operator_order.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/session/node_context.hpp"
@@ -55,6 +56,8 @@ public:
 
   /// Ends the wait for other nodes. False: this one cannot join a JetStream cluster.
   bool found_cluster() const;
+  /// False: the node is in no JetStream cluster.
+  bool order_cluster(jetstream::operator_order order) const;
 
   /// Has all streams write what they have, and end. May be called repeatedly.
   void finish() const;

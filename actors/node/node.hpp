@@ -18,6 +18,7 @@
 #include "actors/system/system_service.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
+#include "actors/jetstream/members/operator_order.hpp"
 
 namespace troupe {
 
@@ -60,6 +61,9 @@ public:
   result<void> reload();
   /// Any thread: ends JetStream's wait for other servers. Returns what it has waited for.
   result<std::string> found_cluster() const;
+  /// Waits for the outcome, which takes seconds.
+  result<std::string> order_cluster(jetstream::operator_order::verb what,
+                                    const std::string& stream) const;
   /// Any thread.
   const reload_record& reloads() const;
   /// Refused because their accounts are not pinned.

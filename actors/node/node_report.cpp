@@ -1,6 +1,7 @@
 // What a node tells about itself.
 #include <caf/scoped_actor.hpp>
 
+#include <future>
 #include <iterator>
 #include <utility>
 
@@ -57,6 +58,20 @@ result<std::string> node::found_cluster() const {
   if (!meta || meta->is_single || meta->awaited.empty() || !p_->jetstream->found_cluster())
     return refuse("the server waits for no other one");
   return meta->awaited;
+}
+
+result<std::string> node::order_cluster(jetstream::operator_order::verb what,
+                                        const std::string& stream) const {
+  constexpr std::chrono::seconds patience{28};
+  auto promise = std::make_shared<std::promise<result<std::string>>>();
+  auto outcome = promise->get_future();
+  auto done = [promise = std::move(promise)](result<std::string> how) {
+    promise->set_value(std::move(how));
+  };
+  if (!p_->jetstream->order_cluster({what, stream, std::move(done)}))
+    return error{errc::unavailable, "the server is in no JetStream cluster"};
+  if (outcome.wait_for(patience) == std::future_status::ready) return outcome.get();
+  return error{errc::io_failed, "the command has not ended in time: see the server's log"};
 }
 
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {

@@ -55,6 +55,7 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
   if (known.has_left) return true;
   if (differ_beyond_rooms(known.state.facts, from.facts)) effects_.has_changed = true;
   known.state.facts = from.facts;
+  known.state.level = from.level;
   const bool hears_us = std::ranges::find(from.hears, own_.start) != from.hears.end();
   if (known.hears_us && !hears_us) effects_.must_beat = true;
   known.hears_us = hears_us;

@@ -13,6 +13,7 @@ struct peer_state {
   incarnation start{};                   // of its process
   bool is_up = false;                    // it is heard, hears this node, and is fit
   std::chrono::nanoseconds last_heard{}; // on the reactors' clock, exact to a beat
+  std::uint32_t level = 1;               // the highest of the protocol that it speaks
 };
 
 } // namespace troupe::raft

@@ -16,9 +16,18 @@ inline bool is_step_down(api_call call) {
   return call == api_call::stream_leader_stepdown || call == api_call::consumer_leader_stepdown;
 }
 
-/// 10036, and what it is that a cluster cannot do.
-inline api_error not_built_error(std::string_view what) {
-  api_error why = make_api_error(api_errc::cluster_unsupported_feature);
+/// An operator's order that changes the servers of a stream or of the cluster.
+inline bool changes_members(api_call call) {
+  using enum api_call;
+  return call == stream_peer_remove || call == stream_peer_evacuate || call == stream_cancel_move
+         || call == consumer_peer_remove || call == consumer_peer_evacuate || call == server_remove
+         || call == server_evacuate || call == account_stream_move
+         || call == account_stream_cancel_move;
+}
+
+/// nats-server's error, with the reason behind its text.
+inline api_error explained_error(api_errc code, std::string_view what) {
+  api_error why = make_api_error(code);
   why.description.append(": ").append(what);
   return why;
 }

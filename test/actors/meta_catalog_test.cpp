@@ -68,7 +68,8 @@ TEST_CASE("meta catalog: a stream that cannot be read is an error and changes no
   CHECK(catalog.accounts().empty());
 }
 
-TEST_CASE("meta catalog: its bytes bring all back, and no part of them is a catalog") {
+TEST_CASE(
+    "meta catalog: its bytes bring all back, and only the domain and the moves may be missing") {
   meta_leader f;
   const catalog_node node{raft::node_id{1}, "n1", "east", {"az:1"}, true};
   f.commit(node);
@@ -84,8 +85,10 @@ TEST_CASE("meta catalog: its bytes bring all back, and no part of them is a cata
   CHECK(read->find("A", "S")->peers == nodes({2, 1}));
   CHECK(read->tombstones().at(11).name == "T");
   CHECK(read->load_of(node.id).reserved_storage == 100);
+  int readable = 0;
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    CHECK_FALSE(meta_catalog::decode(bytes.substr(0, size)));
+    if (meta_catalog::decode(bytes.substr(0, size))) ++readable;
+  CHECK(readable == 1);
   CHECK_FALSE(meta_catalog::decode(bytes + '\0'));
 }
 
@@ -96,7 +99,8 @@ TEST_CASE("meta catalog: the bytes of commands and snapshots stay as they are") 
         == "\0\1\1n\1c\1\1t\1"s);
   CHECK(encode_command(stream_assignment{3, "A", "S", "{}", 4, nodes({5}), raft::log_index{6},
                                          raft::log_index{7}})
-        == "\1\3\1A\1S\2{}\4\1\5\6\7"s);
+        == "\1\3\1A\1S\2{}\4\1\5\6\7"s + std::string(8, 0));
+  CHECK(decode_command("\1\3\1A\1S\2{}\4\1\5\6\7")); // without moves
   CHECK(encode_command(stream_removal{"A", "S"}) == "\2\1A\1S");
   CHECK(encode_command(removals_done{raft::node_id{1}, {5}}) == "\3\1\1\5");
   CHECK_FALSE(decode_command("\4"));

@@ -8,7 +8,7 @@ using namespace troupe::jetstream::meta_test;
 
 namespace {
 
-constexpr int too_many_streams = 10027, no_memory = 10028, no_storage = 10047, not_built = 10036;
+constexpr int too_many_streams = 10027, no_memory = 10028, no_storage = 10047;
 
 std::string sized(int replicas, int max_bytes) {
   return R"(,"num_replicas":)" + std::to_string(replicas) + R"(,"max_bytes":)"
@@ -54,13 +54,12 @@ TEST_CASE("meta core: no stream gets the id of the meta group or of the calls") 
   CHECK(f.stream("S").id > value(raft::calls_group));
 }
 
-TEST_CASE("meta core: an update keeps id and peers, and refuses to change the peers") {
+TEST_CASE("meta core: an update keeps id and peers") {
   meta_leader f(3);
   CHECK(f.update("S") == 10059);
   REQUIRE(f.create("S", sized(3, 10)) == 0);
   const stream_assignment first = f.stream("S");
-  CHECK(f.update("S", sized(1, 10)) == not_built);
-  CHECK(f.update("S", sized(3, 10) + R"(,"placement":{"cluster":"west"})") == not_built);
+  CHECK(f.update("S", sized(3, 10) + R"(,"placement":{"cluster":"west"})") == 10005);
   REQUIRE(f.update("S", sized(3, 20) + R"(,"placement":{"cluster":"east"})") == 0);
   CHECK(f.reply.streams.at(0).version == f.last);
   CHECK(f.stream("S").id == first.id);

@@ -1,4 +1,4 @@
-"""A sound JetStream cluster: one answer through any node, placement, step-downs, and the calls that it refuses."""
+"""A sound JetStream cluster: one answer through any node, placement and step-downs."""
 
 import collections
 import json
@@ -290,23 +290,6 @@ class Operations(ReplicaCase):
         self.assertTrue(self.a.has_no_responders("$JS.API.META.LEADER.STEPDOWN") or "error" in self.a.api("META.LEADER.STEPDOWN"))
         self.stream()
         self.assertEqual(self.nodes[0].meta()["leader"], leader)
-
-    def test_changes_of_peers_are_refused(self) -> None:
-        self.stream()
-        only = self.stream("T", 1)
-        self.a.consumer()
-        s, t = (self.a.api(f"STREAM.INFO.{name}")["config"] for name in "ST")
-        peer = {"peer": only.name}
-        for caller, call, body in [
-            (self.a, "STREAM.UPDATE.S", {**s, "num_replicas": 1}), (self.a, "STREAM.UPDATE.T", {**t, "num_replicas": 3}),
-            (self.a, "STREAM.UPDATE.T", {**t, "placement": {"tags": ["far"]}}), (self.a, "STREAM.PEER.REMOVE.S", peer),
-            (self.a, "STREAM.PEER.EVACUATE.S", peer), (self.a, "STREAM.CANCEL_MOVE.S", ""), (self.a, "CONSUMER.PEER.REMOVE.S.C", peer),
-            (self.a, "STREAM.RESTORE.U", {"config": {"name": "U", "num_replicas": 3}}), (self.system, "SERVER.REMOVE", peer),
-            (self.system, "SERVER.EVACUATE", peer), (self.system, "ACCOUNT.STREAM.MOVE.A.T", {"server": only.name}),
-        ]:
-            with self.subTest(call):
-                self.assertEqual(code(caller.api(call, body)), 10036)
-        self.assertEqual([info["config"] for info in self.a.api("STREAM.LIST")["streams"]], [s, t])
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/backup/snapshot_sender.hpp"
+#include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -65,8 +66,10 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   if (auto why = read_request(request->body, catalog_.strictness(), asked)) return why;
   const jetstream_limits* limits = limits_for(of.share, asked.config.num_replicas);
   if (limits == nullptr) return make_api_error(api_errc::no_limits);
-  if (auto why = of.registry.check_restore(name, asked.config, catalog_.rules_for(*limits)))
-    return why;
+  stream_registry::rules by = catalog_.rules_for(*limits);
+  // The meta leader has checked the counts and reservations.
+  if (is_in_domain()) by.in_cluster = stream_registry::rules::others{};
+  if (auto why = of.registry.check_restore(name, asked.config, by)) return why;
   if (of.find(name) != nullptr) return make_api_error(api_errc::stream_name_exist_restore_failed);
   const auto stream = supervisor_.reserve(of, asked.config, true);
   if (!stream) return make_api_error(api_errc::stream_restore, stream.error().context);
@@ -74,9 +77,10 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   job->of = make_transfer(request, name);
   job->config = std::move(asked.config);
   job->meta = (*stream)->meta;
-  job->limits = supervisor_.limits_of(of);
+  job->limits = supervisor_.limits_of(of, (*stream)->replicas());
   job->max_payload = catalog_.max_payload;
-  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at(1), job->config.storage);
+  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at((*stream)->replicas()),
+                                              job->config.storage);
   const auto receive = [job, done = on_received_] {
     try {
       receive_restore(*job);
@@ -117,10 +121,13 @@ stream_info_ptr backup_service::launch(restore_job& job) {
   return nullptr;
 }
 
+bool backup_service::is_in_domain() const {
+  return parts_.tools->cluster && parts_.storage->directory->identity().domain != 0;
+}
+
 void backup_service::complete(const restore_job_ptr& job) {
   stream_info_ptr info = launch(*job);
-  if (info && parts_.tools->cluster && parts_.storage->directory->identity().domain != 0)
-    unlisted_.emplace_back(job, std::move(info));
+  if (info && is_in_domain()) unlisted_.emplace_back(job, std::move(info));
   else answer(*job, info);
 }
 
@@ -129,8 +136,17 @@ void backup_service::answer_adopted() {
     const stream_entry* stream = catalog_.accounts.at(job->meta.account).find(job->meta.name);
     if (stream == nullptr || stream->meta.created != job->meta.created)
       job->failure = make_api_error(api_errc::stream_name_exist_restore_failed);
-    if (job->failure || stream->is_listed) answer(*job, info);
-    else unlisted_.emplace_back(std::move(job), std::move(info));
+    if (!job->failure && (!stream->is_listed || stream->wish)) {
+      unlisted_.emplace_back(std::move(job), std::move(info));
+      continue;
+    }
+    stream_info_ptr latest = info;
+    if (!job->failure && stream->actor)
+      report_streams(*parts_.system, {&stream->actor, 1}, false,
+                     [&](std::size_t, const observe::stream_snapshot& s) {
+                       latest = std::make_shared<const stream_info>(s.info);
+                     });
+    answer(*job, latest);
   }
 }
 

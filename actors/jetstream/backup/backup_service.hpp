@@ -31,7 +31,7 @@ public:
   std::optional<api_error> restore(const api_request_ptr& request, account_entry& of,
                                    std::string_view name);
   /// Starts the restored stream or removes its files, and answers the last chunk. In a cluster that
-  /// answer waits for the catalog, by which all nodes find the stream.
+  /// answer waits for the catalog, by which all nodes find the stream, and for its replicas.
   void complete(const restore_job_ptr& job);
   /// Call after streams have changed by the catalog.
   void answer_adopted();
@@ -44,6 +44,7 @@ private:
   transfer make_transfer(const api_request_ptr& request, std::string_view stream) const;
   /// False: too many transfers are under way.
   bool run(const account_entry& of, std::function<void()> work);
+  bool is_in_domain() const;
   stream_info_ptr launch(restore_job& job);
   static void answer(const restore_job& job, const stream_info_ptr& info);
 

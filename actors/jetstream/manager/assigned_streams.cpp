@@ -10,6 +10,7 @@
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/jetstream/members/regrouping.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "protocol/auth/nkey.hpp"
@@ -27,6 +28,39 @@ bool awaits_claims(const stream_catalog& local, const stream_assignment& stream)
   const account_entry& of = at->second;
   return of.share.empty() && of.streams.contains(stream.name) && !(of.it && of.it->rules()->claims)
          && is_public_nkey(stream.account, nkey_role::account);
+}
+
+/// Why the local stream is not the catalog's; empty if it is.
+std::string_view reason_to_put_aside(const stream_entry& local, const stream_assignment& stream,
+                                     raft::node_id self) {
+  if (local.id() != stream.id) return "the cluster has another stream of that name";
+  const bool fits =
+      local.meta.group == stream.group() || stream.group() == 0 || stream.moves.founder == self;
+  return fits && has_node(stream.peers, self) ? "" : "the stream has gone on without this replica";
+}
+
+std::vector<std::uint64_t> stored_peers_of(const stream_assignment& stream) {
+  std::vector<std::uint64_t> out;
+  for (const raft::node_id peer : stream.peers)
+    if (stream.group() != 0) out.push_back(value(peer));
+  return out;
+}
+
+std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const apply_plan& plan) {
+  if (!stream.is_changing()) return nullptr;
+  const peer_change& change = stream.moves.change;
+  auto wish = std::make_shared<peer_wish>();
+  wish->wanted = change.wanted;
+  wish->shown.created = api_time::at(change.began);
+  if (const auto at = plan.clusters.find(change.wanted.front()); at != plan.clusters.end())
+    wish->shown.name = at->second;
+  if (const auto origin = read_stream_config(change.origin_config))
+    wish->shown.origin = {origin->num_replicas, origin->placement};
+  wish->on_reached = [tell = plan.on_reached,
+                      which = stream_version{stream.account, stream.name, stream.version}] {
+    tell(which);
+  };
+  return wish;
 }
 
 /// The meta actor waits for `done`, so an exception has to become an outcome.
@@ -77,17 +111,8 @@ result<stored_meta> assigned_streams::open(const open_domain& order) {
 result<void> assigned_streams::begin_domain(const open_domain& order) {
   const cluster_tools& cluster = *parts_.tools->cluster;
   if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
-  forget_group(raft::meta_group);
-  if (order.founds) {
-    storage::log_write first{.group = raft::meta_group};
-    first.newest_members = first.checkpoint.emplace().members = {{cluster.self}, {}};
-    cluster.log->write(std::move(first), nullptr);
-  }
-  const storage::stored_group stored = cluster.log->load(raft::meta_group);
-  const bool is_written = stored.checkpoint.has_value() == order.founds
-                          && stored.newest_members.has_value() == order.founds;
-  if (const std::string why = cluster.log->health().failure; !why.empty() || !is_written)
-    return error{errc::io_failed, "the log cannot be written: " + (why.empty() ? "no space" : why)};
+  const raft::node_id voter = order.founds ? cluster.self : raft::node_id{};
+  if (auto ok = reset_group(*cluster.log, raft::meta_group, voter); !ok) return ok;
   return parts_.storage->directory->set_identity({value(cluster.self), value(order.domain)});
 }
 
@@ -114,18 +139,15 @@ assigned_streams::read_catalog(raft::domain_id domain) const {
 }
 
 void assigned_streams::forget_group(raft::group_id group) const {
-  raft::log_writer& log = *parts_.tools->cluster->log;
-  // The members are written first, so a crash may have left nothing else.
-  if (const storage::stored_group stored = log.load(group);
-      stored.checkpoint || stored.newest_members)
-    log.write({.group = group, .drops_group = true}, nullptr);
+  // After an error the next start drops it.
+  static_cast<void>(reset_group(*parts_.tools->cluster->log, group));
 }
 
 /// A crash may come between the removal of a stream and the drop of its group.
 void assigned_streams::forget_other_groups(const apply_plan& plan) const {
   std::set<std::uint64_t> kept{value(raft::meta_group)};
   for (const assignment_ptr& stream : plan.streams)
-    kept.insert(stream->id);
+    kept.insert(stream->group());
   for (const auto& [account, of] : catalog_.accounts)
     for (const auto& [name, stream] : of.streams)
       kept.insert(stream.meta.group);
@@ -152,7 +174,10 @@ plan_outcome assigned_streams::apply(const apply_plan& plan) {
     if (check(tombstone, remove(tombstone))) out.removed.push_back(tombstone.id);
   std::vector<stream_ref> unopened;
   for (const assignment_ptr& stream : plan.streams)
-    check(*stream, place(*stream, plan, unopened));
+    if (!has_node(stream->moves.leaving, parts_.tools->cluster->self))
+      check(*stream, place(*stream, plan, unopened));
+    else if (check(*stream, leave(*stream)))
+      out.left.push_back({stream->account, stream->name, stream->version});
   // A fetch may fail, and no client of the account may ever come to this node.
   for (const assignment_ptr& stream : plan.streams)
     out.has_failed = out.has_failed || awaits_claims(catalog_, *stream);
@@ -163,12 +188,27 @@ plan_outcome assigned_streams::apply(const apply_plan& plan) {
 }
 
 result<void> assigned_streams::remove(const stream_tombstone& tombstone) {
+  raft::group_id group{tombstone.id};
   if (const auto of = catalog_.accounts.find(tombstone.account); of != catalog_.accounts.end())
     if (const stream_entry* stream = of->second.find(tombstone.name);
-        stream != nullptr && stream->id() == tombstone.id)
+        stream != nullptr && stream->id() == tombstone.id) {
+      if (stream->meta.group != 0) group = raft::group_id{stream->meta.group};
       if (auto ok = supervisor_.remove(of->second, {tombstone.name}); !ok) return ok;
-  forget_group(raft::group_id{tombstone.id});
+    }
+  forget_group(group);
   return {};
+}
+
+result<void> assigned_streams::leave(const stream_assignment& stream) {
+  if (const auto of = catalog_.accounts.find(stream.account); of != catalog_.accounts.end())
+    if (stream_entry* local = of->second.find(stream.name);
+        local != nullptr && local->id() == stream.id) {
+      log::info("Stream {} has left this server, which deletes its replica", stream.label());
+      supervisor_.suspend(*local); // its clients must not hear of a deletion
+    }
+  if (auto ok = remove({stream.id, stream.account, stream.name, {}}); !ok) return ok;
+  // A later replica must not find the log of this one.
+  return reset_group(*parts_.tools->cluster->log, raft::group_id{stream.group()});
 }
 
 result<void> assigned_streams::place(const stream_assignment& stream, const apply_plan& plan,
@@ -179,9 +219,11 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
   account_entry& of = catalog_.accounts[stream.account];
   lock.unlock();
   stream_entry* local = of.find(stream.name);
-  if (local != nullptr && (local->id() != stream.id || !is_here)) {
+  const std::string_view reason =
+      local != nullptr ? reason_to_put_aside(*local, stream, parts_.tools->cluster->self) : "";
+  if (!reason.empty()) {
     const raft::group_id group{local->meta.group};
-    if (auto ok = supervisor_.put_aside(of, stream.name); !ok) return ok;
+    if (auto ok = supervisor_.put_aside(of, stream.name, reason); !ok) return ok;
     if (group != raft::group_id{}) forget_group(group);
     local = nullptr;
   }
@@ -191,19 +233,38 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
     if (auto ok = create(of, stream, plan); !ok) return ok;
     local = &of.streams.at(stream.name);
   }
+  local->is_listed = true;
+  if (local->meta.group != stream.group()) {
+    result<void> how = regroup_stream(parts_, supervisor_, *local, stream);
+    if (how) how = refresh(of, *local, stream, plan);
+    // At once, since its clients are waiting.
+    const stream_ref again{&of, local};
+    if (!of.share.empty() && !local->actor)
+      supervisor_.open_entries({&again, 1}, node_phase::running);
+    return how;
+  }
   if (!of.share.empty() && !local->actor && local->offline.empty() && !local->restoring)
     unopened.push_back({&of, local});
-  local->is_listed = true;
-  if (local->meta.domain == value(plan.domain) && local->meta.version == value(stream.version))
+  return refresh(of, *local, stream, plan);
+}
+
+result<void> assigned_streams::refresh(account_entry& of, stream_entry& local,
+                                       const stream_assignment& stream, const apply_plan& plan) {
+  // A wish is not stored, so a start needs it anew.
+  if (local.meta.domain == value(plan.domain) && local.meta.version == value(stream.version)
+      && !stream.is_changing())
     return {};
-  if (local->meta.domain != 0 && local->meta.version == 0)
-    if (auto ok = report_empty_start(local->meta); !ok) return ok;
+  if (local.meta.domain != 0 && local.meta.version == 0)
+    if (auto ok = report_empty_start(local.meta); !ok) return ok;
   const auto config = read_stream_config(stream.config);
   if (!config) return config.error();
-  storage::stream_meta changed = local->meta;
+  storage::stream_meta changed = local.meta;
   changed.domain = value(plan.domain);
   changed.version = value(stream.version);
-  const auto info = supervisor_.update(of, *local, std::move(changed), *config);
+  changed.peers = stored_peers_of(stream);
+  local.wish = wish_of(stream, plan);
+  const auto info = supervisor_.update(of, local, std::move(changed), *config);
+  if (local.meta.version != value(stream.version)) local.wish.reset();
   if (info) return {};
   return info.error();
 }
@@ -221,11 +282,8 @@ result<void> assigned_streams::create(account_entry& of, const stream_assignment
   meta.created = stream.created;
   meta.domain = value(plan.domain);
   meta.version = value(stream.version);
-  if (stream.peers.size() > 1) {
-    meta.group = stream.id;
-    for (const raft::node_id peer : stream.peers)
-      meta.peers.push_back(value(peer));
-  }
+  meta.group = stream.group();
+  meta.peers = stored_peers_of(stream);
   entry.is_listed = true;
   entry.is_sound =
       stream.assigned > (is_in_memory ? plan.memory_sound_after : plan.files_sound_after);
@@ -234,7 +292,7 @@ result<void> assigned_streams::create(account_entry& of, const stream_assignment
   } else {
     meta.id = stream.id;
     // It gets its version once the loss is on record, so that no crash can hide that.
-    if (!entry.is_sound && stream.peers.size() == 1) meta.version = 0;
+    if (!entry.is_sound && meta.group == 0) meta.version = 0;
     auto made = parts_.storage->directory->create(meta);
     if (!made) return made.error();
     meta = std::move(*made);
@@ -257,9 +315,10 @@ offer_call assigned_streams::unlisted(raft::domain_id domain) {
       if (stream.restoring || stream.is_listed) continue;
       if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
       const auto config = read_stream_config(meta.config);
-      if (!config || config->name != name || config->num_replicas > stream.replicas()) continue;
+      if (!config || config->name != name) continue;
       offered_stream& one = out.streams.emplace_back();
       one.stream = {stream.id(), account, name, meta.config, meta.created, {}, {}, {}};
+      one.stream.moves.group = meta.group;
       for (const std::uint64_t peer : meta.peers)
         one.stream.peers.push_back(raft::node_id{peer});
       if (meta.peers.empty()) one.stream.peers.push_back(parts_.tools->cluster->self);
@@ -287,7 +346,7 @@ node_report assigned_streams::report(const report_call& wanted) const {
   for (const std::string& name : wanted.streams) {
     const auto stream = of.streams.find(name);
     if (stream == of.streams.end()) continue;
-    out.streams.push_back({name, {}, stream->second.offline_reason()});
+    out.streams.push_back({name, {}, stream->second.offline_reason(), stream->second.meta.version});
     if (!stream->second.actor) continue;
     actors.push_back(stream->second.actor);
     places.push_back(out.streams.size() - 1);

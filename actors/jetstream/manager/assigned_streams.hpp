@@ -1,8 +1,8 @@
 // Carries out the meta actor's orders: opens, changes and removes this node's streams as the
 // catalog of its cluster has them, and keeps the store's identity and the catalog's file.
 //
-// Files are deleted on a tombstone only. A stream whose name the catalog has given to another one
-// moves to the quarantine.
+// Files are deleted on a tombstone, or once the catalog has this node as leaving. Any other
+// stream that the catalog does not want here moves to the quarantine.
 //
 // Thread: the manager's. Waits for the disk and for reactors.
 #pragma once
@@ -34,6 +34,10 @@ private:
   /// Adds the stream to `unopened` if it is new here, or a plan that failed has left it so.
   result<void> place(const stream_assignment& stream, const apply_plan& plan,
                      std::vector<stream_ref>& unopened);
+  result<void> leave(const stream_assignment& stream);
+  /// Gives it the catalog's version of configuration, peers and wish.
+  result<void> refresh(account_entry& of, stream_entry& local, const stream_assignment& stream,
+                       const apply_plan& plan);
   result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
   result<void> report_empty_start(const storage::stream_meta& meta) const;
   void forget_group(raft::group_id group) const;

@@ -68,6 +68,12 @@ jetstream_account_info stream_catalog::info_of(const account_entry& account) con
   return info;
 }
 
+routing::account_ptr stream_catalog::account_named(std::string_view name) const {
+  const std::lock_guard lock(mutex);
+  const auto at = accounts.find(name);
+  return at == accounts.end() ? nullptr : at->second.it;
+}
+
 bool stream_catalog::has_streams_of(raft::domain_id domain) const {
   const std::lock_guard lock(mutex);
   for (const auto& [account, of] : accounts)

@@ -28,6 +28,13 @@ namespace troupe::jetstream {
 
 class stream_link;
 
+/// From one actor of a stream to the next, when it gains or loses its group.
+struct stream_succession {
+  std::shared_ptr<storage::file_system> files;
+  stream_legacy legacy;
+  bool founds = false; // it is the only voter of a new group
+};
+
 struct stream_entry {
   static constexpr std::size_t restarts_per_minute = 5;
 
@@ -44,8 +51,14 @@ struct stream_entry {
   bool is_sound = false;       // see group_setup; only for its first start
   std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
 
+  std::int64_t tier = 1; // the replicas of its configuration
+  std::shared_ptr<const peer_wish> wish;
+  std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
+  std::weak_ptr<storage::file_system> files; // of its actor
+  stream_succession successor;
+
   std::uint64_t id() const { return meta.id != 0 ? meta.id : memory_id; }
-  std::int64_t replicas() const { return std::max<std::int64_t>(std::ssize(meta.peers), 1); }
+  std::int64_t replicas() const { return tier; }
   /// For a stream that gives no answer.
   std::string offline_reason() const {
     if (restoring) return "it is being restored";
@@ -81,6 +94,8 @@ struct stream_catalog {
   std::int64_t max_payload = 0;
   const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
 
+  /// Takes `mutex`. nullptr if it is not loaded.
+  routing::account_ptr account_named(std::string_view name) const;
   /// Without any usage.
   jetstream_account_info limits_of(const account_entry& account) const;
   /// Takes `mutex`. Of any domain if that is none.

@@ -43,14 +43,20 @@ result<void> with_reserve(node_storage& node,
 
 catalog_place place_in_catalog(const stream_entry& stream, const stream_tools& tools) {
   if (!tools.cluster || stream.meta.domain == 0) return {};
-  return {stream.id(), stream.meta.version};
+  catalog_place out{stream.id(), stream.meta.version, {}, stream.wish};
+  for (const std::uint64_t peer : stream.meta.peers)
+    out.holders.push_back(raft::node_id{peer});
+  return out;
 }
 
 /// Empty if the stream can run on this node.
 std::string obstacle_to(const stream_entry& stream, const stream_config& config,
                         const stream_tools& tools) {
+  // In a cluster it may be waiting for servers.
   if (stream.meta.group == 0)
-    return config.num_replicas > 1 ? "unsupported configuration: replicas" : "";
+    return config.num_replicas > 1 && stream.meta.domain == 0 && !tools.cluster
+               ? "unsupported configuration: replicas"
+               : "";
   if (!tools.cluster)
     return "it is replicated, and this server has no cluster, server_name or system account";
   if (std::ranges::count(stream.meta.peers, value(tools.cluster->self)) == 0)
@@ -119,13 +125,15 @@ result<void> stream_supervisor::spawn(opening& what) const {
   auto link =
       std::make_shared<stream_link>(parts_.front, meta.account, meta.name, what.of->consumers);
   const stream_config& config = *what.of->registry.find(meta.name);
-  const auto place = place_of(meta, config, what.files);
+  stream_succession before = std::exchange(what.stream->successor, {});
+  const auto place = place_of(meta, config, what.files ? what.files : before.files);
   if (!place) return place.error();
   stream_setup p;
   p.tools = parts_.tools;
   p.account = what.of->it;
   p.manager = link;
-  p.files = place->files;
+  what.stream->files = p.files = place->files;
+  p.inherited_ids = std::move(before.legacy.ids);
   p.store = place->store;
   p.config = config;
   const std::int64_t replicas = what.stream->replicas();
@@ -137,6 +145,10 @@ result<void> stream_supervisor::spawn(opening& what) const {
   p.place = place_in_catalog(*what.stream, *parts_.tools);
   p.facts.cluster->is_in_catalog = p.place.id != 0;
   if (meta.group != 0) join_group(*what.stream, p);
+  if (p.group && before.founds) {
+    p.group->peers = {parts_.tools->cluster->self};
+    p.group->is_sound = true;
+  }
   auto spawned = spawn_stream(link->gate().home(), std::move(p));
   if (!spawned) return spawned.error();
   what.open_now = std::move(spawned->open_now);
@@ -158,6 +170,7 @@ void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) co
   group.id = raft::group_id{stream.meta.group};
   for (const std::uint64_t peer : stream.meta.peers)
     group.peers.push_back(raft::node_id{peer});
+  group.standing = stream.standing;
   group.is_sound = std::exchange(stream.is_sound, false);
   group.has_hole = stream.has_hole;
   if (stream.meta.id != 0) group.stored = parts_.tools->cluster->log->load(group.id);
@@ -195,6 +208,17 @@ void stream_supervisor::open_all(std::span<account_entry* const> accounts, node_
   open_entries(streams, phase);
 }
 
+void stream_supervisor::enroll(account_entry& of, stream_entry& stream,
+                               const stream_config& config) const {
+  std::unique_lock lock(catalog_.mutex);
+  of.registry.put(config);
+  stream.tier = std::max<std::int64_t>(config.num_replicas, 1);
+  const bool is_new_tier =
+      of.usage.try_emplace(stream.replicas(), std::make_shared<usage_meter>()).second;
+  lock.unlock();
+  if (is_new_tier) update_limits(of);
+}
+
 void stream_supervisor::open_entries(std::span<const stream_ref> streams, node_phase phase) {
   std::vector<opening> able;
   for (const auto& [of, stream] : streams) {
@@ -204,12 +228,7 @@ void stream_supervisor::open_entries(std::span<const stream_ref> streams, node_p
                                + (config ? "it names another stream" : config.error().context));
       continue;
     }
-    std::unique_lock lock(catalog_.mutex);
-    of->registry.put(*config);
-    const bool is_new_tier =
-        of->usage.try_emplace(stream->replicas(), std::make_shared<usage_meter>()).second;
-    lock.unlock();
-    if (is_new_tier) update_limits(*of);
+    enroll(*of, *stream, *config);
     if (const std::string why = obstacle_to(*stream, *config, *parts_.tools); !why.empty())
       set_offline(*stream, why);
     else able.push_back({of, stream});
@@ -287,12 +306,13 @@ result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream
     meta = std::move(*made);
   }
   meta.config = json;
-  const std::lock_guard lock(catalog_.mutex);
+  std::unique_lock lock(catalog_.mutex);
   stream_entry& stream = of.streams[config.name];
   stream.meta = std::move(meta);
   stream.restoring = restoring;
   stream.memory_id = random_seed() | std::uint64_t{1} << 63;
-  of.registry.put(config);
+  lock.unlock();
+  enroll(of, stream, config);
   return &stream;
 }
 
@@ -325,16 +345,17 @@ result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entr
   {
     const std::lock_guard lock(catalog_.mutex);
     stream.meta = std::move(changed);
-    if (!of.share.empty()) of.registry.put(config);
   }
+  if (!of.share.empty()) enroll(of, stream, config);
   if (!stream.actor) return stream_info_ptr{};
+  caf::anon_send(stream.actor, limits_of(of, stream.replicas()));
   result<stream_info_ptr> out =
       error{errc::unavailable, "the stream failed and is being restarted"};
-  ask_streams<stream_info_ptr>(*parts_.system, {&stream.actor, 1},
-                               std::make_shared<const change_stream>(
-                                   change_stream{config, place_in_catalog(stream, *parts_.tools)}),
-                               caf::infinite,
-                               [&](std::size_t, const stream_info_ptr& info) { out = info; });
+  ask_streams<stream_info_ptr>(
+      *parts_.system, {&stream.actor, 1},
+      std::make_shared<const change_stream>(change_stream{
+          config, place_in_catalog(stream, *parts_.tools), of.usage.at(stream.replicas())}),
+      caf::infinite, [&](std::size_t, const stream_info_ptr& info) { out = info; });
   return out;
 }
 
@@ -361,8 +382,20 @@ result<void> stream_supervisor::remove(account_entry& of, const std::vector<std:
   return outcome;
 }
 
-result<void> stream_supervisor::put_aside(account_entry& of, const std::string& name) {
-  constexpr std::string_view reason = "the cluster has another stream of that name";
+void stream_supervisor::suspend(stream_entry& stream) const {
+  if (stream.actor) {
+    stream.successor.files = stream.files.lock();
+    const auto legacy = std::make_shared<stream_legacy>();
+    order_streams(*parts_.system, {&stream.actor, 1}, finish_stream{false, legacy});
+    stream.successor.legacy = std::move(*legacy);
+  }
+  const std::lock_guard lock(catalog_.mutex);
+  stream.actor = nullptr;
+  stream.offline.clear();
+}
+
+result<void> stream_supervisor::put_aside(account_entry& of, const std::string& name,
+                                          std::string_view reason) {
   stream_entry& stream = of.streams.at(name);
   if (stream.meta.id == 0 || stream.restoring) {
     log::error("Stream '{} > {}' is dropped here: {}", stream.meta.account, name, reason);

@@ -77,8 +77,10 @@ public:
                                  storage::stream_meta changed, const stream_config& config);
   /// The directory of a stream that is `restoring` is left to its restore.
   result<void> remove(account_entry& of, const std::vector<std::string>& names);
-  /// The cluster has another stream of that name: ends this one, and moves it to the quarantine.
-  result<void> put_aside(account_entry& of, const std::string& name);
+  /// Ends the stream, and moves it to the quarantine.
+  result<void> put_aside(account_entry& of, const std::string& name, std::string_view reason);
+  /// Ends its actor, and keeps in `successor` what the next one needs.
+  void suspend(stream_entry& stream) const;
   void restart(const stream_failed& failure);
   /// A memory stream gets new, empty files unless `memory` has some.
   result<stream_place> place_of(const storage::stream_meta& meta, const stream_config& config,
@@ -96,6 +98,8 @@ private:
   void open(std::span<opening> streams, node_phase phase);
   /// Any thread, several at a time.
   result<void> spawn(opening& what) const;
+  /// Registers the configuration, and the meter of its tier.
+  void enroll(account_entry& of, stream_entry& stream, const stream_config& config) const;
   void join_group(stream_entry& stream, stream_setup& setup) const;
   void set_offline(stream_entry& stream, const std::string& reason) const;
   void finish(std::span<const stream_handle> streams, bool deleted) const;

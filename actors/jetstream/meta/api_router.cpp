@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/members/missing_peers.hpp"
 #include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "protocol/jetstream/request_body.hpp"
@@ -83,7 +84,25 @@ void api_router::refuse_all() {
     one.request->refuse(api_errc::cluster_not_avail);
 }
 
+api_error api_router::lacking(api_errc code, std::span<const raft::node_id> nodes) const {
+  api_error why = make_api_error(code);
+  why.description += missing_text(nodes, context_.port, context_.tools);
+  return why;
+}
+
 // The meta leader.
+
+void api_router::refuse_without_meta(const routed_ptr& r) const {
+  if (!meta_) return r->refuse(api_errc::cluster_not_avail);
+  r->refuse(lacking(api_errc::cluster_not_avail, meta_->member().members().voters));
+}
+
+bool api_router::is_any_server_departing() const {
+  return meta_
+         && std::ranges::any_of(catalog().domain().departures, [this](const node_departure& one) {
+              return meta_->member().members().contains(one.node);
+            });
+}
 
 void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
                             const call_port::on_reply& then) {
@@ -95,12 +114,12 @@ void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat
            call_leader(r, shared, may_repeat, then);
            return true;
          },
-         [r] { r->refuse(api_errc::cluster_not_avail); }});
+         [this, r] { refuse_without_meta(r); }});
 }
 
 void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
                              bool may_repeat, const call_port::on_reply& then) {
-  const auto give_up = [r] { r->refuse(api_errc::cluster_not_avail); };
+  const auto give_up = [this, r] { refuse_without_meta(r); };
   calls_.call(meta_leader(), *call, r->route.deadline, [=, this](call_reply reply) {
     if (reply.outcome == call_outcome::done) {
       const auto has_entry = [this, then, reply = std::move(reply)] {
@@ -130,9 +149,12 @@ raft::node_id api_router::leader_of(routing::account& in, const stream_assignmen
 }
 
 raft::node_id api_router::replica_of(const stream_assignment& stream) const {
-  if (std::ranges::count(stream.peers, context_.port.self()) > 0) return context_.port.self();
-  for (const raft::node_id peer : stream.peers)
-    if (context_.port.is_up(peer)) return peer;
+  // The replicas that a change adds may still be empty.
+  for (const auto* nodes : {&stream.moves.change.origin, &stream.peers}) {
+    if (has_node(*nodes, context_.port.self())) return context_.port.self();
+    for (const raft::node_id peer : *nodes)
+      if (context_.port.is_up(peer)) return peer;
+  }
   return {};
 }
 
@@ -157,8 +179,8 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
   if (search->current_at && meta_->applied() >= *search->current_at) {
     if (stream && replica_of(*stream) != raft::node_id{}) return false;
     const auto why = check_request_body(r->what, r->request->body, r->strictness, true);
-    r->refuse(why.value_or(
-        make_api_error(stream ? api_errc::stream_offline : api_errc::stream_not_found)));
+    r->refuse(why.value_or(stream ? lacking(api_errc::stream_offline, stream->peers)
+                                  : make_api_error(api_errc::stream_not_found)));
     return true;
   }
   if (search->current_at || search->is_asking || meta_leader() == raft::node_id{}) return false;
@@ -172,10 +194,13 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
 
 /// A replica answers an info with its own state, and other calls with the reason if it is offline.
 void api_router::give_up_stream(const routed_ptr& r) {
-  const assignment_ptr stream =
-      meta_ ? meta_->catalog().find(r->account(), r->what.stream) : nullptr;
-  const raft::node_id replica = stream ? replica_of(*stream) : raft::node_id{};
-  if (replica == raft::node_id{}) return r->refuse(api_errc::cluster_not_avail);
+  const assignment_ptr stream = find(r->account(), r->what.stream);
+  if (!stream) return refuse_without_meta(r);
+  const raft::node_id replica = replica_of(*stream);
+  const bool are_all_up = std::ranges::all_of(
+      stream->peers, [this](raft::node_id peer) { return context_.port.is_up(peer); });
+  if (replica == raft::node_id{} || (!are_all_up && r->what.call != api_call::stream_info))
+    return r->refuse(lacking(api_errc::cluster_not_avail, stream->peers));
   pass(r, replica, request_purpose::last_resort);
 }
 

@@ -58,6 +58,12 @@ public:
 
   /// Only in a `then` of `ask_leader`.
   const meta_catalog& catalog() const { return meta_->catalog(); }
+  /// nullptr also while the node has no catalog.
+  assignment_ptr find(std::string_view account, std::string_view stream) const {
+    return meta_ ? meta_->catalog().find(account, stream) : nullptr;
+  }
+  /// A server that an operator has removed still votes in the meta group.
+  bool is_any_server_departing() const;
   /// A node that is up and serves the stream, or none.
   raft::node_id leader_of(routing::account& in, const stream_assignment& stream) const;
   /// This node if it has a replica, else one of them that is up, or none.
@@ -81,6 +87,9 @@ private:
     std::optional<raft::log_index> current_at; // the catalog is current once it has this entry
   };
 
+  /// The error, with the names of those nodes that are down.
+  api_error lacking(api_errc code, std::span<const raft::node_id> nodes) const;
+  void refuse_without_meta(const routed_ptr& r) const;
   void later(waiting what);
   /// Those that other nodes have not answered by then.
   void refuse_late(nanos now) const;

@@ -18,12 +18,6 @@ namespace {
 
 constexpr std::chrono::seconds report_patience{2};
 
-bool changes_members(api_call call) {
-  using enum api_call;
-  return call == stream_peer_remove || call == stream_peer_evacuate || call == stream_cancel_move
-         || call == consumer_peer_remove || call == consumer_peer_evacuate;
-}
-
 } // namespace
 
 catalog_requests::caller catalog_requests::caller_of(routed_request& r) const {
@@ -44,7 +38,7 @@ void catalog_requests::serve(const routed_ptr& r) {
   if (r->request->account->is_system()) return serve_system(r);
   if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
     return r->respond(*response);
-  if (changes_members(asked)) return r->refuse(not_built_error("changing the peers of a stream"));
+  if (changes_members(asked)) return members_.serve(r);
   switch (asked) {
   case api_call::account_info:
     return router_.ask_leader(
@@ -82,26 +76,36 @@ void catalog_requests::serve_system(const routed_ptr& r) {
   if (asked == api_call::meta_leader_stepdown)
     return router_.ask_leader(r, step_down_call{r->request->body}, false,
                               [r](const call_reply& reply) { r->respond(reply.response); });
-  if (is_system_call(asked))
-    return r->refuse(not_built_error("removing servers and moving streams"));
+  if (asked == api_call::meta_rescue) return rescue_.serve(r);
+  if (is_system_call(asked)) return members_.serve(r);
   r->respond(refuse_system_account(asked));
 }
 
 // Changes.
 
+std::optional<change_call> catalog_requests::call_for(const routed_request& r, const caller& of,
+                                                      std::int64_t replicas) const {
+  const jetstream_limits* limits = limits_for(of.share, replicas);
+  if (limits == nullptr) return std::nullopt;
+  return change_call{r.what.call,
+                     r.account(),
+                     std::string(r.what.stream),
+                     r.request->body,
+                     of.share.contains("") ? "" : tier_of(replicas),
+                     *limits,
+                     of.server,
+                     context_.cluster(),
+                     context_.port.self()};
+}
+
 void catalog_requests::configure(const routed_ptr& r, const caller& of) {
   stream_config_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
-  const jetstream_limits* limits = limits_for(of.share, asked.config.num_replicas);
-  if (limits == nullptr) return r->refuse(api_errc::no_limits);
-  const change_call call{r->what.call,
-                         r->account(),
-                         std::string(r->what.stream),
-                         r->request->body,
-                         of.share.contains("") ? "" : tier_of(asked.config.num_replicas),
-                         *limits,
-                         of.server,
-                         context_.cluster()};
+  auto made = call_for(*r, of, asked.config.num_replicas);
+  if (!made) return r->refuse(api_errc::no_limits);
+  change_call call = std::move(*made);
+  if (const assignment_ptr stream = router_.find(call.account, call.stream))
+    call.favorite = router_.leader_of(*r->request->account, *stream);
   if (call.what == api_call::stream_create
       || asked.config.consumer_limits == decltype(asked.config.consumer_limits){})
     return propose(r, call);
@@ -144,12 +148,7 @@ void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
 /// The answer waits until the stream takes no more messages.
 void catalog_requests::remove(const routed_ptr& r, const change_call& call,
                               const std::string& response) {
-  routing::account_ptr in;
-  {
-    const std::lock_guard lock(local_.mutex);
-    if (const auto at = local_.accounts.find(call.account); at != local_.accounts.end())
-      in = at->second.it;
-  }
+  const routing::account_ptr in = local_.account_named(call.account);
   router_.ask_leader(r, call, false, [=, this](const call_reply& reply) {
     if (!reply.response.empty()) return r->respond(reply.response);
     const auto answer = [r, in, response, streams = reply.streams] {
@@ -167,24 +166,18 @@ void catalog_requests::remove(const routed_ptr& r, const change_call& call,
   });
 }
 
-/// This node restores the stream, and the catalog adopts it.
+/// One node restores the stream. The catalog adopts it, and adds the other replicas.
 void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
-  if (asked.config.num_replicas > 1)
-    return r->refuse(not_built_error("restoring with replicas; restore with one replica"));
-  const jetstream_limits* limits = limits_for(of.share, 1);
-  if (limits == nullptr) return r->refuse(api_errc::no_limits);
-  stream_registry::rules by;
-  by.account = *limits;
-  by.server = of.server;
-  router_.ask_leader(r, barrier_call{}, true, [this, r, by, asked](const call_reply&) {
-    stream_config config = asked.config;
-    if (const auto why = router_.catalog()
-                             .account(r->account())
-                             .registry.check_restore(r->what.stream, config, by))
-      return r->refuse(*why);
-    router_.pass(r, context_.port.self(), request_purpose::alone);
+  const auto call = call_for(*r, of, asked.config.num_replicas);
+  if (!call) return r->refuse(api_errc::no_limits);
+  router_.ask_leader(r, *call, true, [this, r](const call_reply& reply) {
+    if (reply.streams.size() != 1 || reply.streams[0].peers.empty())
+      return r->respond(reply.response);
+    const std::vector<raft::node_id>& peers = reply.streams[0].peers;
+    const raft::node_id self = context_.port.self();
+    router_.pass(r, has_node(peers, self) ? self : peers.front(), request_purpose::alone);
   });
 }
 
@@ -237,7 +230,7 @@ void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::stri
 void catalog_requests::account_info(const routed_ptr& r, jetstream_account_info info) {
   const catalog_account& in = router_.catalog().account(r->account());
   for (const auto& [name, stream] : in.streams)
-    add_stream(info, in.registry.find(name), stream->peers.size());
+    add_stream(info, in.registry.find(name), stream->goal().size());
   std::map<raft::node_id, report_call> wanted;
   for (const auto& [id, node] : router_.catalog().nodes())
     if (context_.port.is_up(id)) wanted[id] = {r->account(), {}, true, {}};

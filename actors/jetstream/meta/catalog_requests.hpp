@@ -11,6 +11,8 @@
 #include <string>
 
 #include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/members/cluster_rescue.hpp"
+#include "actors/jetstream/members/member_requests.hpp"
 #include "actors/jetstream/meta/api_router.hpp"
 
 namespace troupe::jetstream {
@@ -18,8 +20,9 @@ namespace troupe::jetstream {
 class catalog_requests {
 public:
   catalog_requests(const meta_context& context, api_router& router, call_port& calls,
-                   const stream_catalog& local)
-      : context_(context), router_(router), calls_(calls), local_(local) {}
+                   const stream_catalog& local, cluster_rescue& rescue)
+      : context_(context), router_(router), calls_(calls), local_(local),
+        members_(router, calls, local), rescue_(rescue) {}
 
   void serve(const routed_ptr& r);
 
@@ -34,6 +37,9 @@ private:
 
   caller caller_of(routed_request& r) const;
   void serve_system(const routed_ptr& r);
+  /// Nothing: the account has no limits for so many replicas.
+  std::optional<change_call> call_for(const routed_request& r, const caller& of,
+                                      std::int64_t replicas) const;
   void configure(const routed_ptr& r, const caller& of);
   void check_consumers(const routed_ptr& r, const change_call& call, const stream_config& next);
   void propose(const routed_ptr& r, const change_call& call);
@@ -50,6 +56,8 @@ private:
   api_router& router_;
   call_port& calls_;
   const stream_catalog& local_;
+  member_requests members_;
+  cluster_rescue& rescue_;
 };
 
 } // namespace troupe::jetstream

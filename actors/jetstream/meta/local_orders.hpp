@@ -36,6 +36,7 @@ struct plan_outcome {
   std::vector<std::uint64_t> removed;
   std::optional<offer_call> unlisted; // if the plan has asked
   bool has_failed = false;            // a part is to be tried again
+  std::vector<stream_version> left{}; // their replicas are deleted here
 };
 
 /// Brings this node's streams in line with a committed catalog.
@@ -48,6 +49,8 @@ struct apply_plan {
   raft::log_index files_sound_after{};
   raft::log_index memory_sound_after{}; // ... nor, since its start, of one in memory after this
   bool wants_unlisted = false;
+  std::function<void(stream_version)> on_reached; // see `peer_wish`
+  std::map<raft::node_id, std::string> clusters;  // of all nodes
   std::function<void(plan_outcome)> done;
 };
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/catalog_requests.hpp"
 #include "actors/jetstream/meta/founding_core.hpp"
 #include "actors/jetstream/meta/reconciler.hpp"
@@ -47,6 +48,7 @@ private:
   void take(const api_request_ptr& request);
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
 
+  void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
   founding_input founding_of(const link_census& links, const raft::node_facts& own) const;
@@ -68,6 +70,8 @@ private:
   std::optional<meta_replica> meta_;
   std::optional<reconciler> reconciler_;
   std::optional<api_router> router_;
+  std::optional<cluster_rescue> rescue_;
+  std::optional<server_dismissal> dismissal_; // once the manager runs
   std::optional<catalog_requests> requests_;
   std::optional<domain_report> domain_report_;
 
@@ -108,11 +112,16 @@ meta_actor::behavior_type meta_actor::make_behavior() {
         survey();
       });
   router_.emplace(context_, meta_, *calls_, *setup_.front);
-  requests_.emplace(context_, *router_, *calls_, *setup_.local);
+  rescue_.emplace(context_, meta_, *calls_, *setup_.front, *setup_.local);
+  requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_);
   domain_report_.emplace(setup_, context_.port);
   warn_at_ = home().now() + warn_of_wait_after;
   return {
-      [this](const start_meta& how) { work([&] { to_manager_ = how.to_manager; }); },
+      [this](const start_meta& how) {
+        dismissal_.emplace(context_, meta_, *calls_, *setup_.front, how.disable);
+        work([&] { to_manager_ = how.to_manager; });
+      },
+      [this](const operator_order& order) { work([&] { obey(order); }); },
       [this](const api_request_ptr& request) { work([&] { take(request); }); },
       [this](const work_done& what) { work(what.then); },
       [this](const stream_unlisted&) {
@@ -133,6 +142,8 @@ void meta_actor::on_exit() {
   alarm_.cancel();
   if (router_) router_->refuse_all();
   requests_.reset();
+  rescue_.reset();
+  dismissal_.reset();
   reconciler_.reset();
   meta_.reset();
   router_.reset();
@@ -155,7 +166,8 @@ void meta_actor::work(const std::function<void()>& first) {
     on_failure(e.what());
   }
   if (to_manager_) std::ranges::for_each(std::exchange(orders_, {}), to_manager_);
-  alarm_.not_after(std::min({survey_at_, calls_->next_due(), router_->next_due()}));
+  alarm_.not_after(
+      std::min({survey_at_, calls_->next_due(), router_->next_due(), rescue_->next_due()}));
   if (meta_) alarm_.not_after(std::min(meta_->next_due(), reconciler_->next_due()));
 }
 
@@ -173,6 +185,7 @@ void meta_actor::advance() {
     if (const auto now = state(); std::exchange(reported_, now) != now) report();
   }
   router_->advance();
+  rescue_->advance();
 }
 
 void meta_actor::on_failure(const std::string& reason) {
@@ -205,9 +218,24 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
     return context_.order(
         report_node{std::move(*wanted), context_.back_to<node_report>(alive_, then)});
   }
+  if (std::holds_alternative<standings_call>(call)) return reply(rescue_->own_standings());
+  if (const auto* notice = std::get_if<dismissal_call>(&call); notice != nullptr && dismissal_)
+    return reply(dismissal_->on_call(*notice));
   if (meta_) return meta_->serve(from, std::move(call), std::move(reply));
   out.outcome = call_outcome::again;
   reply(std::move(out));
+}
+
+void meta_actor::obey(const operator_order& order) {
+  constexpr std::chrono::seconds patience{3};
+  if (order.what == operator_order::verb::rescue) return rescue_->run(order);
+  if (!meta_ || meta_->member().leader() == raft::node_id{})
+    return order.done(error{errc::unavailable, "the server knows no meta leader"});
+  calls_->call(meta_->member().leader(), level_call{}, home().now() + patience,
+               [done = order.done](const call_reply& reply) {
+                 if (reply.outcome == call_outcome::done) return done(reply.response);
+                 done(error{errc::io_failed, "the meta leader has not answered; try again"});
+               });
 }
 
 // The domain.
@@ -218,6 +246,7 @@ void meta_actor::survey() {
   context_.tools.network->set_facts(own);
   context_.tools.log->tick();
   if (meta_) meta_->set_view(view_of(own));
+  if (dismissal_) dismissal_->call_removed();
   if (!is_opening_) follow(founding_->step(founding_of(*links, own), home().now()));
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
@@ -249,18 +278,21 @@ founding_input meta_actor::founding_of(const link_census& links,
 domain_view meta_actor::view_of(const raft::node_facts& own) {
   domain_view view;
   view.now = home().now();
-  const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up) {
-    view.nodes.push_back(
-        {id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room, facts.disk_room});
+  view.wall = observe::wall_nanoseconds();
+  const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up,
+                       std::uint32_t level) {
+    view.nodes.push_back({id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room,
+                          facts.disk_room, level});
     context_.tools.set_name(id, facts.name);
   };
-  add(context_.port.self(), own, true);
+  add(context_.port.self(), own, true, raft::protocol_level);
   for (const raft::peer_state& peer : context_.port.peers()) {
-    if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up);
+    if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up, peer.level);
     else if (peer.is_up && peer.facts.domain == raft::domain_id{}) view.joining.push_back(peer.id);
   }
   const std::lock_guard lock(setup_.local->mutex);
   view.unique_tag = setup_.local->options.unique_tag;
+  view.max_ha_assets = setup_.local->options.max_ha_assets;
   return view;
 }
 

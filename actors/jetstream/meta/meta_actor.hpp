@@ -15,6 +15,7 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/members/operator_order.hpp"
 #include "actors/jetstream/meta/local_orders.hpp"
 #include "actors/observe/meta_snapshot.hpp"
 #include "actors/raft/raft_port.hpp"
@@ -25,6 +26,7 @@ namespace troupe::jetstream {
 /// The manager runs.
 struct start_meta {
   std::function<void(local_order_ptr)> to_manager;
+  std::function<void()> disable; // ends JetStream on this node
 };
 /// The manager has started a stream by itself.
 struct stream_unlisted {};
@@ -34,7 +36,8 @@ struct finish_meta {};
 
 using meta_handle = caf::typed_actor<caf::reacts_to<start_meta>, caf::reacts_to<api_request_ptr>,
                                      caf::reacts_to<work_done>, caf::reacts_to<stream_unlisted>,
-                                     caf::reacts_to<found_domain>, caf::reacts_to<finish_meta>>;
+                                     caf::reacts_to<found_domain>, caf::reacts_to<operator_order>,
+                                     caf::reacts_to<finish_meta>>;
 
 /// The actor's latest word for monitoring. Any thread.
 class meta_board {
@@ -71,4 +74,5 @@ meta_handle spawn_meta(reactor& home, meta_setup setup);
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::start_meta)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_unlisted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::found_domain)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::operator_order)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_meta)

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/members/peer_wish.hpp"
 #include "actors/jetstream/meta/meta_catalog.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 
@@ -20,15 +21,16 @@ namespace troupe::jetstream {
 /// The reply names an entry: a catalog that has it shows all changes confirmed before the call.
 struct barrier_call {};
 
-/// A create, update or delete of a stream, or the purge of an account. The caller knows the
-/// account, which the leader may not have loaded.
+/// A create, update or delete of a stream, the purge of an account, a change of members, or the
+/// checks before a restore. The caller knows the account, which the leader may not have loaded.
 struct change_call {
   api_call what = api_call::unknown;
   std::string account, stream, body;
   std::string tier; // of `limits`; empty: they are those of all streams
   jetstream_limits limits;
   jetstream_server_limits server;
-  std::string cluster; // of the caller
+  std::string cluster;      // of the caller
+  raft::node_id favorite{}; // the stream's leader, or the node of a restore
 };
 
 /// A stream that a node has, and the catalog does not.
@@ -45,7 +47,48 @@ struct step_down_call {
   std::string body;
 };
 
+struct stream_version {
+  std::string account, name;
+  raft::log_index version{};
+};
+
+/// The caller has done its part for these entries: as the leader it has reached the wanted voters,
+/// or as a leaving node it has deleted its replica.
+struct peers_report {
+  std::vector<stream_version> streams;
+};
+
+struct stream_rescue {
+  stream_version stream;
+  raft::node_id survivor{};
+};
+
+struct rescue_call {
+  std::vector<stream_rescue> streams;
+};
+
+/// Raises the domain's protocol level as far as all members speak it.
+struct level_call {};
+
 // To any node.
+
+struct standings_call {};
+
+struct group_standing {
+  std::uint64_t group = 0;
+  stranded_board::standing standing;
+};
+
+/// The receiver is to lead the meta group, and to remove all nodes but these.
+struct seize_call {
+  std::vector<raft::node_id> survivors;
+};
+
+/// The receiver was removed from the domain.
+struct dismissal_call {
+  raft::log_index as_of{};
+  bool is_final = false; // otherwise it is taken back to hand its streams over
+};
 
 struct report_call {
   std::string account;
@@ -58,6 +101,7 @@ struct stream_text {
   std::string name;
   std::string info;    // JSON; empty: it is offline
   std::string offline; // the reason
+  std::uint64_t version = 0;
 };
 /// Of the streams with so many replicas.
 struct usage_row {
@@ -85,10 +129,13 @@ struct call_reply {
   std::vector<stream_assignment> streams; // that the change concerns, without their configurations
   bool has_changed = false;
   node_report report;
+  std::vector<group_standing> standings{};
+  bool has_empty_store = false;
 };
 
 using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
-                               step_down_call, report_call>;
+                               step_down_call, report_call, peers_report, rescue_call, level_call,
+                               standings_call, seize_call, dismissal_call>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/raft/envelope.hpp"
+#include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
 
@@ -16,6 +18,10 @@ struct catalog_lists {
 void fields(auto& io, catalog_node& x) { io(x.id, x.name, x.cluster, x.tags, x.has_offered); }
 void fields(auto& io, stream_tombstone& x) { io(x.id, x.account, x.name, x.nodes); }
 void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
+void fields(auto& io, node_departure& x) { io(x.node, x.role); }
+void fields(auto& io, domain_state& x) { io(x.level, x.rescues, x.departures); }
+void fields(auto& io, peer_change& x) { io(x.kind, x.wanted, x.origin, x.origin_config, x.began); }
+void fields(auto& io, stream_moves& x) { io(x.group, x.founder, x.leaving, x.change); }
 void fields(auto& io, catalog_lists& x) { io(x.nodes, x.streams, x.tombstones); }
 void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
 
@@ -26,12 +32,15 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     remove(*removal);
   } else if (const auto* done = std::get_if<removals_done>(&command)) {
     confirm(*done);
+  } else if (const auto* state = std::get_if<domain_state>(&command)) {
+    return set_domain(*state);
   } else {
     stream_assignment stream = std::get<stream_assignment>(command);
     const assignment_ptr before = find(stream.account, stream.name);
-    if (before) stream.assigned = before->assigned;
+    if (before && stream.assigned != assigned_long_ago) stream.assigned = before->assigned;
     else if (stream.assigned == raft::log_index{}) stream.assigned = at;
-    stream.version = at;
+    constexpr unsigned index_bits = 44;
+    stream.version = at + (std::uint64_t{domain_.rescues} << index_bits);
     return put(std::move(stream));
   }
   return {};
@@ -56,10 +65,41 @@ void meta_catalog::remove(const stream_removal& which) {
   if (!stream) return;
   catalog_account& in = accounts_.at(which.account);
   count(*stream, *in.registry.find(which.name), -1);
-  tombstones_[stream->id] = {stream->id, which.account, which.name, stream->peers};
+  stream_tombstone tombstone{stream->id, which.account, which.name, stream->peers};
+  std::ranges::copy(stream->moves.leaving, std::back_inserter(tombstone.nodes));
+  if (drop_gone_nodes(tombstone)) tombstones_[stream->id] = std::move(tombstone);
   in.registry.erase(which.name);
   in.streams.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
+}
+
+bool meta_catalog::drop_gone_nodes(stream_tombstone& tombstone) const {
+  std::erase_if(tombstone.nodes, [this](raft::node_id node) { return is_gone(node); });
+  return !tombstone.nodes.empty();
+}
+
+result<void> meta_catalog::set_domain(const domain_state& next) {
+  if (next.level > raft::protocol_level)
+    return error{errc::unavailable, "the cluster has protocol level " + std::to_string(next.level)
+                                        + ", which this release does not speak; upgrade it"};
+  domain_ = next;
+  for (auto at = tombstones_.begin(); at != tombstones_.end();)
+    at = drop_gone_nodes(at->second) ? std::next(at) : tombstones_.erase(at);
+  return {};
+}
+
+const catalog_node* meta_catalog::find_node(std::string_view name) const {
+  const catalog_node* found = nullptr;
+  for (const auto& [id, node] : nodes_)
+    if ((node.name == name || raft::to_text(id) == name)
+        && (found == nullptr || is_gone(found->id)))
+      found = &node;
+  return found;
+}
+
+node_role meta_catalog::role_of(raft::node_id node) const {
+  const auto at = std::ranges::find(domain_.departures, node, &node_departure::node);
+  return at == domain_.departures.end() ? node_role::member : at->role;
 }
 
 void meta_catalog::confirm(const removals_done& done) {
@@ -76,6 +116,8 @@ void meta_catalog::count(const stream_assignment& stream, const stream_config& c
   // Wraps instead of overflowing, so that a removal undoes any addition.
   const auto reserved = static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0))
                         * static_cast<std::uint64_t>(sign);
+  for (const raft::node_id node : stream.moves.leaving)
+    loads_[node].leaving += sign;
   for (const raft::node_id peer : stream.peers) {
     node_load& load = loads_[peer];
     load.streams += sign;
@@ -115,26 +157,50 @@ std::string meta_catalog::encode() const {
       lists.streams.push_back(*stream);
   for (const auto& [id, tombstone] : tombstones_)
     lists.tombstones.push_back(tombstone);
-  return encode_fields(lists);
+  field_writer out;
+  out(lists, domain_);
+  for (const stream_assignment& stream : lists.streams)
+    out(stream.moves);
+  return out.take();
 }
 
 result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
-  auto lists = decode_fields<catalog_lists>(bytes);
-  if (!lists) return error{errc::malformed, "the catalog is malformed"};
+  catalog_lists lists;
+  domain_state state;
+  field_reader in(bytes);
+  in(lists);
+  if (!in.is_done()) {
+    in(state);
+    for (stream_assignment& stream : lists.streams)
+      in(stream.moves);
+  }
+  if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   meta_catalog out;
-  for (const catalog_node& node : lists->nodes)
+  if (auto ok = out.set_domain(state); !ok) return ok.error();
+  for (const catalog_node& node : lists.nodes)
     out.nodes_[node.id] = node;
-  for (stream_assignment& stream : lists->streams)
+  for (stream_assignment& stream : lists.streams)
     if (auto ok = out.put(std::move(stream)); !ok) return ok.error();
-  for (const stream_tombstone& tombstone : lists->tombstones)
+  for (const stream_tombstone& tombstone : lists.tombstones)
     out.tombstones_[tombstone.id] = tombstone;
   return out;
 }
 
-std::string encode_command(const catalog_command& command) { return encode_fields(command); }
+std::string encode_command(const catalog_command& command) {
+  field_writer out;
+  out(command);
+  if (const auto* stream = std::get_if<stream_assignment>(&command)) out(stream->moves);
+  return out.take();
+}
 
 std::optional<catalog_command> decode_command(std::string_view bytes) {
-  return decode_fields<catalog_command>(bytes);
+  catalog_command command;
+  field_reader in(bytes);
+  in(command);
+  if (auto* stream = std::get_if<stream_assignment>(&command); stream != nullptr && !in.is_done())
+    in(stream->moves);
+  if (!in.is_done()) return std::nullopt;
+  return command;
 }
 
 std::string encode_snapshot(const catalog_snapshot& snapshot) { return encode_fields(snapshot); }

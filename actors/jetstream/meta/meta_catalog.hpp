@@ -3,11 +3,13 @@
 // Pure. A copy shares the assignments.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -27,18 +29,75 @@ struct catalog_node {
   bool operator==(const catalog_node&) const = default;
 };
 
+inline bool has_node(std::span<const raft::node_id> nodes, raft::node_id node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+enum class node_role : std::uint8_t {
+  member,
+  draining, // removed by an operator; it votes until it has handed its streams over
+  removed,
+  lost, // left out by a rescue of the meta group, so its log may contradict the group's
+};
+
+struct node_departure {
+  raft::node_id node{};
+  node_role role = node_role::removed;
+};
+
+struct domain_state {
+  std::uint32_t level = 1;   // of the protocol: writers use nothing above it
+  std::uint16_t rescues = 0; // of the meta group
+  std::vector<node_departure> departures;
+};
+
+enum class change_kind : std::uint8_t { scaling, move };
+
+struct peer_change {
+  change_kind kind = change_kind::scaling;
+  std::vector<raft::node_id> wanted; // sorted; empty: there is no change
+  std::vector<raft::node_id> origin; // the peers before it
+  std::string origin_config;
+  std::int64_t began = 0;
+};
+
+/// See members/peer_steps.hpp.
+struct stream_moves {
+  std::uint64_t group = 0; // 0: the stream's id
+  raft::node_id founder{}; // whose files the group begins with
+  /// The group has removed these nodes: the order to delete their replicas, until they confirm it.
+  std::vector<raft::node_id> leaving;
+  peer_change change;
+};
+
+/// As `assigned`: any node may have had the stream before, so a new replica starts in doubt.
+inline constexpr raft::log_index assigned_long_ago{1};
+
 struct stream_assignment {
-  std::uint64_t id = 0; // also of its folder and its group
+  std::uint64_t id = 0; // also of its folder
   std::string account, name, config;
   std::int64_t created = 0;
-  std::vector<raft::node_id> peers; // the first one is to lead at first
-  /// The entries that have added it and changed it last; `apply` sets them. An adopted stream
-  /// counts as added by the first entry.
+  std::vector<raft::node_id> peers; // all that have a replica; the first one is to lead at first
+  /// The entries that have added it and changed it last; `apply` sets them. After a rescue
+  /// of the meta group the version leaps, since replicas may know those of lost entries.
   raft::log_index assigned{}, version{};
+  stream_moves moves{};
+
+  bool is_changing() const { return !moves.change.wanted.empty(); }
+  /// The peers that it has once no change is under way.
+  const std::vector<raft::node_id>& goal() const {
+    return is_changing() ? moves.change.wanted : peers;
+  }
+  /// 0: it has one replica, and needs none.
+  std::uint64_t group() const {
+    if (peers.size() == 1 && !is_changing()) return 0;
+    return moves.group != 0 ? moves.group : id;
+  }
+  std::string label() const { return "'" + account + " > " + name + "'"; }
 };
 using assignment_ptr = std::shared_ptr<const stream_assignment>;
 
-/// The only order on which a node deletes a stream's files.
+/// The order to delete the files of a deleted stream.
 struct stream_tombstone {
   std::uint64_t id = 0;
   std::string account, name;
@@ -53,11 +112,11 @@ struct removals_done {
   std::vector<std::uint64_t> ids;
 };
 using catalog_command =
-    std::variant<catalog_node, stream_assignment, stream_removal, removals_done>;
+    std::variant<catalog_node, stream_assignment, stream_removal, removals_done, domain_state>;
 
 /// The replicas and reservations of one node.
 struct node_load {
-  std::int64_t streams = 0, groups = 0, first_peer_of = 0;
+  std::int64_t streams = 0, groups = 0, first_peer_of = 0, leaving = 0;
   std::int64_t reserved_memory = 0, reserved_storage = 0;
 };
 
@@ -78,6 +137,16 @@ public:
   const catalog_account& account(std::string_view name) const;
   assignment_ptr find(std::string_view account, std::string_view stream) const;
   node_load load_of(raft::node_id node) const;
+  const domain_state& domain() const { return domain_; }
+  /// By name or peer id; nullptr if there is none.
+  const catalog_node* find_node(std::string_view name) const;
+  node_role role_of(raft::node_id node) const;
+  /// It is to be no member of the meta group.
+  bool is_gone(raft::node_id node) const { return role_of(node) >= node_role::removed; }
+  /// It was removed while it was down, and some streams have not got away from it since.
+  bool awaits_return(raft::node_id node) const {
+    return role_of(node) == node_role::removed && load_of(node).streams > 0;
+  }
 
   std::string encode() const;
   /// Safe on any bytes.
@@ -86,6 +155,9 @@ public:
 private:
   result<void> put(stream_assignment stream);
   void remove(const stream_removal& which);
+  result<void> set_domain(const domain_state& next);
+  /// False: no node is left to confirm it.
+  bool drop_gone_nodes(stream_tombstone& tombstone) const;
   void confirm(const removals_done& done);
   void count(const stream_assignment& stream, const stream_config& config, std::int64_t sign);
 
@@ -93,6 +165,7 @@ private:
   std::map<std::string, catalog_account, std::less<>> accounts_; // none is empty
   std::map<std::uint64_t, stream_tombstone> tombstones_;
   std::map<raft::node_id, node_load> loads_;
+  domain_state domain_;
 };
 
 std::string encode_command(const catalog_command& command);
@@ -109,6 +182,7 @@ struct catalog_snapshot {
 std::string encode_snapshot(const catalog_snapshot& snapshot);
 std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes);
 
+/// Without `moves`, which follow where they are needed.
 void fields(auto& io, stream_assignment& x) {
   io(x.id, x.account, x.name, x.config, x.created, x.peers, x.assigned, x.version);
 }

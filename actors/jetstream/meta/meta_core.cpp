@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 
 namespace troupe::jetstream {
@@ -35,6 +36,7 @@ const offered_stream& best_copy(const std::vector<const offered_stream*>& copies
 bool can_adopt(const stream_assignment& stream, raft::node_id from) {
   const auto config = read_stream_config(stream.config);
   return config && config->name == stream.name && stream.id > value(raft::calls_group)
+         && (stream.moves.group == 0 || stream.moves.group > value(raft::calls_group))
          && std::ranges::count(stream.peers, from) == 1;
 }
 
@@ -68,12 +70,27 @@ void meta_core::on_view(domain_view view) {
     if (node.has_offered) waited_.erase(node.id);
   }
   adopt();
+  members_.on_view();
+  set_level(levels_.step(catalog_, view_));
+}
+
+void meta_core::set_level(std::uint32_t level) {
+  if (level <= catalog_.domain().level) return;
+  domain_state next = catalog_.domain();
+  next.level = level;
+  propose(next);
+}
+
+std::string meta_core::raise_level() {
+  set_level(level_core::offered(catalog_, view_));
+  return "The cluster has protocol level " + std::to_string(catalog_.domain().level)
+         + ". A higher one needs all servers up, with a release that speaks it.\n";
 }
 
 std::vector<raft::node_id> meta_core::voters() const {
   std::vector<raft::node_id> out;
   for (const auto& [id, node] : catalog_.nodes())
-    out.push_back(id);
+    if (!catalog_.is_gone(id)) out.push_back(id);
   return out;
 }
 
@@ -88,7 +105,8 @@ void meta_core::on_removals_done(const removals_done& done) {
 // Adoption.
 
 void meta_core::on_offer(raft::node_id from, offer_call offer) {
-  if (!catalog_.nodes().contains(from)) return;
+  // A removed node has missed the tombstones of its streams.
+  if (!catalog_.nodes().contains(from) || catalog_.role_of(from) != node_role::member) return;
   offers_[from] = std::move(offer);
   adopt();
 }
@@ -96,7 +114,9 @@ void meta_core::on_offer(raft::node_id from, offer_call offer) {
 std::vector<raft::node_id> meta_core::awaited() const {
   std::vector<raft::node_id> out = view_.joining;
   for (const heard_node& heard : view_.nodes)
-    if (heard.is_up && !catalog_.nodes().at(heard.id).has_offered) out.push_back(heard.id);
+    if (heard.is_up && !catalog_.nodes().at(heard.id).has_offered
+        && catalog_.role_of(heard.id) == node_role::member)
+      out.push_back(heard.id);
   std::erase_if(out, [this](raft::node_id node) {
     const auto at = waited_.find(node);
     return at != waited_.end() && at->second >= wait_for_offer;
@@ -119,8 +139,8 @@ void meta_core::adopt() {
   for (const auto& [name, of_name] : copies) {
     stream_assignment stream = best_copy(of_name).stream;
     // Its peers may have had it at any time. Sound and empty, they would outvote this copy.
-    stream.assigned = raft::log_index{1};
-    propose(stream);
+    stream.assigned = assigned_long_ago;
+    members_.propose_mended(std::move(stream));
   }
   for (const auto& [from, offer] : offers) {
     catalog_node node = catalog_.nodes().at(from);
@@ -132,6 +152,11 @@ void meta_core::adopt() {
 
 call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
   if (call.what == api_call::stream_create) return create(call, now, new_id);
+  if (call.what == api_call::stream_restore) return check_restore(call);
+  if (changes_members(call.what)) {
+    if (const auto why = members_.order(call)) return refusal_of(call, *why);
+    return catalog_.find(call.account, call.stream) ? confirm(call, true) : call_reply{};
+  }
   return call.what == api_call::stream_update ? update(call) : remove(call);
 }
 
@@ -156,7 +181,7 @@ stream_registry::rules meta_core::rules_for(const change_call& call,
     const stream_config& other = *in.registry.find(name);
     if (name == call.stream || (is_tiered && other.num_replicas != replicas)) continue;
     ++by.in_cluster->streams;
-    reserve(other, is_tiered ? 1 : std::ssize(stream->peers));
+    reserve(other, is_tiered ? 1 : std::clamp<std::int64_t>(other.num_replicas, 1, 5));
   }
   if (!is_tiered) reserve(config, replicas - 1);
   return by;
@@ -182,8 +207,9 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
     return refusal_of(call, *why);
   if (exists) return confirm(call, false);
   stream_assignment stream;
-  if (auto why = place_stream(catalog_, {config, call.cluster, view_.unique_tag, view_.nodes},
-                              stream.peers))
+  if (auto why = place_stream(
+          catalog_, {config, call.cluster, view_.unique_tag, view_.nodes, view_.max_ha_assets},
+          stream.peers))
     return refusal_of(call, *why);
   stream.id = std::max(new_id, value(raft::calls_group) + 1);
   stream.account = call.account;
@@ -192,6 +218,23 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
   stream.created = now;
   propose(stream);
   return confirm(call, true);
+}
+
+/// The reply's stream has the peers that can take it.
+call_reply meta_core::check_restore(const change_call& call) const {
+  restore_request asked;
+  if (auto why = read_request(call.body, unknown_fields::ignored, asked))
+    return refusal_of(call, *why);
+  stream_config& config = asked.config;
+  if (auto why = catalog_.account(call.account)
+                     .registry.check_restore(call.stream, config, rules_for(call, config)))
+    return refusal_of(call, *why);
+  call_reply out;
+  const placement_request request{config,      call.cluster,        view_.unique_tag,
+                                  view_.nodes, view_.max_ha_assets, {call.favorite}};
+  if (auto why = place_stream(catalog_, request, out.streams.emplace_back().peers))
+    return refusal_of(call, *why);
+  return out;
 }
 
 call_reply meta_core::update(const change_call& call) {
@@ -205,22 +248,16 @@ call_reply meta_core::update(const change_call& call) {
     return refusal_of(call, *why);
   const stream_config& old = *registry.find(call.stream);
   stream_assignment stream = *catalog_.find(call.account, call.stream);
-  if (config.num_replicas != std::ssize(stream.peers))
-    return refusal_of(call,
-                      not_built_error("changing the replicas of a stream; create a stream with "
-                                      "those replicas that has this one as its source"));
   const std::int64_t growth =
       std::max<std::int64_t>(config.max_bytes, 0) - std::max<std::int64_t>(old.max_bytes, 0);
   for (const raft::node_id peer : stream.peers) {
-    const auto node = catalog_.nodes().find(peer);
-    if (config.placement && config.placement != old.placement && node != catalog_.nodes().end()
-        && !fits_placement(node->second.cluster, node->second.tags, *config.placement))
-      return refusal_of(call, not_built_error("moving a stream to other servers"));
     if (!has_room(catalog_, view_.nodes, peer, config.storage, growth))
       return refusal_of(call, make_api_error(config.storage == storage_type::memory
                                                  ? api_errc::memory_resources_exceeded
                                                  : api_errc::storage_resources_exceeded));
   }
+  if (auto why = members_.planner().update(stream, config, call.favorite))
+    return refusal_of(call, *why);
   stream.config = to_json(config);
   propose(stream);
   return confirm(call, true);

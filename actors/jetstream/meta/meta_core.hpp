@@ -12,26 +12,24 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/members/level_core.hpp"
+#include "actors/jetstream/members/member_core.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/meta/placement.hpp"
 
 namespace troupe::jetstream {
-
-/// The domain as this node sees it now.
-struct domain_view {
-  std::vector<heard_node> nodes;
-  std::vector<raft::node_id> joining; // up, and without a domain so far
-  std::string unique_tag;
-  std::chrono::nanoseconds now{}; // steady
-};
 
 class meta_core {
 public:
   /// Appends the command to the group's log, and returns its index.
   using proposer = std::function<raft::log_index(const catalog_command&)>;
 
-  meta_core(meta_catalog committed, proposer propose)
-      : catalog_(std::move(committed)), propose_(std::move(propose)) {}
+  meta_core(meta_catalog committed, proposer propose, std::uint64_t seed = 0)
+      : catalog_(std::move(committed)), propose_(std::move(propose)),
+        members_(catalog_, view_, seed,
+                 [this](const catalog_command& one) { this->propose(one); }) {}
+  meta_core(const meta_core&) = delete;
+  meta_core& operator=(const meta_core&) = delete;
 
   /// Admits new nodes, and adopts the offered streams once all nodes that are up have made theirs.
   void on_view(domain_view view);
@@ -44,6 +42,9 @@ public:
   /// `now`: nanoseconds since 1970. `new_id` is random.
   call_reply change(const change_call& call, std::int64_t now, std::uint64_t new_id);
   std::vector<raft::node_id> voters() const;
+  member_core& members() { return members_; }
+  /// At once, as far as all members speak it. Returns the text for the operator.
+  std::string raise_level();
 
 private:
   void propose(const catalog_command& command);
@@ -51,6 +52,8 @@ private:
   std::vector<raft::node_id> awaited() const;
   void adopt();
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
+  call_reply check_restore(const change_call& call) const;
+  void set_level(std::uint32_t level);
   call_reply update(const change_call& call);
   call_reply remove(const change_call& call);
   stream_registry::rules rules_for(const change_call& call, const stream_config& config) const;
@@ -59,6 +62,8 @@ private:
   meta_catalog catalog_;
   proposer propose_;
   domain_view view_;
+  member_core members_;
+  level_core levels_;
   std::map<raft::node_id, offer_call> offers_;
   std::map<raft::node_id, std::chrono::nanoseconds> waited_; // for their offers
 };

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <stdexcept>
 
+#include "actors/jetstream/members/missing_peers.hpp"
 #include "actors/jetstream/replica/group_info.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
@@ -71,7 +72,7 @@ nanos meta_replica::next_due() const {
 void meta_replica::advance() {
   member_.advance();
   if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
-  if (leader_ && !(member_.is_leader() && member_.term() == leader_term_)) stop_leading();
+  if (leader_ && !leads()) stop_leading();
   apply_commands();
   check_leadership();
   exchange_catalog();
@@ -104,21 +105,27 @@ void meta_replica::apply_commands() {
 
 void meta_replica::set_view(domain_view view) {
   view_ = std::move(view);
-  if (leader_ && member_.is_leader() && member_.term() == leader_term_) leader_->on_view(view_);
+  if (leads()) leader_->on_view(view_);
 }
 
 void meta_replica::check_leadership() {
   if (!leader_ && member_.may_serve()) {
     log::info("Self is new JetStream cluster metadata leader");
     leader_term_ = member_.term();
-    leader_.emplace(catalog_, [this](const catalog_command& command) {
-      return member_.propose(encode_command(command)).index;
-    });
+    leader_.emplace(
+        catalog_,
+        [this](const catalog_command& command) {
+          return member_.propose(encode_command(command)).index;
+        },
+        random_seed());
+    if (auto order = std::exchange(seizure_, std::nullopt)) {
+      leader_->members().on_seized(order->first.survivors);
+      held_.push_back({member_.last().index, 0, {}, std::move(order->second)});
+    }
     leader_->on_view(view_);
   }
   if (!leader_) return;
-  if (auto voters = leader_->voters(); voters != member_.members().voters)
-    member_.want_voters(std::move(voters));
+  want_voters();
   for (; !held_.empty(); held_.pop_front()) {
     held_reply& oldest = held_.front();
     if (oldest.after > member_.committed() || oldest.round > member_.confirmed_round()) return;
@@ -128,6 +135,40 @@ void meta_replica::check_leadership() {
     stop_leading();
     member_.hand_over(*to);
   }
+}
+
+bool meta_replica::is_removing_voter() const {
+  return !std::ranges::includes(leader_->voters(), member_.members().voters);
+}
+
+/// A removal waits for the learners, so those that are down make way for it.
+void meta_replica::want_voters() {
+  std::vector<raft::node_id> voters = leader_->voters();
+  if (is_removing_voter())
+    std::erase_if(voters, [this](raft::node_id node) {
+      return !member_.members().is_voter(node) && !context_.port.is_up(node);
+    });
+  member_.want_voters(std::move(voters));
+}
+
+void meta_replica::on_return(raft::node_id node, bool is_empty) {
+  if (leads()) leader_->members().on_return(node, is_empty);
+}
+
+void meta_replica::seize(const seize_call& call, call_port::on_reply reply) {
+  call_reply out;
+  if (seizure_ || !standing_of(member_, context_.port).is_stranded)
+    out.response = "the meta group has a leader, or all its servers are up";
+  else if (member_.needs_transfer() || member_.last().index == raft::log_index{}
+           || !has_node(call.survivors, member_.self()))
+    out.response = "no server that is up has the catalog";
+  if (!out.response.empty()) return reply(std::move(out));
+  log::warn(
+      "JetStream rescue: the meta group goes on with {}. Changes of the catalog that only the "
+      "other servers had are lost",
+      name_list(call.survivors, context_.tools));
+  seizure_.emplace(call, std::move(reply));
+  member_.seize();
 }
 
 void meta_replica::stop_leading() {
@@ -141,10 +182,11 @@ void meta_replica::stop_leading() {
 }
 
 void meta_replica::serve(raft::node_id from, call_body call, call_port::on_reply reply) {
+  if (const auto* order = std::get_if<seize_call>(&call)) return seize(*order, std::move(reply));
   const bool needs_all =
       std::holds_alternative<barrier_call>(call) || std::holds_alternative<change_call>(call);
-  if (!leader_ || !member_.is_leader() || member_.term() != leader_term_ || successor_
-      || held_.size() >= most_held_replies || (needs_all && !leader_->is_complete())) {
+  if (!leads() || successor_ || held_.size() >= most_held_replies
+      || (needs_all && !leader_->is_complete())) {
     call_reply again;
     again.outcome = call_outcome::again;
     return reply(std::move(again));
@@ -158,6 +200,11 @@ void meta_replica::serve(raft::node_id from, call_body call, call_port::on_reply
 call_reply meta_replica::decide(raft::node_id from, call_body call) {
   call_reply out;
   if (const auto* change = std::get_if<change_call>(&call)) {
+    if (change->what == api_call::server_remove && is_removing_voter()) {
+      out.response = error_response(
+          change->what, make_api_error(api_errc::cluster_server_member_change_inflight));
+      return out;
+    }
     const raft::log_index before = member_.last().index;
     out = leader_->change(*change, observe::wall_nanoseconds(), random_seed());
     out.has_changed = member_.last().index > before;
@@ -167,6 +214,13 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
     leader_->on_removals_done({from, done->ids});
   } else if (const auto* order = std::get_if<step_down_call>(&call)) {
     out.response = step_down(*order);
+  } else if (const auto* report = std::get_if<peers_report>(&call)) {
+    leader_->members().on_report(from, *report);
+  } else if (const auto* rescue = std::get_if<rescue_call>(&call)) {
+    out.streams = leader_->members().rescue(*rescue);
+    out.has_changed = !out.streams.empty();
+  } else if (std::holds_alternative<level_call>(call)) {
+    out.response = leader_->raise_level();
   }
   return out;
 }

@@ -36,8 +36,11 @@ public:
   void advance();
   nanos next_due() const;
   void set_view(domain_view view);
-  /// Any call but a `report_call`.
+  /// A call to the meta leader, or a `seize_call`.
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
+
+  /// See `member_core`.
+  void on_return(raft::node_id node, bool is_empty);
 
   const raft::group_member& member() const { return member_; }
   const meta_catalog& catalog() const { return catalog_; }
@@ -61,6 +64,10 @@ private:
   void apply_commands();
   void check_leadership();
   void stop_leading();
+  bool leads() const { return leader_ && member_.is_leader() && member_.term() == leader_term_; }
+  void want_voters();
+  bool is_removing_voter() const;
+  void seize(const seize_call& call, call_port::on_reply reply);
   call_reply decide(raft::node_id from, call_body call);
   std::string step_down(const step_down_call& call);
   void exchange_catalog();
@@ -80,6 +87,7 @@ private:
   std::optional<meta_core> leader_;
   raft::term_number leader_term_{};
   std::deque<held_reply> held_;
+  std::optional<std::pair<seize_call, call_port::on_reply>> seizure_; // until it leads
   std::optional<raft::node_id> successor_;
 
   nanos save_at_ = nanos::max(), ask_at_{};

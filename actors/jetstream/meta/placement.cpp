@@ -19,6 +19,7 @@ bool has_tag(std::span<const std::string> tags, std::string_view wanted) {
 /// Why nodes were left out.
 struct placement_reasons {
   bool is_offline = false, is_excluded = false, lacks_room = false, is_not_unique = false;
+  bool has_most_groups = false;
   std::set<std::string> unmatched, excluded;
 
   std::string text() const {
@@ -34,6 +35,7 @@ struct placement_reasons {
     if (is_excluded) out += ", exclude tag set";
     if (lacks_room) out += ", insufficient storage";
     if (is_not_unique) out += ", server tag not unique";
+    if (has_most_groups) out += ", miscellaneous issue (max_ha_assets)";
     list(", tags not matched [", unmatched);
     list(", tags excluded [", excluded);
     return out;
@@ -56,27 +58,42 @@ struct placement_candidate {
   const catalog_node* node = nullptr;
   bool is_up = false;
   node_load load;
+  bool is_kept = false;
 };
+
+bool takes_replica(const meta_catalog& catalog, const placement_request& request,
+                   const placement_candidate& one, placement_reasons& why) {
+  const stream_config& config = request.config;
+  const bool is_new = !has_node(request.holders, one.node->id);
+  if (has_tag(one.node->tags, "!jetstream")) why.is_excluded = true;
+  else if (request.adds_only_up && !one.is_up && !one.is_kept) why.is_offline = true;
+  else if (is_new
+           && !has_room(catalog, request.heard, one.node->id, config.storage, config.max_bytes))
+    why.lacks_room = true;
+  else if (is_new && config.num_replicas > 1 && request.max_ha_assets > 0
+           && one.load.groups >= request.max_ha_assets)
+    why.has_most_groups = true;
+  else return !config.placement || fits_tags(one.node->tags, config.placement->tags, why);
+  return false;
+}
 
 std::vector<placement_candidate> candidates_in(const meta_catalog& catalog,
                                                const placement_request& request,
                                                std::string_view cluster, placement_reasons& why) {
   const stream_config& config = request.config;
-  const std::vector<std::string> tags = config.placement.value_or(stream_placement{}).tags;
   std::vector<placement_candidate> out;
   for (const auto& [id, node] : catalog.nodes()) {
-    if (node.cluster != cluster) continue;
-    if (has_tag(node.tags, "!jetstream")) {
-      why.is_excluded = true;
-    } else if (!has_room(catalog, request.heard, id, config.storage, config.max_bytes)) {
-      why.lacks_room = true;
-    } else if (fits_tags(node.tags, tags, why)) {
-      const auto heard = std::ranges::find(request.heard, id, &heard_node::id);
-      out.push_back({&node, heard != request.heard.end() && heard->is_up, catalog.load_of(id)});
-    }
+    if (id == request.barred || catalog.role_of(id) != node_role::member) continue;
+    const auto heard = std::ranges::find(request.heard, id, &heard_node::id);
+    const placement_candidate one{&node, heard != request.heard.end() && heard->is_up,
+                                  catalog.load_of(id), has_node(request.kept, id)};
+    if ((one.is_kept && !request.is_move)
+        || (node.cluster == cluster && takes_replica(catalog, request, one, why)))
+      out.push_back(one);
   }
   std::ranges::stable_sort(out, {}, [&](const placement_candidate& one) {
-    return std::tuple{!one.is_up, config.num_replicas > 1 ? one.load.groups : 0, one.load.streams};
+    return std::tuple{!one.is_kept, !one.is_up, std::ranges::find(request.kept, one.node->id),
+                      config.num_replicas > 1 ? one.load.groups : 0, one.load.streams};
   });
   return out;
 }
@@ -96,7 +113,8 @@ void keep_unique(std::vector<placement_candidate>& candidates, const placement_r
   std::vector<placement_candidate> kept;
   for (const placement_candidate& one : candidates) {
     const auto tag = std::ranges::find_if(one.node->tags, is_unique_tag);
-    if (tag != one.node->tags.end() && seen.insert(*tag).second) kept.push_back(one);
+    const bool is_unique = tag != one.node->tags.end() && seen.insert(*tag).second;
+    if (is_unique || (one.is_kept && !request.is_move)) kept.push_back(one);
     else why.is_not_unique = true;
   }
   candidates = std::move(kept);
@@ -107,6 +125,7 @@ std::vector<std::string> clusters_to_try(const meta_catalog& catalog,
   const auto& placement = request.config.placement;
   if (placement && !placement->cluster.empty()) return {placement->cluster};
   std::vector<std::string> out{std::string(request.client_cluster)};
+  if (!request.is_move) return out;
   for (const auto& [id, node] : catalog.nodes())
     if (std::ranges::count(out, node.cluster) == 0) out.push_back(node.cluster);
   return out;
@@ -123,7 +142,8 @@ std::optional<api_error> place_stream(const meta_catalog& catalog, const placeme
     keep_unique(chosen, request, why);
     if (chosen.size() < wanted) continue;
     chosen.resize(wanted);
-    if (!chosen[wanted / 2].is_up) {
+    const auto up = std::ranges::count_if(chosen, &placement_candidate::is_up);
+    if (!request.adds_only_up && up <= std::ssize(chosen) / 2) {
       why.is_offline = true;
       continue;
     }

@@ -1,6 +1,7 @@
-// Chooses the nodes of a new stream, by nats-server's rules and with its errors. Pure.
+// Chooses the nodes of a stream, by nats-server's rules and with its errors. Pure.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -19,6 +20,17 @@ struct heard_node {
   std::vector<std::string> tags;
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
+  std::uint32_t level = 1;                       // the highest of the protocol that it speaks
+};
+
+/// The domain as this node sees it now.
+struct domain_view {
+  std::vector<heard_node> nodes;
+  std::vector<raft::node_id> joining; // up, and without a domain so far
+  std::string unique_tag;
+  std::chrono::nanoseconds now{}; // steady
+  std::int64_t wall = 0;
+  std::int64_t max_ha_assets = 0; // of each node; 0: any number
 };
 
 struct placement_request {
@@ -26,6 +38,12 @@ struct placement_request {
   std::string_view client_cluster;
   std::string_view unique_tag;
   std::span<const heard_node> heard;
+  std::int64_t max_ha_assets = 0;
+  std::vector<raft::node_id> kept{};    // come before all others, in this order
+  std::vector<raft::node_id> holders{}; // need no room
+  raft::node_id barred{};
+  bool is_move = true; // false: it stays in `client_cluster`, and `kept` need not fit the tags
+  bool adds_only_up = false; // false: a majority has to be up
 };
 
 /// Sets `peers`, with the one that is to lead first.

@@ -53,6 +53,10 @@ void reconciler::plan() {
   if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
   next.wants_unlisted =
       std::exchange(wants_unlisted_, false) || (offer_ && !offer_->streams.empty());
+  for (const auto& [id, node] : catalog.nodes())
+    next.clusters[id] = node.cluster;
+  next.on_reached = context_.back_to<stream_version>(
+      alive_, [this](const stream_version& done) { add_report(done); });
   next.done = context_.back_to<plan_outcome>(
       alive_, [this](plan_outcome outcome) { on_outcome(std::move(outcome)); });
   is_planning_ = true;
@@ -64,9 +68,18 @@ void reconciler::on_outcome(plan_outcome outcome) {
   has_applied_catalog_ = true;
   if (outcome.has_failed) plan_at_ = std::min(plan_at_, context_.now() + plan_again_after);
   removed_.insert(outcome.removed.begin(), outcome.removed.end());
+  for (const stream_version& done : outcome.left)
+    add_report(done);
   if (outcome.unlisted) offer_ = std::move(outcome.unlisted);
   if (offer_) tell_at_ = context_.now();
   else if (!removed_.empty()) tell_at_ = std::min(tell_at_, context_.now() + tell_again_after);
+}
+
+void reconciler::add_report(const stream_version& done) {
+  constexpr std::chrono::milliseconds gather_for{10};
+  raft::log_index& version = reports_[{done.account, done.name}];
+  version = std::max(version, done.version);
+  tell_at_ = std::min(tell_at_, context_.now() + gather_for);
 }
 
 bool reconciler::has_offered() const {
@@ -75,7 +88,7 @@ bool reconciler::has_offered() const {
   return own != nodes.end() && own->second.has_offered;
 }
 
-/// Both calls may be repeated; the catalog shows their effect.
+/// All calls may be repeated; the catalog shows their effect.
 void reconciler::tell_leader() {
   const meta_catalog& catalog = meta_.catalog();
   std::erase_if(removed_, [&](std::uint64_t id) {
@@ -84,11 +97,20 @@ void reconciler::tell_leader() {
            || std::ranges::count(at->second.nodes, context_.port.self()) == 0;
   });
   if (offer_ && offer_->streams.empty() && has_offered()) offer_.reset();
-  tell_at_ = removed_.empty() && !offer_ ? nanos::max() : context_.now() + tell_again_after;
+  std::erase_if(reports_, [&](const auto& one) {
+    const assignment_ptr stream = catalog.find(one.first.first, one.first.second);
+    return !stream || stream->version != one.second;
+  });
+  tell_at_ = removed_.empty() && reports_.empty() && !offer_ ? nanos::max()
+                                                             : context_.now() + tell_again_after;
   const raft::node_id leader = meta_.member().leader();
   if (leader == raft::node_id{}) return;
   const nanos deadline = context_.now() + leader_patience;
   const auto ignore = [](const call_reply&) {};
+  peers_report report;
+  for (const auto& [stream, version] : reports_)
+    report.streams.push_back({stream.first, stream.second, version});
+  if (!reports_.empty()) calls_.call(leader, std::move(report), deadline, ignore);
   if (offer_) calls_.call(leader, *offer_, deadline, ignore);
   if (!removed_.empty())
     calls_.call(leader, removals_done{{}, {removed_.begin(), removed_.end()}}, deadline, ignore);

@@ -1,5 +1,6 @@
 // Keeps this node's streams in line with the catalog: hands its changes to the manager, confirms
-// removals to the meta leader, and offers it the streams that the catalog lacks.
+// removals and changes of peers to the meta leader, and offers it the streams that the catalog
+// lacks.
 //
 // Part of the meta actor; lives as long as its `meta_replica`.
 #pragma once
@@ -29,6 +30,7 @@ public:
 private:
   void plan();
   void on_outcome(plan_outcome outcome);
+  void add_report(const stream_version& done);
   void tell_leader();
   bool has_offered() const;
 
@@ -38,6 +40,7 @@ private:
   call_port& calls_;
   std::set<std::uint64_t> removed_; // while their tombstones name this node
   std::optional<offer_call> offer_; // until the catalog has its streams
+  std::map<std::pair<std::string, std::string>, raft::log_index> reports_; // until entries change
   nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
   bool is_planning_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();

@@ -54,7 +54,10 @@ public:
   /// The service takes nothing more; what it has staged is proposed with the next `work`.
   void drain();
   bool is_draining() const { return is_draining_; }
-  bool is_drained() const { return is_draining_ && log_.is_empty() && is_clean(); }
+  /// Not before the turn that `drain` asks for, which may have notices.
+  bool is_drained() const {
+    return is_draining_ && log_.next_due() != nanos::min() && log_.is_empty() && is_clean();
+  }
   /// The files have no change that is not committed.
   bool is_clean() const;
   /// The stream is deleted: its waiting clients hear that at once.

@@ -15,7 +15,7 @@ namespace {
 /// "S-R3F-" and eight characters, as in nats-server.
 std::string group_name_of(const stream_setup& stream) {
   constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuv";
-  std::string name = "S-R" + std::to_string(stream.group->peers.size())
+  std::string name = "S-R" + std::to_string(stream.config.num_replicas)
                      + (stream.store.kind == storage::medium::memory ? "M-" : "F-");
   for (unsigned shift = 0; shift < 40; shift += 5)
     name += digits[(value(stream.group->id) >> shift) % digits.size()];

@@ -11,6 +11,7 @@
 
 #include "test/sim/jetstream/fault_injector.hpp"
 #include "test/sim/jetstream/history_checker.hpp"
+#include "test/sim/jetstream/member_operator.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/jetstream/workload.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -24,7 +25,10 @@ constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 4> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 7> logged_paths{{
+    {"begins a group", rare_path::new_group},
+    {"with this replica alone", rare_path::ended_group},
+    {"has left this server", rare_path::deleted_replica},
     {"opens its files again", rare_path::reopening},
     {"has copied the stream", rare_path::transfer},
     {"has copied the catalog", rare_path::catalog_transfer},
@@ -55,8 +59,8 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   }
 }
 
-void watch_logs(cluster_simulation& world, fault_injector& faults) {
-  world.on_log = [&world, &faults, elected = std::set<std::string>()](
+void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes) {
+  world.on_log = [&world, &faults, removes, elected = std::set<std::string>()](
                      size_t node, config::log_level level, std::string_view text) mutable {
     const auto is_in_text = [text](std::string_view part) { return text.find(part) != text.npos; };
     for (const auto& [part, path] : logged_paths)
@@ -66,6 +70,8 @@ void watch_logs(cluster_simulation& world, fault_injector& faults) {
     if (is_in_text("metadata leader") && !elected.emplace(text).second)
       ++world.paths[rare_path::meta_failover];
     if (is_in_text("is behind the log")) faults.on_transfer(node);
+    // A removed server that comes back finds that its streams have gone on.
+    if (removes && (is_in_text("being DISABLED") || is_in_text("/quarantine/"))) return;
     if (level >= config::log_level::error && std::ranges::none_of(expected_errors, is_in_text))
       world.fail(host_of_node(node) + " has logged: " + std::string(text));
   };
@@ -107,6 +113,7 @@ class kept_streams {
 public:
   void check(cluster_simulation& world, const workload& clients, const fault_injector& faults,
              const jetstream_shape& shape) {
+    if (shape.changes != member_changes::none) return;
     if (faults.is_any_restarting()) return; // a server that stops lists no streams
     for (size_t node = 0; node < shape.jetstream_nodes; ++node) {
       std::set<std::string> now = streams_on(*world.servers[node]);
@@ -122,8 +129,8 @@ private:
   std::map<std::pair<size_t, size_t>, std::set<std::string>> seen_;
 };
 
-void play_faults(cluster_simulation& world, workload& clients, fault_injector& faults,
-                 const jetstream_shape& shape) {
+void play_faults(cluster_simulation& world, workload& clients, member_operator& members,
+                 fault_injector& faults, const jetstream_shape& shape) {
   kept_streams kept;
   clients.set_up();
   // A cluster takes longer to form, and to create the streams.
@@ -143,11 +150,18 @@ void play_faults(cluster_simulation& world, workload& clients, fault_injector& f
   for (size_t burst = 0; burst < bursts && world.fault.empty(); ++burst) {
     kept.check(world, clients, faults, shape);
     clients.burst();
+    members.burst();
+    // A change of members outlasts one burst of clients.
+    if (shape.changes != member_changes::none) {
+      world.run_until(world.time + world.up_to(100ms));
+      clients.burst();
+    }
     for (uint64_t count = world.below(most_faults + 1); count > 0; --count)
       world.after(world.up_to(20ms), [&faults] { faults.strike(); });
     world.run_until(world.time + 20ms + world.up_to(world.below(2) == 0 ? 100ms : 3s));
   }
   faults.end();
+  members.restore();
   kept.check(world, clients, faults, shape);
 }
 
@@ -178,13 +192,15 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   add_jetstream_servers(world, shape);
   if (shape.sabotage) shape.sabotage(world);
   workload clients(world, shape);
-  fault_injector faults(world, shape);
+  member_operator members(world, shape);
+  const jetstream_shape survivable = shape_for_faults(shape);
+  fault_injector faults(world, survivable);
   faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
-  watch_logs(world, faults);
+  watch_logs(world, faults, shape.changes == member_changes::server_removal);
   for (size_t node = 0; node < shape.nodes; ++node)
     world.start(node);
 
-  play_faults(world, clients, faults, shape);
+  play_faults(world, clients, members, faults, shape);
   if (world.fault.empty()) play_calm(world, clients, faults.calm_from(), shape);
   if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)

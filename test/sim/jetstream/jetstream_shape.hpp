@@ -2,18 +2,23 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 
 namespace troupe::test {
 
 class cluster_simulation;
 
+/// The orders of `member_operator`.
+enum class member_changes : uint8_t { none, three_or_more, through_one, server_removal };
+
 struct jetstream_shape {
   size_t nodes = 1;
   size_t jetstream_nodes = 1; // the first ones
   unsigned replicas = 1;
   bool is_in_memory = false; // needs three replicas or more
-  bool is_logged = false;    // faults, requests, answers and the servers' logs go to standard error
+  member_changes changes = member_changes::none;
+  bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error
   /// Called before the servers start: to show that the checkers notice a broken rule.
   std::function<void(cluster_simulation&)> sabotage{};
 };

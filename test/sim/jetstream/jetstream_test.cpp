@@ -22,6 +22,11 @@ const jetstream_shape three_in_memory{
 
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
+  if (shape.changes == member_changes::server_removal) return {removed_server, transfer};
+  if (shape.changes == member_changes::through_one)
+    return {replaced_peer, cancelled_change, deleted_replica, new_group, ended_group};
+  if (shape.changes == member_changes::three_or_more)
+    return {replaced_peer, cancelled_change, deleted_replica, empty_disk};
   std::vector<rare_path> paths{kill,
                                power_cut,
                                crash_in_disk_call,
@@ -111,6 +116,44 @@ TEST_CASE("simulated JetStream: three replicas in memory", "[jetstream][replicas
 
 TEST_CASE("simulated JetStream: one replica in a cluster", "[jetstream][replicas]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3}, TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: streams move and scale from three to five",
+          "[jetstream][members]") {
+  search_seeds(
+      {.nodes = 5, .jetstream_nodes = 5, .replicas = 3, .changes = member_changes::three_or_more},
+      TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: streams in memory move and scale up", "[jetstream][members]") {
+  search_seeds({.nodes = 4,
+                .jetstream_nodes = 4,
+                .replicas = 3,
+                .is_in_memory = true,
+                .changes = member_changes::three_or_more},
+               TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: streams scale through one replica", "[jetstream][members]") {
+  search_seeds(
+      {.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .changes = member_changes::through_one},
+      TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: streams in memory scale down to one", "[jetstream][members]") {
+  search_seeds({.nodes = 3,
+                .jetstream_nodes = 3,
+                .replicas = 3,
+                .is_in_memory = true,
+                .changes = member_changes::through_one},
+               TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: membership change with partition and kill as in Jepsen",
+          "[jetstream][members]") {
+  search_seeds(
+      {.nodes = 4, .jetstream_nodes = 4, .replicas = 3, .changes = member_changes::server_removal},
+      TROUPE_SIM_SEEDS / 8);
 }
 
 TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas", "[jetstream]") {

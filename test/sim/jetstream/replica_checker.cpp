@@ -95,6 +95,7 @@ std::string compare_texts(const replica_texts& streams, unsigned replicas) {
 std::string check_meta_leader(const cluster_simulation& world, const jetstream_shape& shape) {
   for (size_t node = 0; node < shape.jetstream_nodes; ++node) {
     if (!world.servers[node]) return host_of_node(node) + " is down";
+    if (!statuses_of(*world.servers[node])) return host_of_node(node) + " was removed";
     if (shape.jetstream_nodes > 1 && statuses_of(*world.servers[node])->meta->leader_id.empty())
       return host_of_node(node) + " knows no meta leader";
   }

@@ -42,7 +42,7 @@ workload::workload(cluster_simulation& world, const jetstream_shape& shape)
                            shape.is_in_memory ? "memory" : "file")),
       commons_{world} {
   for (stream_history& stream : streams)
-    stream.has_one_replica = shape.replicas == 1;
+    stream.has_one_replica = shape.replicas == 1 || shape.changes == member_changes::through_one;
   for (size_t role = 0; role < role_count; ++role)
     clients_.emplace_back(commons_, role, 200ms + world.up_to(world.below(4) == 0 ? 2500ms : 500ms),
                           role == system_operator);
@@ -69,8 +69,11 @@ void workload::set_up() {
           fmt::format(R"(,"duplicate_window":{},"max_msgs_per_subject":{},"retention":"{}")",
                       nanos(24h).count(), stream.most_per_subject,
                       stream.is_work_queue ? "workqueue" : "limits");
+      std::string storage = storage_;
+      if (shape_.changes == member_changes::through_one && world_.below(2) == 0)
+        storage.at(storage.find(':') + 1) = '1';
       insist(client, "the creation of " + stream.name,
-             [&] { return client.create_stream(stream.name, storage_ + more); });
+             [&] { return client.create_stream(stream.name, storage + more); });
       if (stream.has_consumer)
         insist(client, "the creation of the consumer of " + stream.name,
                [&] { return client.create_consumer(stream); });
@@ -165,7 +168,10 @@ void workload::change_catalog(jetstream_client& client) {
     client.look_up(passing, false);
   } else {
     // Nodes that have missed a deletion still serve the old stream, beside its successor.
-    const size_t answers = shape_.replicas < shape_.jetstream_nodes ? shape_.jetstream_nodes : 1;
+    const size_t answers =
+        shape_.replicas < shape_.jetstream_nodes || shape_.changes != member_changes::none
+            ? shape_.jetstream_nodes
+            : 1;
     client.connection.send(passing.name + ".a", "passing", {}, answers);
     client.connection.receive();
   }

@@ -1,0 +1,109 @@
+#include "actors/jetstream/members/group_files.hpp"
+
+#include <algorithm>
+#include <future>
+
+#include "actors/jetstream/source/source_set.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "storage/consumer/consumer_file.hpp"
+#include "storage/replica/replica_files.hpp"
+
+namespace troupe::jetstream {
+
+namespace {
+
+result<std::vector<raft::log_entry>> read_entries_here(raft::log_writer& log, raft::group_id group,
+                                                       raft::log_index from) {
+  using entries = result<std::vector<raft::log_entry>>;
+  constexpr std::size_t most_bytes = 4 << 20;
+  const auto promise = std::make_shared<std::promise<entries>>();
+  std::future<entries> read = promise->get_future();
+  log.read(group, from, most_bytes, [promise](entries got) { promise->set_value(std::move(got)); });
+  yield_until([&] { return read.wait_for(std::chrono::seconds(0)) == std::future_status::ready; });
+  return read.get();
+}
+
+} // namespace
+
+result<group_files> group_files::open(storage::file_system& files,
+                                      const storage::store_options& options, bool has_group) {
+  auto store = storage::stream_store::open(files, options);
+  if (!store) return store.error();
+  // This forgets the deliveries of messages that a crash has taken.
+  if (!has_group)
+    if (auto plain = storage::consumer_log::open(files, options.directory, (*store)->totals().last,
+                                                 options.key);
+        !plain)
+      return plain.error();
+  auto consumers = storage::consumer_log::open_replicated(files, options.directory, options.key);
+  if (!consumers) return consumers.error();
+  group_files out;
+  out.store_ = std::move(*store);
+  out.consumers_ = std::move(*consumers);
+  out.is_in_memory_ = options.kind == storage::medium::memory;
+  return out;
+}
+
+result<void> group_files::write() {
+  if (auto ok = store_->commit_here(); !ok) return ok;
+  const auto job = consumers_->take_job();
+  if (!job) return {};
+  if (auto ok = job->run(); !ok) return ok;
+  if (job->disk_is_full()) return error{errc::limit_exceeded, std::string(disk_full_text)};
+  consumers_->committed(*job);
+  return {};
+}
+
+result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group) {
+  const storage::stored_group stored = log.load(group);
+  // The entries of a replica that is in the middle of a transfer do not continue its files.
+  if (!stored.checkpoint || stored.checkpoint->is_receiving) return {};
+  storage::replica_files replica(*store_, *consumers_);
+  const raft::log_index last = stored.before_entries.index + stored.entries.size();
+  for (raft::log_index done = stored.checkpoint->at.index; done < last;) {
+    const auto entries = read_entries_here(log, group, done + 1);
+    if (!entries) return entries.error();
+    for (const raft::log_entry& entry : *entries) {
+      if (entry.kind == raft::entry_kind::command && entry.body)
+        if (auto ok = replica.apply(entry.at, *entry.body, false, {}); !ok) return ok;
+      done = entry.at.index;
+    }
+    if (auto ok = write(); !ok) return ok;
+  }
+  return {};
+}
+
+result<void> group_files::replace_consumers(raft::log_position at,
+                                            std::vector<storage::stored_consumer> all) {
+  // A stream in memory keeps the positions of its sources only while it has a group.
+  std::erase_if(all, [this](const storage::stored_consumer& one) {
+    return storage::is_pseudo_consumer(one.name)
+           && (is_in_memory_ || one.name != source_set::checkpoint_name);
+  });
+  std::uint32_t number = 0;
+  for (storage::stored_consumer& one : all)
+    one.number = storage::consumer_number{++number};
+  if (auto ok = consumers_->install(at, storage::encode_consumers(all)); !ok) return ok;
+  return write();
+}
+
+result<void> group_files::leave_group() {
+  return replace_consumers({raft::log_index{1}, raft::term_number{1}},
+                           consumers_->take_consumers());
+}
+
+result<void> group_files::begin_group(const stream_legacy& legacy) {
+  std::vector<storage::stored_consumer> all = consumers_->take_consumers();
+  if (legacy.consumers) {
+    if (is_in_memory_) all.clear();
+    for (const storage::stored_consumer& one : *legacy.consumers)
+      if (is_in_memory_ || one.number == storage::consumer_number{}) all.push_back(one);
+  }
+  // A sole voter appends an entry at each start, before it has looked at its files.
+  constexpr std::uint64_t beyond_first_entries = 1000;
+  const raft::log_position at{store_->mark().index + beyond_first_entries, raft::term_number{1}};
+  store_->set_mark(at);
+  return replace_consumers(at, std::move(all));
+}
+
+} // namespace troupe::jetstream

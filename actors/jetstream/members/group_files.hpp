@@ -1,0 +1,40 @@
+// Turns the files of a stream without a group into the first replica of one, and back. A crash at
+// any point leaves files that are good for the `meta` that the stream has then.
+//
+// Thread: the manager's, while the stream has no actor. Waits for the disk.
+#pragma once
+
+#include <memory>
+
+#include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "storage/consumer_log.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+class group_files {
+public:
+  /// `has_group`: as the stream's `meta` says.
+  static result<group_files> open(storage::file_system& files,
+                                  const storage::store_options& options, bool has_group);
+
+  /// Applies all entries that the node's log has beyond the files. Only for the sole voter of a
+  /// group, or for the survivor of a rescue: some may not be committed.
+  result<void> apply_log(raft::log_writer& log, raft::group_id group);
+  /// Once `meta` has no group: drops the entries of `consumers.log` that only a group needs.
+  result<void> leave_group();
+  /// Marks both files with an entry that no log has, so that each other replica takes a transfer.
+  /// `legacy` has the consumers that the stream has kept in memory.
+  result<void> begin_group(const stream_legacy& legacy);
+
+private:
+  result<void> replace_consumers(raft::log_position at, std::vector<storage::stored_consumer> all);
+  result<void> write();
+
+  std::unique_ptr<storage::stream_store> store_;
+  std::unique_ptr<storage::consumer_log> consumers_;
+  bool is_in_memory_ = false;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,132 @@
+#include "actors/jetstream/members/peer_planner.hpp"
+
+#include <algorithm>
+
+#include "actors/jetstream/members/peer_steps.hpp"
+
+namespace troupe::jetstream {
+
+namespace {
+
+peer_planner::outcome check_other_change(const stream_assignment& stream, bool moves) {
+  if (!stream.is_changing()) return std::nullopt;
+  if (stream.moves.change.kind == change_kind::move)
+    return make_api_error(api_errc::stream_move_in_progress);
+  if (moves) return make_api_error(api_errc::stream_reconfigure_in_progress);
+  return std::nullopt;
+}
+
+} // namespace
+
+const stream_config& peer_planner::config_of(const stream_assignment& stream) const {
+  return *catalog_.account(stream.account).registry.find(stream.name);
+}
+
+placement_request peer_planner::request_for(const stream_assignment& stream,
+                                            const stream_config& config) const {
+  placement_request out{config, {}, view_.unique_tag, view_.nodes, view_.max_ha_assets};
+  out.kept = stream.goal();
+  out.holders = stream.peers;
+  out.is_move = false;
+  if (const auto node = catalog_.nodes().find(out.kept.front()); node != catalog_.nodes().end())
+    out.client_cluster = node->second.cluster;
+  return out;
+}
+
+bool peer_planner::wish(stream_assignment& stream, std::vector<raft::node_id> wanted,
+                        change_kind kind) {
+  if (std::ranges::is_permutation(wanted, stream.goal())) return false;
+  wish_peers(stream, std::move(wanted), kind, view_.wall,
+             std::max<std::uint64_t>(random_(), value(raft::calls_group) + 1));
+  return true;
+}
+
+peer_planner::outcome peer_planner::update(stream_assignment& stream, const stream_config& next,
+                                           raft::node_id leader) {
+  const stream_config& old = config_of(stream);
+  const bool scales = next.num_replicas != old.num_replicas;
+  const bool moves = next.placement && next.placement != old.placement;
+  if (!scales && !moves) return std::nullopt;
+  if (auto why = check_other_change(stream, moves)) return why;
+  if (scales && moves) return make_api_error(api_errc::stream_move_and_scale);
+  placement_request request = request_for(stream, next);
+  request.is_move = moves;
+  std::ranges::stable_sort(request.kept, {}, [&](raft::node_id node) {
+    return std::pair{node != leader, !has_node(stream.moves.change.origin, node)};
+  });
+  std::vector<raft::node_id> wanted;
+  if (auto why = place_stream(catalog_, request, wanted)) return why;
+  wish(stream, std::move(wanted), moves ? change_kind::move : change_kind::scaling);
+  return std::nullopt;
+}
+
+peer_planner::outcome peer_planner::replace(stream_assignment& stream, raft::node_id node,
+                                            change_kind kind,
+                                            const std::vector<std::string>& tags) {
+  if (!has_node(stream.goal(), node)) return make_api_error(api_errc::cluster_peer_not_member);
+  stream_config config = config_of(stream);
+  config.num_replicas = std::ssize(stream.goal());
+  if (!config.placement) config.placement.emplace();
+  config.placement->tags.insert(config.placement->tags.end(), tags.begin(), tags.end());
+  placement_request request = request_for(stream, config);
+  request.barred = node;
+  request.adds_only_up = true;
+  std::vector<raft::node_id> wanted;
+  outcome why = place_stream(catalog_, request, wanted);
+  // An operator's move may take the whole stream to another cluster.
+  request.is_move = true;
+  if (why && (kind != change_kind::move || place_stream(catalog_, request, wanted))) return why;
+  wish(stream, std::move(wanted), stream.is_changing() ? stream.moves.change.kind : kind);
+  return std::nullopt;
+}
+
+peer_planner::outcome peer_planner::move(stream_assignment& stream, const move_request& asked) {
+  raft::node_id from = stream.goal().front();
+  if (!asked.server.empty()) {
+    const catalog_node* node = catalog_.find_node(asked.server);
+    if (node == nullptr || (!asked.cluster.empty() && asked.cluster != node->cluster))
+      return make_api_error(api_errc::cluster_server_not_member);
+    from = node->id;
+  }
+  if (auto why = check_other_change(stream, true)) return why;
+  return replace(stream, from, change_kind::move, asked.tags);
+}
+
+peer_planner::outcome peer_planner::cancel(stream_assignment& stream) {
+  const auto origin = read_stream_config(stream.moves.change.origin_config);
+  if (!stream.is_changing() || !origin)
+    return make_api_error(api_errc::stream_reconfigure_not_in_progress);
+  stream_config config = config_of(stream);
+  config.num_replicas = origin->num_replicas;
+  config.placement = origin->placement;
+  wish(stream, stream.moves.change.origin, change_kind::scaling);
+  stream.config = to_json(config);
+  mend(stream, config);
+  return std::nullopt;
+}
+
+bool peer_planner::needs_mending(const stream_assignment& stream,
+                                 const stream_config& config) const {
+  return std::ssize(stream.goal()) != std::max<std::int64_t>(config.num_replicas, 1)
+         || std::ranges::any_of(stream.goal(), [this](raft::node_id node) {
+              return catalog_.role_of(node) != node_role::member;
+            });
+}
+
+bool peer_planner::mend(stream_assignment& stream, stream_config config) {
+  if (!needs_mending(stream, config)) return false;
+  placement_request request = request_for(stream, config);
+  request.adds_only_up = true;
+  // Only the servers that depart may be dropped for want of a successor.
+  const std::int64_t staying = std::ranges::count_if(stream.goal(), [this](raft::node_id node) {
+    return catalog_.role_of(node) == node_role::member;
+  });
+  config.num_replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
+  const std::int64_t least = std::clamp<std::int64_t>(staying, 1, config.num_replicas);
+  for (std::vector<raft::node_id> wanted; config.num_replicas >= least; --config.num_replicas)
+    if (!place_stream(catalog_, request, wanted))
+      return wish(stream, std::move(wanted), stream.moves.change.kind);
+  return false;
+}
+
+} // namespace troupe::jetstream

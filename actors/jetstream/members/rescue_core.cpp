@@ -1,0 +1,48 @@
+#include "actors/jetstream/members/rescue_core.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace troupe::jetstream {
+
+std::optional<raft::node_id> choose_survivor(std::uint64_t group, const standings& earlier,
+                                             const standings& now,
+                                             const std::vector<raft::node_id>& members) {
+  for (const standings* look : {&earlier, &now}) {
+    if (!look->contains(group)) return std::nullopt;
+    for (const auto& [node, standing] : look->at(group))
+      if (!standing.is_stranded && has_node(members, node)) return std::nullopt;
+  }
+  const auto& replicas = now.at(group);
+  const auto rank = [&](raft::node_id node) {
+    const stranded_board::standing& one = replicas.at(node);
+    return std::tuple{one.is_whole && one.last.index != raft::log_index{}, !one.is_whole,
+                      one.last.term, one.last.index};
+  };
+  std::optional<raft::node_id> best;
+  for (const raft::node_id node : members)
+    if (replicas.contains(node) && (!best || rank(node) > rank(*best))) best = node;
+  return best;
+}
+
+rescue_plan plan_rescue(const meta_catalog& catalog, std::string_view name,
+                        const standings& earlier, const standings& now) {
+  rescue_plan out;
+  for (const auto& [account, in] : catalog.accounts())
+    for (const auto& [its_name, stream] : in.streams) {
+      if (!name.empty() && name != its_name && name != (account + '/').append(its_name)) continue;
+      const auto survivor = choose_survivor(stream->group(), earlier, now, stream->peers);
+      if (!survivor) continue;
+      const auto& replicas = now.at(stream->group());
+      const stranded_board::standing& best = replicas.at(*survivor);
+      const bool may_return = std::ranges::any_of(stream->peers, [&](raft::node_id node) {
+        return !replicas.contains(node) && !catalog.is_gone(node);
+      });
+      if (may_return && (!best.is_whole || best.last.index == raft::log_index{}))
+        out.without_copy.push_back(stream->label());
+      else out.call.streams.push_back({{account, its_name, stream->version}, *survivor});
+    }
+  return out;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,54 @@
+#include "actors/jetstream/members/server_dismissal.hpp"
+
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+#include "protocol/jetstream/advisory.hpp"
+
+namespace troupe::jetstream {
+
+void write_server_members(json_writer& w, const api_identity& server) {
+  w.member("server", server.server_name);
+  w.member("server_id", server.server_id);
+  w.member("cluster", server.cluster);
+}
+
+void server_dismissal::call_removed() {
+  constexpr std::chrono::seconds patience{1};
+  if (!meta_ || !meta_->member().may_serve()) return;
+  const raft::group_member& member = meta_->member();
+  const meta_catalog& catalog = meta_->catalog();
+  for (const node_departure& one : catalog.domain().departures) {
+    const raft::node_id node = one.node;
+    if (!catalog.is_gone(node) || !context_.port.is_up(node)
+        || member.members_at(member.committed()).contains(node))
+      continue;
+    calls_.call(node, dismissal_call{meta_->applied(), !catalog.awaits_return(node)},
+                context_.now() + patience, [this, node](const call_reply& reply) {
+                  if (meta_ && reply.outcome == call_outcome::done)
+                    meta_->on_return(node, reply.has_empty_store);
+                });
+  }
+}
+
+call_reply server_dismissal::on_call(const dismissal_call& call) {
+  call_reply out;
+  // A call from before this node has joined again is void.
+  if (!meta_ || meta_->member().sound_since() > call.as_of) {
+    out.outcome = call_outcome::again;
+    return out;
+  }
+  out.has_empty_store =
+      meta_->index_at_start() == raft::log_index{} && meta_->member().is_in_doubt();
+  if (out.has_empty_store || !call.is_final || !disable_) return out;
+  log::error("JetStream being DISABLED, our server was removed from the cluster. To join again, "
+             "start it with an empty store_dir");
+  const api_identity& server = front_.identity();
+  front_.advise(server.system_account,
+                {advisory_subject("SERVER.REMOVED"), "server_removed",
+                 [server](json_writer& w) { write_server_members(w, server); }});
+  std::exchange(disable_, nullptr)();
+  return out;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,174 @@
+"""Streams change their servers: scaling, moves, the replacement of a peer, and restores with replicas."""
+
+import os
+import subprocess
+import unittest
+
+from harness import wait_until
+from harness.backup import restore, snapshot
+from harness.consumers import seqs
+from harness.jetstream import Asker, header
+from harness.jetstream_accounts import accounts, code
+from harness.member_case import MemberCase
+from harness.peer import nats_tool
+from harness.reload_case import troupe_only
+from harness.replica_case import ON
+
+OLD, NEW = "server_tags: [old]", "server_tags: [new]"
+
+
+@troupe_only
+class Scaling(MemberCase):
+    def scale_up_and_down(self, storage: str) -> None:
+        nodes = self.begin(*[""] * 5)
+        self.stream("S", 1, storage=storage)
+        self.fill(20)
+        reader = self.reader(nodes[0])
+        for name in "CM":
+            self.a.consumer(name, mem_storage=name == "M")
+        with self.load():
+            for step, count in enumerate([3, 5, 3, 1, 3, 1]):
+                for name in "CM":
+                    got = reader.pull(f"S.{name}", batch=2).take(2)
+                    self.assertEqual(seqs(got), [2 * step + 1, 2 * step + 2])
+                    self.a.ask(got[0].reply, "+ACK")
+                self.assertEqual(self.update(num_replicas=count)["config"]["num_replicas"], count)
+                self.settled(count)
+                self.assertEqual([self.a.api(f"CONSUMER.INFO.S.{name}")["num_ack_pending"] for name in "CM"], [step + 1] * 2)
+        folders = [name for node in nodes for part in ("streams", "quarantine") for name in os.listdir(f"{node.store}/troupe/{part}")]
+        self.assertEqual(len(folders), storage == "file")
+
+    def test_a_file_stream_scales_with_its_consumers(self) -> None:
+        self.scale_up_and_down("file")
+
+    def test_a_memory_stream_scales_with_its_consumers(self) -> None:
+        self.scale_up_and_down("memory")
+
+    def test_waiting_pulls_and_the_ids_of_removed_messages_go_along(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream("S", 1)
+        self.a.publish("s.a", "", header(Nats_Msg_Id="job"))
+        self.a.api("STREAM.PURGE.S")
+        self.a.consumer()
+        for count in (3, 1):
+            reader = self.reader(nodes[0]).pull("S.C")
+            wait_until(lambda: self.a.api("CONSUMER.INFO.S.C")["num_waiting"], "a waiting pull")
+            self.update(num_replicas=count)
+            self.assertIn("Leadership Change", reader.next().status)
+            self.settled(count)
+            self.assertTrue(self.a.publish("s.a", "", header(Nats_Msg_Id="job"))["duplicate"])
+
+    def test_a_scaling_names_the_server_that_it_waits_for_and_outlives_a_restart(self) -> None:
+        nodes = self.begin("", "", "")
+        self.kill(nodes[2])
+        self.cluster.await_health()
+        self.stream("S", 1)
+        self.fill(5)
+        desired = self.update(num_replicas=3)["cluster"]["desired"]
+        self.assertEqual((desired["name"], desired["origin"]), ("west", {"replicas": 1}))
+        self.assertEqual([(p["name"], "offline" in p) for p in desired["replicas"]], [("n0", False), ("n1", False), ("n2", True)])
+        wait_until(lambda: self.group()["desired"]["status"] == {"type": "catchup", "description": "copying the stream to n2 (down: n2)"},
+                   "the status")
+        self.assertEqual(code(self.update(placement={"cluster": "west"})), 10226)
+        self.assertEqual(self.a.api("STREAM.CANCEL_MOVE.S")["config"]["num_replicas"], 1)
+        self.settled(1)
+        self.assertEqual(code(self.a.api("STREAM.CANCEL_MOVE.S")), 10129)
+        self.update(num_replicas=3)
+        self.cluster.kill()
+        self.cluster.start()
+        self.settled(3)
+        self.assertEqual(self.content(nodes[2])[1], self.acked)
+
+    def test_max_ha_assets_bounds_creation_and_scaling(self) -> None:
+        nodes = self.form("jetstream { limits { max_ha_assets: 1 } }\n" + accounts(A=ON))
+        self.a = self.at(nodes[0])
+        self.stream("S")
+        self.stream("T", 1)
+        self.assertIn("max_ha_assets", self.a.api("STREAM.CREATE.U", {"name": "U", "num_replicas": 3})["error"]["description"])
+        self.assertEqual(code(self.update("T", num_replicas=3)), 10005)
+
+
+@troupe_only
+class Moves(MemberCase):
+    def test_streams_follow_their_placement(self) -> None:
+        self.begin(OLD, OLD, OLD, NEW, NEW, NEW)
+        self.stream("S", placement={"tags": ["old"]})
+        self.assertEqual(code(self.update(num_replicas=1, placement={"tags": ["new"]})), 10123)
+        self.assertEqual(code(self.update(placement={"tags": ["none"]})), 10005)
+        with self.load():
+            self.update(placement={"tags": ["new"]})
+            self.assertEqual(self.settled(3), {"n3", "n4", "n5"})
+            self.update(num_replicas=1)
+            self.settled(1)
+            self.update(placement={"tags": ["old"]})
+            (first,) = self.settled(1)
+            self.assertIn(first, {"n0", "n1", "n2"})
+            answer = self.system.api("ACCOUNT.STREAM.MOVE.A.S", {"server": first})
+            self.assertEqual((answer["type"], answer["config"]["name"]), ("io.nats.jetstream.api.v1.stream_update_response", "S"))
+            self.assertLess(self.settled(1), {"n0", "n1", "n2"} - {first})
+        self.assertEqual(code(self.system.api("ACCOUNT.STREAM.CANCEL_MOVE.A.S")), 10129)
+
+    def test_a_peer_is_replaced_also_while_it_is_down(self) -> None:
+        self.begin("", "", "", "")
+        leader = self.stream()
+        self.a.consumer()
+        for call, body, expected in [("STREAM.PEER.REMOVE.S", "", 10003), ("STREAM.PEER.REMOVE.S", {"peer": "x"}, 10040),
+                                     ("STREAM.PEER.REMOVE.T", {"peer": "n0"}, 10059), ("STREAM.PEER.REMOVE.S", "{", 10025),
+                                     ("CONSUMER.PEER.REMOVE.S.C", {"peer": leader.name}, 10075)]:
+            self.assertEqual(code(self.a.api(call, body)), expected, (call, body))
+        with self.load():
+            self.assertTrue(self.a.api("STREAM.PEER.EVACUATE.S", {"peer": leader.name})["success"])
+            wait_until(lambda: leader.name not in self.holders(), "the leader to leave")
+            dead = self.named(max(self.settled(3)))
+            self.kill(dead)
+            self.assertTrue(self.a.insist("$JS.API.STREAM.PEER.REMOVE.S", {"peer": dead.name})["success"])
+            self.assertIn(leader.name, self.settled(3))
+            self.assertEqual(code(self.a.api("STREAM.PEER.REMOVE.S", {"peer": leader.name})), 10075)
+            self.cluster.start(dead)
+            self.assertNotIn(dead.name, self.settled(3))
+
+    def test_a_backup_is_restored_with_replicas_where_its_placement_says(self) -> None:
+        nodes = self.begin(OLD, NEW, NEW, NEW)
+        self.stream("S", placement={"tags": ["new"]})
+        self.fill(10)
+        self.a.consumer(num_replicas=3)
+        client = Asker(self, nodes[0].server, **self.login)
+        config, archive = snapshot(client, "S")
+        self.a.api("STREAM.DELETE.S")
+        wait_until(lambda: not self.holders(), "the deletion")
+        self.assertEqual(code(restore(client, {**config, "num_replicas": 5}, archive)), 10005)
+        answer = restore(client, config, archive)
+        self.assertNotIn("error", answer)
+        self.assertEqual(self.holders(), {"n1", "n2", "n3"})
+        self.kill(self.named(answer["cluster"]["leader"]))
+        self.leader()
+        self.assertEqual(self.a.bodies(), self.acked)
+        self.assertEqual(self.a.api("CONSUMER.INFO.S.C")["num_pending"], 10)
+
+    @unittest.skipUnless(nats_tool(), "no nats tool")
+    def test_the_nats_tool_scales_restores_and_removes(self) -> None:
+        nodes = self.begin("", "", "", "")
+
+        def nats(user: str, *args: str) -> None:
+            done = subprocess.run([str(nats_tool()), "--no-context", "-s", f"{user}:p@127.0.0.1:{nodes[0].server.port}", *args],
+                                  capture_output=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 0, done)
+
+        self.stream("S", 1)
+        self.fill(3)
+        nats("A", "stream", "edit", "S", "--replicas", "3", "-f")
+        gone = max(self.settled(3))
+        nats("A", "stream", "cluster", "peer-remove", "S", gone, "-f")
+        wait_until(lambda: gone not in self.settled(3), "another peer")
+        folder = self.folder() + "/backup"
+        nats("A", "stream", "backup", "S", folder)
+        nats("A", "stream", "rm", "S", "-f")
+        nats("A", "stream", "restore", folder)
+        nats("SYS", "server", "cluster", "peer-remove", "n3", "-f")
+        nodes[3].server.wait_log("JetStream being DISABLED")
+        self.assertEqual(self.settled(3), {"n0", "n1", "n2"})
+        self.assertEqual(self.a.bodies(), self.acked)
+
+
+if __name__ == "__main__":
+    unittest.main()

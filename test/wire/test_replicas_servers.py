@@ -1,0 +1,164 @@
+"""Servers leave a JetStream cluster: evacuation, removal, and the rescue of groups without a quorum."""
+
+import os
+import shutil
+import unittest
+
+from harness import wait_until
+from harness.consumers import Reader
+from harness.jetstream_accounts import code
+from harness.member_case import MemberCase
+from harness.reload_case import troupe_only
+from harness.server import run_binary
+
+PINNED = "server_tags: [pinned]"
+
+
+class ServersCase(MemberCase):
+    def advisories(self, event: str) -> Reader:
+        return Reader(self, self.cluster.nodes[0].server, f"$JS.EVENT.ADVISORY.SERVER.{event}", user="SYS", **{"pass": "p"})
+
+    def command(self, *args: str) -> tuple[int, str]:
+        done = run_binary("cluster", *args, str(self.cluster.nodes[0].server.pid), timeout=40)
+        return done.returncode, (done.stdout + done.stderr).decode()
+
+    def pinned_stream(self, name: str, replicas: int) -> None:
+        """It is on the servers with that tag, and free to leave them."""
+        self.stream(name, replicas, placement={"tags": ["pinned"]})
+        self.assertNotIn("error", self.update(name, placement=None))
+
+    def remove(self, name: str) -> None:
+        self.assertEqual(self.system.insist("$JS.API.SERVER.REMOVE", {"peer": name}),
+                         {"type": "io.nats.jetstream.api.v1.meta_server_remove_response", "success": True})
+
+
+@troupe_only
+class Removal(ServersCase):
+    def test_a_running_server_hands_its_streams_over_and_can_join_again(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        events = self.advisories("REMOVED")
+        self.pinned_stream("S", 1)
+        self.stream("T")
+        self.system.api("META.LEADER.STEPDOWN", {"placement": {"preferred": "n2"}})
+        with self.load():
+            self.remove("n2")
+            event = events.document()
+            self.assertEqual((event["type"], event["server"]), ("io.nats.jetstream.advisory.v1.server_removed", "n2"))
+        self.assertEqual((self.settled(2, "T"), nodes[0].meta()["cluster_size"]), ({"n0", "n1"}, 2))
+        self.assertEqual(os.listdir(nodes[2].store + "/troupe/streams"), [])
+        self.assertTrue(self.at(nodes[2]).store("t.a"))
+        self.assertEqual(code(self.system.api("SERVER.REMOVE", {"peer": "n2"})), 10044)
+        nodes[2].reload(nodes[2].config + "\nmax_connections: 100")
+        nodes[2].stop()
+        nodes[2].start()
+        nodes[2].server.wait_log("JetStream being DISABLED")
+        nodes[2].stop()
+        shutil.rmtree(nodes[2].store)
+        self.cluster.start(nodes[2])
+        self.settled(3, "T")
+
+    def test_one_command_replaces_a_dead_server_in_many_streams(self) -> None:
+        nodes = self.begin("", PINNED, PINNED, PINNED)
+        names = ["S", *(f"T{n}" for n in range(20))]
+        for name in names:
+            self.pinned_stream(name, 3)
+        with self.load():
+            self.kill(nodes[3])
+            self.remove("n3")
+            for name in names:
+                self.assertEqual(self.settled(3, name), {"n0", "n1", "n2"})
+            self.kill(nodes[2])
+        self.assertEqual(self.a.insist("$JS.API.STREAM.NAMES")["total"], len(names))
+
+    def test_a_removed_server_that_returns_hands_over_its_only_replica(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        self.pinned_stream("S", 1)
+        self.fill(3)
+        self.kill(nodes[2])
+        self.assertEqual(self.a.insist("$JS.API.STREAM.INFO.S")["error"]["description"], "stream is offline (down: n2)")
+        self.remove("n2")
+        self.assertEqual(self.group()["desired"]["status"], {"type": "quorum", "description": "waiting for a leader (down: n2)"})
+        nodes[2].start()
+        nodes[2].server.wait_log("JetStream being DISABLED")
+        self.settled(1)
+        self.assertEqual(self.a.bodies(), self.acked)
+
+    def test_an_evacuation_moves_what_it_can_and_names_the_rest(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        self.pinned_stream("S", 1)
+        self.stream("T")
+        self.assertEqual(code(self.a.api("SERVER.EVACUATE", {"peer": "n2"})), 10003)
+        with self.load():
+            self.assertIn("'A > T'", self.system.api("SERVER.EVACUATE", {"peer": "n2"})["error"]["description"])
+            wait_until(lambda: self.settled(1) != {"n2"}, "the move")
+        self.a.api("STREAM.DELETE.T")
+        self.assertTrue(self.system.api("SERVER.EVACUATE", {"peer": "n2"})["success"])
+        self.assertEqual(nodes[0].meta()["cluster_size"], 3)
+
+
+@troupe_only
+class Rescue(ServersCase):
+    def test_one_survivor_of_three_goes_on_and_takes_new_servers(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream()
+        self.stream("M", storage="memory")
+        self.a.consumer()
+        self.lead(nodes[0], "M").store("m.a", "kept")
+        self.lead(nodes[0])
+        self.fill(10)
+        self.assertEqual(self.command("rescue", "--all")[0], 1)
+        self.assertIn("protocol level 1", self.command("raise-level")[1])
+        self.kill(*nodes[1:])
+        self.assertEqual(self.a.api("STREAM.NAMES")["error"]["description"], "JetStream system temporarily unavailable (down: n1, n2)")
+        status, text = self.command("rescue", "--all")
+        self.assertEqual(status, 0, text)
+        self.assertIn("Stream 'A > S' goes on from the replica of n0", text)
+        self.fill(1)
+        nodes[1].start()
+        nodes[1].server.wait_log("JetStream being DISABLED")
+        nodes[1].stop()
+        with self.load():
+            for node in nodes[1:]:
+                shutil.rmtree(node.store)
+            self.cluster.start(*nodes[1:])
+            self.settled(3)
+            self.settled(3, "M")
+        self.assertEqual(self.content(nodes[2]), self.content(nodes[0]))
+        self.assertEqual(self.content(nodes[2], "M")[1], {1: b"kept"})
+
+    def test_the_replicas_that_a_rescue_leaves_out_move_to_the_quarantine(self) -> None:
+        nodes = self.begin("", "", PINNED, PINNED, PINNED)
+        self.stream(placement={"tags": ["pinned"]})
+        self.lead(nodes[3])
+        self.kill(nodes[4])
+        self.fill(10)
+        self.kill(nodes[3], nodes[2])  # n2 has the last message in its log, but may not know of its commit
+        nodes[2].start()
+        self.assertIn("(down: n3, n4)", self.a.api("STREAM.PURGE.S")["error"]["description"])
+        status, text = self.command("rescue", "A/S")
+        self.assertEqual(status, 0, text)
+        with self.load():
+            self.cluster.start(*nodes[3:])
+            self.settled(3)
+        self.assertEqual([len(os.listdir(node.store + "/troupe/quarantine")) for node in nodes[2:]], [0, 1, 1])
+
+    def test_meta_rescue_needs_as_many_servers_as_it_names(self) -> None:
+        nodes = self.begin("", "", "", PINNED)
+        self.pinned_stream("S", 1)
+        events = self.advisories("META_RESCUE")
+        self.assertEqual(code(self.system.api("META.RESCUE", {"quorum_needed": 1})), 10224)
+        self.kill(*nodes[2:])
+        wait_until(lambda: not any(node.meta().get("leader") for node in nodes[:2]), "no meta leader")
+        for needed in (0, 3):
+            self.assertEqual(code(self.system.api("META.RESCUE", {"quorum_needed": needed})), 10224)
+        for told in (self.system.api("META.RESCUE", {"quorum_needed": 2}), events.document()):
+            self.assertEqual((told["server"], told["prev_quorum"], told["new_quorum"]), ("n0", 3, 2))
+        self.remove("n3")
+        self.stream("T", 2)
+        self.assertTrue(self.a.has_no_responders("s.a"))
+        self.assertEqual(self.command("rescue", "S")[0], 0)
+        self.assertEqual(self.a.store("s.a"), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
