@@ -349,6 +349,8 @@ constexpr option_row blocks[] = {
      "Directory."},
     {"jetstream", "sync_interval sync", duration, "always", restart, built,
      "Longest time until a message is on the disk; always: before it is acknowledged."},
+    {"jetstream", "scrub_interval", duration, "168h", restart, built,
+     "Troupe only: each replica checks all its messages on the disk once in this time; 0: never."},
     {"jetstream", "max_memory_store max_mem_store max_mem", bytes, "75% of RAM", live, built,
      "Bytes in memory; a reload may raise it."},
     {"jetstream", "max_file_store max_file", bytes, "75% of free disk", live, built,

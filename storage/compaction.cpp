@@ -6,6 +6,7 @@ namespace troupe::storage {
 
 void report_damaged_messages(const stream_files& files, const message_index& index,
                              const segment& in, std::span<const segment_damage> damage) {
+  if (in.is_damaged) index.suspect(in);
   if (damage.empty() || !files.on_lost) return;
   const auto end_of = [](const segment_damage& one) { return one.offset + one.size; };
   for (size_t slot = in.index.find_from(index.marks.live); slot < in.index.slots(); ++slot) {

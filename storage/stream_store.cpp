@@ -41,7 +41,7 @@ store_options completed(store_options options) {
 
 stream_store::stream_store(file_system& files, store_options options)
     : files_(std::make_shared<stream_files>(
-        stream_files{&files, options.directory, options.key, options.on_lost})),
+        stream_files{&files, options.directory, options.key, options.on_lost, options.synced})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() = default;

@@ -54,6 +54,8 @@ struct store_options {
   open_mode mode = open_mode::serve;
   /// Told of damaged and missing messages, each time that open() or a read finds them.
   std::function<void(sequence_range)> on_lost{};
+  /// The files were synced with this message. Damage before its job is no torn write.
+  stream_seq synced{};
 };
 
 struct store_state {
@@ -230,6 +232,7 @@ public:
 
   // Replication: for replica/replica_files.hpp.
 
+  const stream_files& files() const { return *files_; }
   /// Tells it of each change. One at a time; null ends it.
   void record(entry_recorder* recorder) { recorder_ = recorder; }
   /// The last entry that has changed the store.

@@ -101,6 +101,7 @@ make_cluster_tools(const jetstream_service::environment& env, const node_storage
   tools->set_name(tools->self, policy->info.server_name);
   tools->system_account = policy->system_account;
   tools->log = storage.log;
+  tools->is_lame_duck = {env.context, &node.lame_duck};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
@@ -138,6 +139,7 @@ make_stream_tools(const config::server_options& options, node_context& node,
   apply_feature_flags(*tools.formats, options);
   for (const hub_handle& hub : hubs)
     tools.hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
+  tools.scrub_interval = js.scrub_interval;
   tools.sync_interval = js.sync_interval;
   if (js.max_buffered_msgs > 0)
     tools.most_waiting_messages = static_cast<std::uint64_t>(js.max_buffered_msgs);
@@ -212,6 +214,7 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   jetstream::meta_handle meta = jetstream::spawn_meta(env.drivers->at(0), std::move(setup));
   parts.front->connect_router(weak_sender(meta));
   parts.on_unlisted = [send = weak_sender(meta)] { send(jetstream::stream_unlisted{}); };
+  parts.on_streams_closed = [send = weak_sender(meta)] { send(jetstream::finish_meta{}); };
   return meta;
 }
 
@@ -236,7 +239,6 @@ result<void> check_system_account(const config::server_options& options) {
 struct jetstream_service::engine {
   void finish() {
     if (finishing.exchange(true)) return;
-    if (meta) caf::anon_send(meta, jetstream::finish_meta{});
     caf::anon_send(manager, jetstream::finish_all{});
   }
 
@@ -329,7 +331,6 @@ void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
     const std::lock_guard lock(mutex_);
     engine_ = nullptr;
   }
-  if (now->meta) caf::anon_send(now->meta, jetstream::finish_meta{});
   order_manager(*env_.system, now->manager, jetstream::finish_all{}, caf::infinite);
   log::info("JetStream Shutdown");
 }

@@ -280,6 +280,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
   }
   if (a.domain != b.domain) return refuse_change("JetStreamDomain", a.domain, b.domain);
   const std::pair<const char*, bool> fixed[] = {
+    {"scrub_interval", a.scrub_interval != b.scrub_interval},
     {"sync_interval", a.sync_interval != b.sync_interval},
     {"strict", a.strict != b.strict},
     {"max_buffered_msgs", a.max_buffered_msgs != b.max_buffered_msgs},

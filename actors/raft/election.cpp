@@ -13,6 +13,11 @@ constexpr core_time wait_for_present_leader = std::chrono::milliseconds{100};
 constexpr core_time wait_for_preferred_leader = std::chrono::milliseconds{500};
 constexpr core_time longest_wait_for_winners_disk = std::chrono::seconds{2};
 
+core_time wait_for_fitter_voters(reluctance own) {
+  if (own == reluctance::none) return {};
+  return std::chrono::milliseconds{own < reluctance::hole ? 250 : 2000};
+}
+
 } // namespace
 
 election::election(member_context& context, node_id preferred, core_time now)
@@ -33,9 +38,10 @@ bool election::campaigns_earlier(node_id other) const {
 }
 
 core_time election::stagger(node_id gone) const {
-  return campaign_step * std::ranges::count_if(context_.log.members().voters, [&](node_id voter) {
-           return campaigns_earlier(voter) && voter != gone && context_.is_up(voter);
-         });
+  return wait_for_fitter_voters(context_.reluctant)
+         + campaign_step * std::ranges::count_if(context_.log.members().voters, [&](node_id voter) {
+             return campaigns_earlier(voter) && voter != gone && context_.is_up(voter);
+           });
 }
 
 core_time election::retry_delay() {

@@ -84,6 +84,7 @@ void follower_progress::on_answer(const member_context& context, const append_an
   const log_tail& tail = context.log.tail();
   round_ = std::max(round_, answer.round);
   take_ack(answer.acked);
+  reluctant_ = answer.reluctant;
   is_receiving_ = answer.is_receiving;
   if (is_receiving_) {
     if (!is_probing_) probe_from(std::max(acked_, tail.before().index) + 1);

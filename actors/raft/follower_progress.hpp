@@ -27,6 +27,7 @@ public:
   node_id node() const { return node_; }
   log_index acked() const { return acked_; }
   std::uint64_t round() const { return round_; }
+  reluctance reluctant() const { return reluctant_; }
   /// True until it says otherwise.
   bool is_sound() const { return !is_in_doubt_; }
   /// Its node is up, and it has not been silent for several beats.
@@ -73,6 +74,7 @@ private:
   entry_cursor cursor_;
   core_time beat_at_{}, commit_at_ = never;
   unsigned fruitless_beats_ = 0;
+  reluctance reluctant_ = reluctance::none;
   bool is_probing_ = false, is_in_doubt_ = false, is_receiving_ = false, was_down_ = false;
 };
 

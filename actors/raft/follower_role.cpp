@@ -92,10 +92,11 @@ void follower_role::flush(bool may_ack) {
     acked_ = ready;
     owes_answer_ = true;
   }
+  owes_answer_ |= std::exchange(told_, context_.reluctant) != context_.reluctant;
   if (!std::exchange(owes_answer_, false)) return;
   context_.send(leader_,
                 append_answer{leader_start_, matched_, acked_, log.tail().position(log.committed()),
-                              round_, is_receiving, std::exchange(refusal_, std::nullopt)});
+                              round_, is_receiving, std::exchange(refusal_, std::nullopt), told_});
 }
 
 } // namespace troupe::raft

@@ -49,6 +49,7 @@ private:
   log_index doubt_ends_at_{}, members_since_{};
   std::optional<log_index> first_commit_;
   std::optional<append_refusal> refusal_;
+  reluctance told_ = reluctance::none;
   std::uint64_t round_ = 0, silent_beats_ = 0, extra_beats_ = 0;
   bool owes_answer_ = false, has_resigned_ = false, seems_gone_ = false;
 };

@@ -200,8 +200,8 @@ void group_member::stand_in(log_position at, std::string state) {
   core_.stand_in(at, std::move(state), now());
 }
 
-void group_member::send_note(node_id to, std::string_view body) {
-  if (failure_.empty()) send(core_.note(to, body));
+bool group_member::send_note(node_id to, std::string_view body) {
+  return failure_.empty() && send(core_.note(to, body));
 }
 
 void group_member::keep_note(node_id from, std::string_view body) {

@@ -71,6 +71,7 @@ public:
   log_index first_index() const { return core_.log().tail().before().index + 1; }
   log_position last() const { return core_.log().last(); }
   log_index committed() const { return core_.log().committed(); }
+  log_position last_committed() const { return core_.log().tail().position(committed()); }
   /// Committed, and durable in this node's log: so far the owner may write its files.
   log_index writable() const { return core_.log().writable(); }
   const membership& members() const { return core_.log().members(); }
@@ -93,7 +94,7 @@ public:
   /// that are not in memory are read from the log, and `wake` follows. Valid until the next call.
   /// An empty command has no body.
   const log_entry* next_command();
-  /// At the start: the owner's files have this entry, so it is committed.
+  /// This entry is committed: the owner's files have it, or a leader says so.
   void note_committed(log_position at) { core_.note_committed(at); }
   /// The owner has applied that command.
   void pop_command();
@@ -104,6 +105,10 @@ public:
   /// each `rewind` goes on from there, with `state` as `checkpoint_state`. `forgets`: see
   /// log_write.
   void checkpoint(log_position durable, std::string state, bool forgets = false);
+  /// `has_kept_promises` is false from now until the last checkpoint is durable.
+  void promise_checkpoint() { core_.promise_checkpoint(); }
+  bool has_kept_promises() const { return core_.log().has_kept_promises(); }
+  const storage::checkpoint_record& last_checkpoint() const { return core_.log().checkpoint(); }
   const std::string& checkpoint_state() const { return core_.log().checkpoint().state; }
 
   // Leading.
@@ -130,6 +135,8 @@ public:
   /// has the whole log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s.
   /// False: there is no such voter with `may_lead`.
   bool hand_over(node_id to);
+  /// Before `advance`. It campaigns later than the others, and tells its leader.
+  void set_reluctance(reluctance now) { core_.set_reluctance(now); }
 
   /// While it is in doubt it ignores all other nodes; empty: none. A removed replica that still
   /// runs could otherwise win "all voters" among nodes that have left and joined again, empty.
@@ -159,8 +166,8 @@ public:
 
   // Notes. Those of a node that is no member are dropped, and so are all beyond a bound.
 
-  /// Outside of matches. It leaves at once.
-  void send_note(node_id to, std::string_view body);
+  /// Outside of matches. It leaves at once; false: the port has dropped it.
+  bool send_note(node_id to, std::string_view body);
   std::vector<group_note> take_notes();
 
 private:

@@ -108,7 +108,8 @@ log_index leader_role::held_by_all() const {
 }
 
 bool leader_role::is_current(const follower_progress& follower) const {
-  return follower.is_following(context_) && follower.acked() >= commit_a_beat_ago_;
+  return follower.is_following(context_) && follower.acked() >= commit_a_beat_ago_
+         && follower.reluctant() < reluctance::hole;
 }
 
 core_time leader_role::deadline() const {
@@ -192,6 +193,11 @@ membership leader_role::with_wanted_learners() const {
 }
 
 bool leader_role::demote_voter(membership& members) const {
+  // The one that goes may have what those that stay are missing.
+  for (const follower_progress& follower : followers_)
+    if (is_wanted(follower.node()) && follower.is_active(context_)
+        && follower.reluctant() >= reluctance::hole)
+      return false;
   for (const node_id voter : members.voters) {
     if (voter == context_.self || is_wanted(voter)) continue;
     std::vector<node_id> rest = members.voters;
@@ -228,7 +234,7 @@ void leader_role::change_members(core_time now) {
 bool leader_role::hand_over(node_id to, core_time now) {
   const auto rank = [&](const follower_progress& follower) {
     return std::tuple{follower.is_following(context_), is_wanted(follower.node()),
-                      follower.acked()};
+                      -static_cast<int>(follower.reluctant()), follower.acked()};
   };
   const follower_progress* best = nullptr;
   for (const follower_progress& follower : followers_)

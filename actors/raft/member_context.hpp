@@ -88,6 +88,7 @@ struct member_context {
   const std::function<bool(node_id)> is_up;
   member_log log;
   core_effects effects;
+  reluctance reluctant = reluctance::none;
 };
 
 } // namespace troupe::raft

@@ -64,6 +64,10 @@ public:
   /// and end. Both counts only grow.
   std::uint64_t promises_made() const { return promises_made_; }
   std::uint64_t promises_kept() const { return promises_kept_; }
+  void promise_checkpoint() {
+    write_checkpoint();
+    ++promises_made_;
+  }
   bool has_kept_promises() const { return promises_kept_ == promises_made_; }
 
 private:

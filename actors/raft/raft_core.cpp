@@ -279,6 +279,8 @@ std::vector<peer_status> raft_core::peers() const {
     if (const follower_progress* follower = leader_ ? leader_->find(node) : nullptr) {
       status.is_current = leader_->is_current(*follower);
       status.may_lead = follower->may_lead(context_);
+      status.is_following = follower->is_following(context_);
+      status.reluctant = follower->reluctant();
       status.lag = log().committed() - std::min(log().committed(), follower->acked());
     }
     all.push_back(status);

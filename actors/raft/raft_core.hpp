@@ -24,9 +24,11 @@ namespace troupe::raft {
 struct peer_status {
   node_id node{};
   bool is_voter = false;
-  bool is_current = false; // up, sound, not receiving, and near the leader's commit
-  std::uint64_t lag = 0;   // entries; known to the leader only
-  bool may_lead = false;   // `hand_over` takes it; known to the leader only
+  bool is_current = false;                 // up, sound, not receiving, and near the leader's commit
+  std::uint64_t lag = 0;                   // entries; known to the leader only
+  bool may_lead = false;                   // `hand_over` takes it; known to the leader only
+  bool is_following = false;               // it is sound and acks; likewise
+  reluctance reluctant = reluctance::none; // likewise
 };
 
 class raft_core {
@@ -71,6 +73,7 @@ public:
   void pop_command();
   void rewind();
   void checkpoint(log_position durable, std::string state, bool forgets);
+  void promise_checkpoint() { context_.log.promise_checkpoint(); }
   /// Whether `flush` has a read to order or an ack to release.
   bool waits_for_flush() const { return !context_.effects.reads.empty() || is_behind_; }
 
@@ -86,6 +89,8 @@ public:
   bool want_voters(std::vector<node_id> voters);
   void seize(core_time now);
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
+
+  void set_reluctance(reluctance now) { context_.reluctant = now; }
 
   // Transfers and notes.
 

@@ -28,7 +28,7 @@ void message_fields(Io& io, T& x) {
     io(x.previous, x.commit, x.last, x.held_by_all, x.round, x.bytes_ahead, x.wants_answer,
        x.is_oldest, x.is_established, x.doubt, x.entries);
   else if constexpr (field_of<T, append_answer>)
-    io(x.asker, x.matched, x.acked, x.committed, x.round, x.is_receiving, x.refusal);
+    io(x.asker, x.matched, x.acked, x.committed, x.round, x.is_receiving, x.refusal, x.reluctant);
   else if constexpr (field_of<T, owner_note>) io(x.body);
   else static_assert(std::is_empty_v<T>);
 }
@@ -104,6 +104,9 @@ private:
   void take(T& x) {
     if constexpr (std::is_class_v<T>) message_fields(*this, x);
     else x = static_cast<T>(number(sizeof x, highest_count));
+  }
+  void take(reluctance& x) {
+    x = static_cast<reluctance>(number(1, static_cast<std::uint64_t>(reluctance::no_files)));
   }
   void take(bool& x) { x = number(1, 1) != 0; }
   void take(incarnation& x) { x = incarnation{number(8, UINT64_MAX)}; }

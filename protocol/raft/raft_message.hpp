@@ -66,6 +66,17 @@ struct append_refusal {
   log_position hint;    // the follower's last entry that may match
 };
 
+/// Why a member would rather not lead. The worse, the higher.
+enum class reluctance : std::uint8_t {
+  none,
+  slow_disk,
+  leaving,
+  full_disk,
+  hole,     // from here on it cannot serve
+  no_state, // its peers cannot just fill the hole
+  no_files,
+};
+
 struct append_answer {
   incarnation asker{};
   log_index matched{}; // the logs are equal up to here
@@ -74,6 +85,7 @@ struct append_answer {
   std::uint64_t round = 0;
   bool is_receiving = false;
   std::optional<append_refusal> refusal;
+  reluctance reluctant = reluctance::none;
 };
 
 /// Between the members' owners.

@@ -11,6 +11,7 @@
 // Pure: no file is read here. Owned by its store.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -59,6 +60,11 @@ public:
   settle_observer* observer = nullptr;
   /// The work of all searches so far: one for each subject, slot or small message looked at.
   mutable uint64_t steps = 0;
+  /// The numbers of the segments in which a read has met damage.
+  mutable std::vector<uint64_t> suspects;
+  void suspect(const segment& in) const {
+    if (std::ranges::find(suspects, in.number) == suspects.end()) suspects.push_back(in.number);
+  }
 
   uint64_t messages() const { return messages_; }
   uint64_t bytes() const { return bytes_; }

@@ -98,11 +98,19 @@ result<void> replica_files::apply(raft::log_position at, std::string_view entry,
     }
   }
   if (!entry.empty()) return error{errc::malformed, "an entry goes on behind its digest"};
-  if (!changes.empty() && log_.mark().index < at.index)
+  if (has_consumers_ && !changes.empty() && log_.mark().index < at.index)
     if (auto done = log_.enter(at, changes); !done) return done;
   if (changes_store) set_store_mark(store_, at, effect.digest);
   if (!compares || store_.mark().index > at.index) return {};
   return compare_digest(store_, effect.digest);
+}
+
+void replica_files::declare_whole(raft::log_position at) {
+  // A peer that was behind may have sent a message whose erasure the damage had covered too.
+  for (const listed_erasure& one : listed_erasures(log_))
+    store_.erase_removed(one.sequence);
+  store_.set_mark(at);
+  if (!std::exchange(has_consumers_, true)) invariant(static_cast<bool>(log_.enter(at, {})));
 }
 
 } // namespace troupe::storage

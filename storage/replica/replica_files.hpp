@@ -87,6 +87,11 @@ public:
   result<void> apply(raft::log_position at, std::string_view entry, bool compares,
                      const apply_listener& listener);
 
+  /// The consumer log has lost changes, so those of later entries are left out.
+  void pass_over_consumers() { has_consumers_ = false; }
+  /// Ends a repair: both files count as having all entries up to `at`.
+  void declare_whole(raft::log_position at);
+
   // Transfers. The leader may change between two slices.
 
   /// For a follower that has sequences up to `theirs`: of those which are still there, and behind
@@ -111,7 +116,7 @@ private:
   stream_store& store_;
   consumer_log& log_;
   entry_recorder recorder_;
-  bool is_leading_ = false, has_erasure_ = false;
+  bool is_leading_ = false, has_erasure_ = false, has_consumers_ = true;
 };
 
 } // namespace troupe::storage

@@ -144,6 +144,7 @@ result<void> replica_files::install(raft::log_position at, std::string_view snap
   const stream_seq next = std::max(store_.index().marks.next, end.digest.first);
   if (next <= end.digest.last) return lacks_earlier_slice(next);
   if (auto done = log_.install(at, consumers.message.body); !done) return done;
+  has_consumers_ = true;
   store_.remove_before(end.digest.first);
   for (const listed_erasure& one : listed_erasures(log_)) {
     // The store's mark and its erasures survive a crash together. The node's log may still have a

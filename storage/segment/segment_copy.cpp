@@ -1,19 +1,19 @@
 // The compaction that copies the live messages of neighbouring segments into one. Removals of
 // messages in earlier segments come along as long as those messages still lie on the disk.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "storage/compaction.hpp"
-#include "storage/segment/compressed_segment.hpp"
+#include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
 
 namespace troupe::storage {
 namespace {
 
-constexpr size_t copy_frame_bytes = 64 * 1024;
 /// So many small neighbours are joined, even if little is wasted.
 constexpr size_t many_segments = 8;
 
@@ -40,16 +40,15 @@ class segment_copy final : public compaction {
 public:
   segment_copy(stream_files files, const message_index& index, size_t begin, size_t end,
                const copy_options& options)
-      : files_(std::move(files)), end_(index.segments[end]->index.first()) {
+      : files_(std::move(files)), end_(index.segments[end]->index.first()),
+        live_(index.marks.live) {
     const auto& segments = index.segments;
     header_.stream_id = options.stream_id;
     header_.number = segments[begin]->number;
     header_.last_number = segments[end - 1]->last_number;
     header_.first = segments[begin]->index.first();
-    header_.cipher = files_.key ? 1 : 0;
     header_.codec = options.compress ? 1 : 0;
-    frame_.salt = header_.salt = options.salt;
-    frame_.next = frame_.live = index.marks.live;
+    header_.salt = options.salt;
     clean_ = {{{}, value(index.marks.live)}, {header_.first, end_ - header_.first}};
     for (size_t i = 0; i < begin; ++i) {
       const segment& in = *segments[i];
@@ -62,7 +61,7 @@ public:
   }
 
   result<void> run() override {
-    out_.assign(format::header_bytes, '\0');
+    image_.emplace(header_, live_, files_.key);
     for (source& from : sources_)
       if (auto done = copy(from); !done) {
         from.is_damaged = done.error().code == errc::malformed;
@@ -70,17 +69,8 @@ public:
       }
     add_removals(format::record_kind::removal, removed_);
     add_removals(format::record_kind::erasure, erased_);
-    frame_.next = end_;
-    frame_.closes_segment = true;
-    close_frame();
-    header_.complete_bytes = out_.size();
-    format::encode_header(header_, out_.data());
-    const std::string bytes =
-        header_.codec != 0 ? compress_segment(out_, files_.key.get()) : std::move(out_);
-    auto created = files_.system->create(new_path());
-    if (!created) return created.error();
-    if (auto done = write_part(**created, 0, bytes); !done) return done;
-    if (auto done = (*created)->sync_data(); !done) return done;
+    if (auto done = image_->write(*files_.system, new_path(), end_); !done) return done;
+    header_ = image_->header;
     is_written_ = true;
     return {};
   }
@@ -137,7 +127,7 @@ private:
     if (!file) return file.error();
     auto bytes = load_segment(files_, *file);
     if (!bytes) return bytes.error();
-    if (from.number == header_.number) header_.last_time = file->header.last_time;
+    if (from.number == header_.number) image_->header.last_time = file->header.last_time;
     const data_key* const key = file->has_encrypted_records() ? files_.key.get() : nullptr;
     auto next = from.live.begin();
     for (segment_walk walk{*bytes, file->header}; walk.next();) {
@@ -158,14 +148,9 @@ private:
   }
 
   void add_message(const message_view& message, item& place) {
-    if (body_.size() + message.body.size() > copy_frame_bytes && !body_.empty()) close_frame();
-    const size_t at = body_.size();
-    format::append_record(body_, format::record_kind::message, message,
-                          header_.codec == 0 ? files_.key.get() : nullptr);
-    place.offset = static_cast<uint32_t>(out_.size() + format::frame_bytes + at);
-    place.size = static_cast<uint32_t>(body_.size() - at);
-    frame_.next = message.sequence + 1;
-    ++frame_.records;
+    const segment_image::record_place added = image_->add_message(message);
+    place.offset = added.offset;
+    place.size = added.size;
   }
 
   /// Skips are dropped: frames say where the stream goes on. So are marks: the job that puts the
@@ -173,10 +158,7 @@ private:
   void add_other(const segment_walk& walk) {
     using format::record_kind;
     const record_kind kind = walk.record.kind;
-    if (kind >= record_kind::optional && kind != record_kind::mark) {
-      body_.append(walk.bytes);
-      ++frame_.records;
-    }
+    if (kind >= record_kind::optional && kind != record_kind::mark) image_->add_record(walk.bytes);
     if (kind != record_kind::removal && kind != record_kind::erasure) return;
     auto& all = kind == record_kind::removal ? removed_ : erased_;
     if (const auto ranges = format::decode_ranges(walk.record.message.body))
@@ -186,16 +168,7 @@ private:
 
   void add_removals(format::record_kind kind, std::vector<sequence_range>& ranges) {
     join_ranges(ranges);
-    const std::string kept = format::encode_ranges(subtract_ranges(ranges, clean_));
-    if (kept.empty()) return;
-    format::append_record(body_, kind, {end_ - 1, 0, {}, {}, kept}, nullptr);
-    ++frame_.records;
-  }
-
-  void close_frame() {
-    format::append_frame(out_, frame_, body_);
-    frame_.records = 0;
-    body_.clear();
+    image_->add_removals(kind, subtract_ranges(ranges, clean_), end_);
   }
 
   std::shared_ptr<segment> merged(const message_index& index) const {
@@ -229,12 +202,12 @@ private:
 
   stream_files files_;
   stream_seq end_; // where the next segment begins
+  stream_seq live_;
   std::vector<source> sources_;
   std::vector<sequence_range> clean_; // no removed message of these will lie on the disk
   std::vector<sequence_range> removed_, erased_;
   format::segment_header header_;
-  format::frame_header frame_;
-  std::string out_, body_;
+  std::optional<segment_image> image_;
   bool is_written_ = false;
 };
 

@@ -22,7 +22,8 @@ struct stream_files {
   file_system* system = nullptr;
   std::string directory;
   data_key_ptr key;
-  std::function<void(sequence_range)> on_lost{}; // store_options::on_lost
+  std::function<void(sequence_range)> on_lost{}; // these two as in store_options
+  stream_seq synced{};
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

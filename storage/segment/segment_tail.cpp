@@ -13,7 +13,7 @@ namespace troupe::storage {
 namespace {
 
 /// The highest offset that the header or a frame vouches for.
-uint64_t vouched_offset(std::string_view bytes, const segment_file& segment) {
+uint64_t vouched_offset(std::string_view bytes, const segment_file& segment, stream_seq synced) {
   const format::segment_header& header = segment.header;
   uint64_t durable = header.complete_bytes;
   for (size_t at = header.bytes; at < bytes.size();) {
@@ -21,6 +21,8 @@ uint64_t vouched_offset(std::string_view bytes, const segment_file& segment) {
     if (frame) durable = std::max<uint64_t>(durable, frame->durable);
     at = frame ? at + format::frame_bytes + frame->body_bytes
                : format::find_frame(bytes, at + 1, header.salt);
+    if (frame && !frame->is_continued && frame->next <= synced)
+      durable = std::max<uint64_t>(durable, at);
   }
   // Its creation was interrupted: it goes, so it must not vouch for others either.
   if (!segment.has_header && durable < format::header_bytes) return 0;
@@ -69,7 +71,7 @@ private:
   result<void> find_end() {
     for (vouching_ = segments_.size(); vouching_ > 0 && end_ == 0;) {
       if (auto done = load(--vouching_); !done) return done;
-      end_ = vouched_offset(bytes_, segments_[vouching_]);
+      end_ = vouched_offset(bytes_, segments_[vouching_], files_.synced);
     }
     vouched_ = end_ < format::header_bytes ? 0 : end_;
     if (segments_.empty() || (end_ == 0 && !segments_[0].has_header)) return {};

@@ -64,8 +64,10 @@ result<message_view> stream_reader::read(stream_seq sequence) {
     return read_message({near->data->data.get() + (offset - near->offset), size}, sequence, key,
                         buffer_);
   const auto bytes = fetch(*at.in, offset, size);
+  if (!bytes && bytes.error().code != errc::unavailable) index_.suspect(*at.in);
   if (!bytes) return bytes.error();
   auto message = read_message(*bytes, sequence, key, buffer_);
+  if (!message) index_.suspect(*at.in);
   if (!message && files_.on_lost) files_.on_lost({sequence, 1});
   return message;
 }

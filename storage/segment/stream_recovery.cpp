@@ -31,6 +31,7 @@ public:
       if (auto done = add_segment(file); !done) return done.error();
     }
     builder_.finish(live_);
+    report_.live = live_;
     join_ranges(erased_);
     report_damage();
     if (auto done = erase_again(); !done) return done.error();
@@ -57,6 +58,7 @@ private:
     if (!summary) return summary.error();
     in->set_stored(file.is_compressed() ? file.size : summary->end);
     builder_.add(in, *summary);
+    report_.ends.push_back(summary->marks.next);
     live_ = std::max(live_, summary->marks.live);
     report_.mark = summary->mark.value_or(report_.mark);
     report_.is_mark_in_last_segment = summary->mark.has_value();

@@ -26,6 +26,8 @@ struct recovery_report {
   bool is_vouched = true;           // a frame says that the last job is durable
   raft::log_position mark;          // the last one in the files
   bool is_mark_in_last_segment = false;
+  stream_seq live{};            // the first message, as the frames say
+  std::vector<stream_seq> ends; // for each stored segment: the sequence behind its content
 };
 
 /// Told of each message with headers that is not older than `since`, in their order, also of those

@@ -62,6 +62,13 @@ enum class rare_path : uint8_t {
   fault_in_transfer,
   catalog_transfer,
   doubt,
+  flipped_stream,
+  cut_stream,
+  rotten_segment,
+  damaged_catalog,
+  full_disk,
+  repair,
+  direct_get,
 };
 
 inline constexpr std::array rare_path_names{
@@ -116,6 +123,13 @@ inline constexpr std::array rare_path_names{
     "a fault hit a transfer",
     "a node copied the catalog",
     "a replica was in doubt",
+    "bits flipped in the files of streams",
+    "files of streams were cut or removed",
+    "bits flipped in the segments of a running server",
+    "the file of a node's catalog was damaged",
+    "a disk was full",
+    "a replica was repaired",
+    "a direct get found a message",
 };
 
 class path_counts {

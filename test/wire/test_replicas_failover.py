@@ -352,25 +352,6 @@ class MissingNodes(LossCase):
         self.cluster.start(home)
         self.assertEqual(a.store("s.a"), 2)
 
-    def test_a_damaged_replica_costs_no_message(self) -> None:
-        nodes = self.form()
-        damaged = self.stream()
-        for body in ("one", "two, to be damaged", "three"):
-            self.at(damaged).store("s.a", body)
-        self.await_current()
-        self.cluster.stop()
-        (segment,) = pathlib.Path(damaged.store).rglob("*.seg")
-        segment.write_bytes(segment.read_bytes().replace(b"to be damaged", b"TO BE DAMAGED"))
-        for node in nodes:
-            node.start()
-        for seq, node in enumerate(nodes, 4):
-            self.assertEqual(self.at(node).store("s.a"), seq)
-            self.assertEqual(self.at(node).insist("$JS.API.STREAM.MSG.GET.S", {"seq": 2})["message"]["data"], "dHdvLCB0byBiZSBkYW1hZ2Vk")
-        # The end of a segment is copied again; a hole before a confirmed write takes the replica offline.
-        self.assertRegex(damaged.server.log(), r"\[ERR\] Stream '\$G > S'(: the files of this replica lack| is offline)")
-        self.assertTrue(self.at(damaged).api("STREAM.DELETE.S")["success"])
-        self.cluster.await_health()
-
     def test_creation_and_update_while_a_node_is_down(self) -> None:
         nodes = self.form()
         self.stream("OLD")

@@ -53,6 +53,8 @@ public:
   const char* name() const override { return "consumer"; }
   consumer_core& core() const { return *core_; }
 
+  const bus_subscriptions& subscriptions() const { return subscriptions_; }
+  bool has_waiting_acks() const { return !waiting_acks_.empty(); }
   void start();
   /// Follows the interest in the deliver subject that the consumer has now.
   void watch_interest();

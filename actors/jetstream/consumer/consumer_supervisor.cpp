@@ -143,8 +143,10 @@ void consumer_supervisor::run_slice(consumer_actor& actor, consumer_set& consume
     });
     break;
   case delivery_step::outcome::damaged:
-    log::error("{} passes over message {}, which is damaged; run troupe store check", label(core),
-               value(step.sequence));
+    // A replica commits nothing of this turn, and is repaired.
+    if (!stream_.group)
+      log::error("{} passes over message {}, which is damaged; run troupe store check", label(core),
+                 value(step.sequence));
     [[fallthrough]];
   case delivery_step::outcome::untaken:
     budget = 0;

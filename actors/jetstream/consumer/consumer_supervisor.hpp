@@ -34,6 +34,11 @@ public:
   /// starts once its creation has been answered; clients rely on that order.
   void on_answered(std::uint64_t taken, std::uint64_t finished);
   void stop_all();
+  template <class F>
+  void for_each(F visit) const {
+    for (const auto& [core, one] : children_)
+      visit(*one.actor);
+  }
 
   void on_added(consumer_core& consumer) override;
   void on_updated(consumer_core& consumer) override;

@@ -99,8 +99,10 @@ public:
     std::vector<account_entry*> all;
     for (auto& [name, entry] : catalog_.accounts)
       all.push_back(&entry);
-    supervisor_.close_all(all);
     const std::shared_ptr<cluster_tools>& cluster = parts_.tools->cluster;
+    if (cluster) cluster->is_stopping = true;
+    supervisor_.close_all(all);
+    if (parts_.on_streams_closed) parts_.on_streams_closed();
     if (cluster) cluster->network->stop();
     parts_.front->at_all_gates(node_phase::running, [](api_gate& gate) { gate.close(); });
     parts_.storage->close();

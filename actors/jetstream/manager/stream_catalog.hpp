@@ -49,7 +49,6 @@ struct stream_entry {
   std::uint64_t memory_id = 0; // in place of meta.id
   bool is_listed = false;      // the catalog of the cluster has named it since the start
   bool is_sound = false;       // see group_setup; only for its first start
-  std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
 
   std::int64_t tier = 1; // the replicas of its configuration
   std::shared_ptr<const peer_wish> wish;

@@ -172,7 +172,6 @@ void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) co
     group.peers.push_back(raft::node_id{peer});
   group.standing = stream.standing;
   group.is_sound = std::exchange(stream.is_sound, false);
-  group.has_hole = stream.has_hole;
   if (stream.meta.id != 0) group.stored = parts_.tools->cluster->log->load(group.id);
 }
 

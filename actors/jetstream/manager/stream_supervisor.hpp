@@ -38,6 +38,8 @@ struct manager_parts {
   std::function<void(const std::string&)> fetch_account;
   /// A stream was started that the catalog of a cluster may not have. May be empty.
   std::function<void()> on_unlisted;
+  /// At the end, when no request has to find the successor of a stream here. May be empty.
+  std::function<void()> on_streams_closed;
 };
 
 struct stream_place {

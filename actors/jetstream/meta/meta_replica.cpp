@@ -74,6 +74,7 @@ void meta_replica::advance() {
   if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
   if (leader_ && !leads()) stop_leading();
   apply_commands();
+  consider_handover();
   check_leadership();
   exchange_catalog();
   save_if_due();
@@ -135,6 +136,19 @@ void meta_replica::check_leadership() {
     stop_leading();
     member_.hand_over(*to);
   }
+}
+
+void meta_replica::consider_handover() {
+  using enum raft::reluctance;
+  const nanos now = context_.now();
+  pace_.on_turn(member_.committed(), member_.writable(), now);
+  raft::reluctance own = pace_.is_slow(now) ? slow_disk : none;
+  if (context_.tools.is_leaving()) own = leaving;
+  if (context_.tools.log->health().is_full) own = full_disk;
+  member_.set_reluctance(own);
+  if (!leader_ || successor_ || own == none || now < hand_over_at_) return;
+  successor_ = fittest_peer(member_.peers(), own, 0);
+  if (successor_) hand_over_at_ = now + hand_over_again_after;
 }
 
 bool meta_replica::is_removing_voter() const {

@@ -13,6 +13,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/jetstream/handover/succession.hpp"
 #include "actors/jetstream/meta/call_port.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
 #include "actors/raft/group_member.hpp"
@@ -62,6 +63,7 @@ private:
 
   void load(const std::optional<catalog_snapshot>& snapshot);
   void apply_commands();
+  void consider_handover();
   void check_leadership();
   void stop_leading();
   bool leads() const { return leader_ && member_.is_leader() && member_.term() == leader_term_; }
@@ -89,6 +91,8 @@ private:
   std::deque<held_reply> held_;
   std::optional<std::pair<seize_call, call_port::on_reply>> seizure_; // until it leads
   std::optional<raft::node_id> successor_;
+  disk_pace pace_;
+  nanos hand_over_at_{}; // the earliest that nobody has asked for
 
   nanos save_at_ = nanos::max(), ask_at_{};
   bool is_saving_ = false, has_been_current_ = false;

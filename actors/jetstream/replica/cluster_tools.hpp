@@ -3,6 +3,7 @@
 // Thread: any.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -27,6 +28,10 @@ public:
   std::shared_ptr<raft::log_writer> log;
   std::shared_ptr<raft::raft_network> network;
   std::shared_ptr<cluster_board> board;
+  std::shared_ptr<const std::atomic<bool>> is_lame_duck; // may be null
+  std::atomic<bool> is_stopping{false};
+
+  bool is_leaving() const { return is_stopping || (is_lame_duck && *is_lame_duck); }
 
   /// Also of a node that was not heard since the start, if the catalog has it.
   std::string name_of(raft::node_id node) const {

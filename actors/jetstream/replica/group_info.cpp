@@ -49,7 +49,7 @@ std::optional<api_error> choose_successor(const group_view& group, const stream_
     if (has_preferred && !is_preferred(peer.node)) continue;
     is_known = true;
     const raft::peer_state* state = group.port.peer(peer.node);
-    if (!peer.may_lead || state == nullptr) continue;
+    if (!peer.may_lead || peer.reluctant >= raft::reluctance::hole || state == nullptr) continue;
     if (!has_preferred && !fits_placement(state->facts.cluster, state->facts.tags, wanted))
       continue;
     to = wanted == stream_placement{} ? raft::node_id{} : peer.node;

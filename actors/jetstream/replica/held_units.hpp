@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/commit/commit_thread.hpp"
 #include "protocol/raft/ids.hpp"
+#include "storage/replica/entry_format.hpp"
 #include "storage/replica/replica_files.hpp"
 
 namespace troupe::jetstream {
@@ -21,6 +22,7 @@ struct durable_state {
   storage::file_marks marks;
   bool has_erasure = false;
   bool ends_transfer = false;
+  storage::format::store_digest digest{};
 };
 
 class held_units {

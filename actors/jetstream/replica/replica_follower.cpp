@@ -1,12 +1,12 @@
 #include "actors/jetstream/replica/replica_follower.hpp"
 
-#include <stdexcept>
 #include <utility>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "storage/replica/entry_applier.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -18,27 +18,22 @@ constexpr std::size_t checkpoint_after_bytes = 32 << 20;
 
 } // namespace
 
-replica_follower::replica_follower(follower_parts parts, bool is_whole)
+replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole)
     : p_(std::move(parts)), listener_{
                                 [this](const storage::message_view& m) { p_.core.on_followed(m); },
                                 [this](std::string_view id, stream_seq seq, std::int64_t time) {
                                   p_.core.add_id(id, seq, time);
                                 }},
-      checkpointed_(p_.member.applied()) {
+      checkpointed_(p_.member.applied()), hole_(hole) {
+  if (hole_ >= storage::hole_kind::consumers) p_.files.pass_over_consumers();
   const replica_checkpoint stored = decode_checkpoint(p_.member.checkpoint_state());
   const storage::file_marks marks = p_.files.marks();
   compares_after_ = stored.compares_after;
   if (p_.member.needs_transfer()) return;
   const raft::log_position newest = newest_mark(marks);
-  const bool is_short = marks.messages.index < stored.marks.messages.index
-                        || marks.consumers.index < stored.marks.consumers.index;
-  if (!is_whole || is_short) {
-    log::error("{}: the files of this replica lack a part of what they had; it copies the stream "
-               "from its leader",
-               p_.label);
-    p_.member.begin_receiving();
-  } else if (newest.index > p_.member.last().index) {
-    p_.member.stand_in(newest, encode_checkpoint({marks, newest.index}));
+  if (newest.index > p_.member.last().index) {
+    p_.member.stand_in(
+        newest, encode_checkpoint({marks, newest.index, storage::digest_of(p_.core.store())}));
   } else {
     p_.member.note_committed(newest);
   }
@@ -51,29 +46,36 @@ bool replica_follower::is_consistent() const {
 
 bool replica_follower::is_behind_disk() const { return p_.core.unwritten() > most_unwritten_bytes; }
 
-void replica_follower::advance() {
+result<void> replica_follower::advance() {
   raft::group_member& member = p_.member;
-  if (member.needs_transfer() || member.is_receiving()) receive();
-  else apply_entries();
+  const bool copies =
+      member.needs_transfer() || (hole_ >= storage::hole_kind::consumers && !member.is_leader());
+  if (!copies) transfer_.reset();
+  if (auto ok = copies ? receive() : apply_entries(); !ok) return ok;
   const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
   p_.alarm.not_after(p_.core.tidy(now), now);
+  return {};
 }
 
-void replica_follower::apply_entries() {
+result<void> replica_follower::apply_entries() {
   for (std::size_t bytes = 0; !is_behind_disk();) {
-    if (bytes >= applied_bytes_per_turn) return p_.turns.next_turn();
+    if (bytes >= applied_bytes_per_turn) {
+      p_.turns.next_turn();
+      break;
+    }
     const raft::log_entry* entry = p_.member.next_command();
-    if (entry == nullptr) return;
+    if (entry == nullptr) break;
     const std::string_view body = entry->body ? std::string_view(*entry->body) : std::string_view();
-    if (auto ok = p_.files.apply(entry->at, body, entry->at.index > compares_after_, listener_);
-        !ok)
-      throw std::runtime_error("entry " + std::to_string(value(entry->at.index))
-                               + " cannot be applied: " + ok.error().context);
+    const bool compares = !has_hole() && entry->at.index > compares_after_;
+    if (auto ok = p_.files.apply(entry->at, body, compares, listener_); !ok)
+      return error{ok.error().code, "entry " + std::to_string(value(entry->at.index))
+                                        + " cannot be applied: " + ok.error().context};
     bytes += body.size() + applied_bytes_of_entry;
     on_entry(body.size());
     p_.member.pop_command();
     p_.core.note_removals();
   }
+  return {};
 }
 
 void replica_follower::on_entry(std::size_t bytes) {
@@ -93,30 +95,52 @@ void replica_follower::on_note(raft::node_id from, replica_note note) {
     transfer_->on_note(std::move(note), p_.core.store());
 }
 
-void replica_follower::receive() {
-  using outcome = storage::search_result::outcome;
+result<void> replica_follower::receive() {
   raft::group_member& member = p_.member;
-  if (!member.is_receiving()) return member.begin_receiving();
-  if (transfer_ && transfer_->is_installed()) return;
-  if (member.leader() == raft::node_id{}) return transfer_.reset();
-  if (!transfer_ || transfer_->leader() != member.leader()) {
+  if (transfer_ && transfer_->is_installed()) return {};
+  if (transfer_ && transfer_->leader() != member.leader()) transfer_.reset();
+  // Only a whole leader sends a head. Until then a replica with a hole may be needed to lead.
+  if (!member.is_receiving() && (member.needs_transfer() || (transfer_ && transfer_->has_head()))) {
+    member.begin_receiving();
+    return {};
+  }
+  if (member.leader() == raft::node_id{}) return {};
+  if (!transfer_) {
     log::info("{}: this replica is behind the log, and copies what it lacks", p_.label);
     transfer_.emplace(member.leader(), random_seed());
   }
-  if (*is_reading_ || is_behind_disk()) return;
+  if (*is_reading_ || is_behind_disk() || awaits_empty_files()) return {};
+  return apply_transfer();
+}
+
+result<void> replica_follower::apply_transfer() {
+  using outcome = storage::search_result::outcome;
   const auto step = transfer_->advance(p_.files, listener_);
-  if (!step) throw std::runtime_error("a transfer cannot be applied: " + step.error().context);
+  if (!step)
+    return error{step.error().code, "a transfer cannot be applied: " + step.error().context};
   p_.core.note_removals();
-  if (step->what == outcome::found) return p_.commits.sync();
-  if (step->what == outcome::more) return p_.turns.next_turn();
-  if (step->what == outcome::needs_read) {
+  if (step->what == outcome::found) {
+    p_.commits.sync();
+  } else if (step->what == outcome::more) {
+    p_.turns.next_turn();
+  } else if (step->what == outcome::needs_read) {
     *is_reading_ = true;
-    return p_.turns.read_elsewhere(p_.core.store(), step->sequence,
-                                   [flag = is_reading_] { *flag = false; });
+    p_.turns.read_elsewhere(p_.core.store(), step->sequence,
+                            [flag = is_reading_] { *flag = false; });
+  } else {
+    if (const auto request = transfer_->take_request(p_.core.store(), p_.turns.home().now()))
+      p_.member.send_note(transfer_->leader(), encode_note(*request));
+    p_.alarm.not_after(transfer_->next_due());
   }
-  if (const auto request = transfer_->take_request(p_.core.store(), p_.turns.home().now()))
-    member.send_note(transfer_->leader(), encode_note(*request));
-  p_.alarm.not_after(transfer_->next_due());
+  return {};
+}
+
+void replica_follower::end_hole(raft::log_index anticipated) {
+  p_.files.declare_whole(p_.member.applied());
+  compares_after_ = std::max(compares_after_, anticipated);
+  hole_ = storage::hole_kind::none;
+  owes_checkpoint_ = true;
+  p_.commits.sync();
 }
 
 // Writing.
@@ -128,9 +152,10 @@ void replica_follower::hold(commit_unit unit) {
     unsynced_bytes_ = 0;
     if (transfer_ && transfer_->is_installed())
       state = {transfer_->head().at, p_.files.marks(), p_.files.take_erasure(), true};
-    else if (is_consistent())
+    else if (is_consistent() && !has_hole())
       state = {member.applied(), p_.files.marks(), std::exchange(has_erasure_, false), false};
   }
+  if (state) state->digest = storage::digest_of(p_.core.store());
   // A transfer brings committed changes only.
   const bool waits = !member.is_receiving() && rules_in_force.holds_units;
   units_.add(std::move(unit), waits ? member.applied().index : raft::log_index{}, state);
@@ -144,13 +169,19 @@ bool replica_follower::on_written(const commit_unit& unit) {
     return !state->ends_transfer;
   }
   if (!state->ends_transfer) {
-    if (!p_.member.is_receiving() && (state->at != checkpointed_ || state->has_erasure))
-      p_.member.checkpoint(state->at, encode_checkpoint({state->marks, compares_after_}),
+    if (!p_.member.is_receiving()
+        && (state->at != checkpointed_ || state->has_erasure || owes_checkpoint_))
+      p_.member.checkpoint(state->at,
+                           encode_checkpoint({state->marks, compares_after_, state->digest}),
                            state->has_erasure);
+    if (std::exchange(owes_checkpoint_, false)) p_.member.promise_checkpoint();
   } else if (transfer_ && transfer_->is_installed()) {
     compares_after_ = transfer_->log_end();
-    const std::string stored = encode_checkpoint({state->marks, compares_after_});
+    const std::string stored = encode_checkpoint({state->marks, compares_after_, state->digest});
     if (p_.member.install(state->at, transfer_->head().members, stored)) {
+      hole_ = storage::hole_kind::none;
+      owes_checkpoint_ = false;
+      has_copied_ = true;
       if (state->has_erasure) p_.member.checkpoint(state->at, stored, true);
       log::info("{}: this replica has copied the stream up to message {}", p_.label,
                 value(transfer_->head().last));

@@ -28,12 +28,13 @@ struct follower_parts {
 
 class replica_follower {
 public:
-  /// `is_whole`: no damage has cost the consumer log a record.
-  replica_follower(follower_parts parts, bool is_whole);
+  /// With a hole, which no segment shows any more, it neither compares digests nor writes
+  /// checkpoints.
+  replica_follower(follower_parts parts, storage::hole_kind hole);
 
-  /// A bounded part of the entries or of the transfer. Throws if the files differ from the
-  /// leader's.
-  void advance();
+  /// A bounded part of the entries or of the transfer. `io_failed`: the files differ from the
+  /// leader's. After any error they must not be written.
+  result<void> advance();
   void on_note(raft::node_id from, replica_note note);
   /// The files have just the entries that the member counts as applied.
   bool is_consistent() const;
@@ -46,9 +47,23 @@ public:
   /// False: a transfer has found no room, and the files have to be opened again.
   bool on_written(const commit_unit& unit);
 
+  // Repairs. A transfer ends a hole too.
+
+  bool has_hole() const { return hole_ != storage::hole_kind::none; }
+  /// A transfer is ready to begin, and must not build on these segments.
+  bool awaits_empty_files() const {
+    return hole_ == storage::hole_kind::all && p_.member.is_receiving() && transfer_
+           && transfer_->has_head();
+  }
+  /// While it `is_consistent`. The repair may have anticipated the entries up to that one.
+  void end_hole(raft::log_index anticipated);
+  bool owes_checkpoint() const { return owes_checkpoint_; }
+  bool has_copied() const { return has_copied_; }
+
 private:
-  void apply_entries();
-  void receive();
+  result<void> apply_entries();
+  result<void> receive();
+  result<void> apply_transfer();
   bool is_behind_disk() const;
 
   follower_parts p_;
@@ -58,7 +73,8 @@ private:
   raft::log_index compares_after_{};
   raft::log_position checkpointed_;
   std::size_t unsynced_bytes_ = 0;
-  bool has_erasure_ = false;
+  storage::hole_kind hole_;
+  bool has_erasure_ = false, owes_checkpoint_ = false, has_copied_ = false;
   std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false);
 };
 

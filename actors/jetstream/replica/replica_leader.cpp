@@ -82,7 +82,7 @@ void replica_leader::work() {
     tell_pulls();
   }
   // A consumer may have passed over the damaged message; that must not be committed.
-  if (*s_.setup.group->has_hole) throw std::runtime_error(hole_text(s_.setup));
+  if (!s_.core.store().index().suspects.empty()) return;
   s_.bus.flush_notices();
   seal();
   s_.alarm.not_after(log_.next_due());

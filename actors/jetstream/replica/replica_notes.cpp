@@ -1,6 +1,9 @@
 #include "actors/jetstream/replica/replica_notes.hpp"
 
+#include <algorithm>
+
 #include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/line_word.hpp"
 
 namespace troupe::jetstream {
 
@@ -14,6 +17,21 @@ void fields(auto& io, slice_request& x) { io(x.transfer, x.at, x.from, x.theirs,
 void fields(auto& io, slice_note& x) { io(x.transfer, x.from, x.next, x.log_end, x.bytes); }
 void fields(auto& io, ids_request& x) { io(x.term, x.last, x.before); }
 void fields(auto& io, ids_note& x) { io(x.request, x.page.begin, x.page.ids); }
+void fields(auto& io, patch_request& x) {
+  io(x.search, x.from, x.end, x.wants_messages, x.after, x.is_last_resort);
+}
+void fields(auto& io, patch_note& x) {
+  io(x.search, x.from, x.next, x.term, x.log_end, x.is_lacking, x.is_whole, x.bytes);
+}
+void fields(auto& io, relayed_message& x) {
+  io(x.subject, x.reply, x.payload, x.header_bytes, x.is_for_consumer);
+}
+void fields(auto& io, relay_note& x) { io(x.term, x.number, x.is_last, x.messages); }
+void fields(auto& io, commit_request& x) { io(x.number); }
+void fields(auto& io, commit_note& x) { io(x.number, x.committed, x.upper); }
+void fields(auto& io, storage::format::store_digest& x) {
+  io(x.first, x.last, x.messages, x.bytes, x.last_time);
+}
 void fields(auto& io, replica_checkpoint& x) {
   io(x.marks.messages, x.marks.consumers, x.compares_after);
 }
@@ -24,13 +42,29 @@ std::optional<replica_note> decode_note(std::string_view bytes) {
   auto note = decode_fields<replica_note>(bytes);
   const head_note* head = note ? std::get_if<head_note>(&*note) : nullptr;
   if (head != nullptr && !is_sorted(head->members)) return std::nullopt;
+  const auto is_message = [](const relayed_message& m) {
+    return !m.subject.empty() && is_line_word(m.subject) && is_line_word(m.reply)
+           && m.header_bytes <= m.payload.size();
+  };
+  const relay_note* relay = note ? std::get_if<relay_note>(&*note) : nullptr;
+  if (relay != nullptr && !std::ranges::all_of(relay->messages, is_message)) return std::nullopt;
   return note;
 }
 
-std::string encode_checkpoint(const replica_checkpoint& state) { return encode_fields(state); }
+std::string encode_checkpoint(const replica_checkpoint& state) {
+  return encode_fields(state) + (state.digest ? encode_fields(*state.digest) : std::string());
+}
 
 replica_checkpoint decode_checkpoint(std::string_view bytes) {
-  return decode_fields<replica_checkpoint>(bytes).value_or(replica_checkpoint{});
+  replica_checkpoint state;
+  field_reader in(bytes);
+  in(state);
+  if (!in.is_done()) in(state.digest.emplace());
+  return in.is_done() ? state : replica_checkpoint{};
+}
+
+replica_checkpoint promised_by(const storage::checkpoint_record& record) {
+  return record.is_receiving ? replica_checkpoint{} : decode_checkpoint(record.state);
 }
 
 } // namespace troupe::jetstream

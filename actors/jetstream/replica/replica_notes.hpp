@@ -13,7 +13,9 @@
 
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "protocol/raft/ids.hpp"
-#include "storage/replica/replica_files.hpp"
+#include "storage/log/log_records.hpp"
+#include "storage/replica/mending.hpp"
+#include "storage/replica/patch.hpp"
 
 namespace troupe::jetstream {
 
@@ -61,8 +63,50 @@ struct ids_note {
   id_page page;
 };
 
-using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note,
-                                  ids_request, ids_note>;
+// A replica with a hole asks any voter: `patch_search.hpp`. `search` is its choice.
+struct patch_request {
+  std::uint64_t search = 0;
+  stream_seq from{}, end{};
+  bool wants_messages = false; // otherwise the removals ...
+  raft::log_index after{};     // ... of the entries up to here
+  bool is_last_resort = false; // it leads without its consumers
+};
+struct patch_note {
+  std::uint64_t search = 0;
+  stream_seq from{}, next{};
+  raft::term_number term{};
+  raft::log_index log_end{};
+  bool is_lacking = false; // these sequences
+  bool is_whole = false;   // the sender
+  std::string bytes;
+};
+
+// A leader that hands over passes on what it has taken since: `relay_core`.
+struct relayed_message {
+  std::string subject, reply, payload;
+  std::uint32_t header_bytes = 0;
+  bool is_for_consumer = false;
+};
+struct relay_note {
+  raft::term_number term{}; // in which the sender has led
+  std::uint64_t number = 0;
+  bool is_last = false;
+  std::vector<relayed_message> messages;
+};
+
+// A follower asks its leader before it answers direct gets: `read_gate`.
+struct commit_request {
+  std::uint64_t number = 0;
+};
+struct commit_note {
+  std::uint64_t number = 0;
+  raft::log_position committed;
+  raft::log_index upper{}; // no client has seen a later entry
+};
+
+using replica_note =
+    std::variant<pulls_note, head_request, head_note, slice_request, slice_note, ids_request,
+                 ids_note, patch_request, patch_note, relay_note, commit_request, commit_note>;
 
 std::string encode_note(const replica_note& note);
 std::optional<replica_note> decode_note(std::string_view bytes);
@@ -71,10 +115,17 @@ struct replica_checkpoint {
   storage::file_marks marks;
   /// A transfer may have anticipated the entries up to here, so their digests say nothing.
   raft::log_index compares_after{};
+  /// Of the segments with their mark. Earlier checkpoints of format 2 have none.
+  std::optional<storage::format::store_digest> digest{};
+
+  stream_seq last() const { return digest ? digest->last : stream_seq{}; }
 };
 
 std::string encode_checkpoint(const replica_checkpoint& state);
 /// Zeros for the empty state of a new group.
 replica_checkpoint decode_checkpoint(std::string_view bytes);
+/// The least that the files must have. Zeros in a transfer, which changes them without a
+/// checkpoint.
+replica_checkpoint promised_by(const storage::checkpoint_record& record);
 
 } // namespace troupe::jetstream

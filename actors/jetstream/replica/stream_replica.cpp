@@ -9,16 +9,23 @@
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
+#include "storage/disk_reserve.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::milliseconds longest_drain{500};
+constexpr std::chrono::milliseconds longest_drain{500}, longest_drain_for_successor{2500};
+/// For a moment without an open batch.
+constexpr std::chrono::milliseconds longest_wait_for_pause{300};
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
-/// The successor may have no files either. Without a pause the lead would circle at full speed.
-constexpr std::chrono::seconds hand_over_again_after{1};
+
+std::string_view reason_for(raft::reluctance own) {
+  if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";
+  if (own == raft::reluctance::leaving) return "its server is about to stop";
+  return own == raft::reluctance::full_disk ? "its disk is full" : "its files are damaged";
+}
 
 raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
   group_setup& group = *stream.group;
@@ -45,45 +52,66 @@ raft::node_id source_of_ids(const raft::group_member& member) {
 
 } // namespace
 
-stream_replica::stream_replica(const replica_parts& parts)
+stream_replica::stream_replica(const replica_parts& parts, replica_repair::file_worker worker)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
       member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
-      recall_(s_.core.store().totals().last), report_(s_, {member_, port_, tools_}, files_) {
+      recall_(s_.core.store().totals().last), report_(s_, {member_, port_, tools_}, files_),
+      repair_(s_, member_, port_, report_, std::move(worker)) {
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
 }
 
 stream_replica::~stream_replica() {
   leader_.reset();
+  s_.service.take_gets_as_follower(nullptr);
   s_.setup.facts.step_down = nullptr;
   s_.bus.watch_pulls(nullptr);
 }
 
 // The files.
 
-void stream_replica::use_files(storage::consumer_log& log, commit_core& commits) {
+void stream_replica::use_files(storage::consumer_log& log, commit_core& commits,
+                               storage::hole_kind noted) {
   log_ = &log;
   commits_ = &commits;
-  has_failed_ = false;
+  failure_ = raft::reluctance::none;
   files_.emplace(s_.core.store(), log);
+  repair_.examine(files_->marks(), noted);
+  if (noted != storage::hole_kind::none) recall_ = id_recall(s_.core.store().totals().last);
+  if (repair_.has_flaws() || repair_.order()) return;
   follower_.emplace(
       follower_parts{label_of(s_.setup), member_, s_.core, *files_, commits, s_.turns, s_.alarm},
-      log.notes().empty());
+      repair_.hole());
 }
 
-void stream_replica::on_failure() {
-  has_failed_ = true;
+void stream_replica::on_failure(bool lacks_space) {
+  failure_ = lacks_space ? raft::reluctance::full_disk : raft::reluctance::no_files;
+  drop_files();
+}
+
+void stream_replica::check_files() {
+  if (!files_) return;
+  repair_.look_at_reads();
+  if (!repair_.order()) return;
+  // The publishes that are staged get no answer; those that follow reach the next leader.
+  if (leader_ && !leader_->is_draining() && leader_->still_leads())
+    relay_.begin([this] { s_.service.close(); });
   drop_files();
 }
 
 void stream_replica::drop_files() {
-  if (!follower_) return;
-  leader_.reset();
+  if (!files_) return;
+  end_leadership();
+  s_.service.take_gets_as_follower(nullptr);
+  has_been_current_ = false;
   sender_.drop_answers();
+  patches_ = {};
+  repair_.on_dropped();
   follower_.reset();
   files_.reset();
   member_.rewind();
+  s_.setup.store.synced = promised_by(member_.last_checkpoint()).last();
   s_.turns.soon();
 }
 
@@ -105,36 +133,54 @@ void stream_replica::on_written(const commit_unit& unit) {
 // Turns.
 
 void stream_replica::begin_turn() {
+  using role = message_relay::role;
+  member_.set_reluctance(reluctance());
   member_.advance();
   if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
-  if (*s_.setup.group->has_hole) throw std::runtime_error(hole_text(s_.setup));
   if (s_.setup.store.kind == storage::medium::disk) is_log_full_ = tools_.log->health().is_full;
+  pace_.on_turn(member_.committed(), member_.writable(), now());
+  check_files();
   check_leader();
   read_notes();
-  if (!follower_) {
-    if (has_failed_ && member_.is_leader() && now() >= hand_over_at_ && member_.hand_over({}))
-      hand_over_at_ = now() + hand_over_again_after;
-    return;
-  }
-  if (!leader_ && !is_finishing_) {
-    follower_->advance();
-    if (member_.may_serve()) lead();
-  }
+  if (files_ && !is_finishing_) follow();
+  relay_.advance(!leader_ ? role::other : leader_->is_draining() ? role::draining : role::serving);
   if (leader_) leader_->work();
-  if (leader_ && successor_ && !leader_->is_draining()) {
-    leader_->drain();
-    drained_by_ = now() + longest_drain;
+  else serve_gets();
+  check_files();
+  consider_handover();
+  if (!files_) return;
+  answer_patches();
+  if (is_whole()) {
+    answer_transfers();
+    recall_ids();
   }
-  answer_transfers();
-  recall_ids();
+  check_files();
+}
+
+void stream_replica::follow() {
+  if (!follower_) return repair_.mend();
+  if (const auto ok = leader_ ? result<void>() : follower_->advance(); !ok) {
+    repair_.look_at_reads();
+    if (!repair_.order() && ok.error().code != errc::io_failed)
+      throw std::runtime_error(ok.error().context);
+    if (!repair_.order()) repair_.on_difference(ok.error().context);
+  }
+  repair_.advance(*follower_, *files_, leader_.has_value());
+  check_files();
+  if (!leader_ && is_whole() && member_.may_serve()) lead();
 }
 
 void stream_replica::end_turn() {
+  member_.set_reluctance(reluctance());
   member_.advance();
   if (leader_ && leader_->still_leads()) leader_->release();
-  if (member_.is_leader() && (!leader_ || leader_->still_leads()))
-    for (const auto& [to, note] : sender_.take_ready(member_.committed()))
+  if (!leader_ || leader_->still_leads()) {
+    if (member_.is_leader())
+      for (const auto& [to, note] : sender_.take_ready(member_.committed()))
+        member_.send_note(to, note);
+    for (const auto& [to, note] : patches_.take_ready(member_.committed()))
       member_.send_note(to, note);
+  }
   check_leader();
   follow_wish();
   report_.on_turn({.is_serving = leader_.has_value(), .is_recalling_ids = !recall_.is_done()});
@@ -142,28 +188,73 @@ void stream_replica::end_turn() {
 
 void stream_replica::read_notes() {
   for (const raft::group_note& one : member_.take_notes()) {
-    std::optional<replica_note> note = decode_note(one.body);
-    if (!note) {
+    if (std::optional<replica_note> note = decode_note(one.body))
+      on_note(one.from, std::move(*note));
+    else
       log::warn("{}: a malformed note of {} is ignored", label_of(s_.setup),
                 tools_.name_of(one.from));
-    } else if (auto* pulls = std::get_if<pulls_note>(&*note)) {
-      // A leader's last notes may arrive in the turn that ends its term. They only add, since a
-      // newer list may be here already.
-      if (one.from != member_.leader()) pulls->is_complete = false;
-      pulls_.on_note(*pulls);
-    } else if (std::holds_alternative<head_request>(*note)
-               || std::holds_alternative<slice_request>(*note)) {
-      if (member_.is_leader()) sender_.on_request(one.from, std::move(*note));
-    } else if (const auto* asked = std::get_if<ids_request>(&*note)) {
-      if (!follower_ || asked->term != member_.term()) continue;
-      if (auto page = answer_recall(*asked, s_.core))
-        member_.send_note(one.from, encode_note(std::move(*page)));
-    } else if (const auto* ids = std::get_if<ids_note>(&*note)) {
-      if (follower_) recall_.on_note(one.from, *ids, s_.core);
-    } else if (follower_) {
-      follower_->on_note(one.from, std::move(*note));
-    }
   }
+}
+
+void stream_replica::on_note(raft::node_id from, replica_note note) {
+  if (auto* pulls = std::get_if<pulls_note>(&note)) {
+    // A leader's last notes may arrive in the turn that ends its term. They only add, since a
+    // newer list may be here already.
+    if (from != member_.leader()) pulls->is_complete = false;
+    pulls_.on_note(*pulls);
+  } else if (auto* relayed = std::get_if<relay_note>(&note)) {
+    relay_.on_note(from, std::move(*relayed));
+  } else if (const auto* asked = std::get_if<commit_request>(&note)) {
+    // A new leader does not know yet how much is committed, but it has all of that.
+    const raft::log_index upper =
+        member_.is_established() ? member_.committed() : member_.last().index;
+    member_.send_note(from,
+                      encode_note(commit_note{asked->number, member_.last_committed(), upper}));
+  } else if (const auto* commit = std::get_if<commit_note>(&note)) {
+    member_.note_committed(commit->committed);
+    reads_.on_note(*commit);
+  } else if (std::holds_alternative<head_request>(note)
+             || std::holds_alternative<slice_request>(note)) {
+    if (member_.is_leader()) sender_.on_request(from, std::move(note));
+  } else if (const auto* wanted = std::get_if<patch_request>(&note)) {
+    patches_.on_request(from, *wanted);
+  } else if (auto* patch = std::get_if<patch_note>(&note)) {
+    repair_.on_note(from, std::move(*patch));
+  } else if (follower_) {
+    on_note_for_files(from, std::move(note));
+  }
+}
+
+void stream_replica::on_note_for_files(raft::node_id from, replica_note note) {
+  if (const auto* asked = std::get_if<ids_request>(&note)) {
+    if (asked->term != member_.term()) return;
+    if (auto page = answer_recall(*asked, s_.core))
+      member_.send_note(from, encode_note(std::move(*page)));
+  } else if (const auto* ids = std::get_if<ids_note>(&note)) {
+    recall_.on_note(from, *ids, s_.core);
+  } else {
+    follower_->on_note(from, std::move(note));
+  }
+}
+
+void stream_replica::serve_gets() {
+  const bool is_able =
+      is_whole() && follower_->is_consistent() && !member_.needs_transfer() && !is_finishing_;
+  has_been_current_ = is_able && (has_been_current_ || member_.is_current());
+  const bool has_leader = member_.leader() != raft::node_id{};
+  // An elected replica serves in a moment.
+  if (has_been_current_ && !member_.is_leader())
+    if (const auto request = reads_.advance(
+            {s_.service.newest_get(), member_.leader(), member_.applied().index}, now()))
+      member_.send_note(member_.leader(), encode_note(*request));
+  const bool leaves_them =
+      has_leader && !member_.is_leader() && !relay_.is_busy()
+      && (reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
+  const bool takes_gets = has_been_current_ && !leaves_them;
+  s_.service.take_gets_as_follower(takes_gets ? &s_.setup.config : nullptr);
+  if (!takes_gets || member_.is_leader()) return;
+  s_.service.serve_gets_as_follower(s_.core, *commits_, reads_.readable());
+  s_.alarm.not_after(reads_.next_due());
 }
 
 void stream_replica::recall_ids() {
@@ -188,11 +279,29 @@ void stream_replica::answer_transfers() {
   const raft::log_position at = member_.applied();
   const auto missing = sender_.answer(
       {s_.core, *files_, at, member_.members_at(at.index), member_.last().index}, now());
-  if (!missing) throw std::runtime_error("a transfer has failed: " + missing.error().context);
+  if (missing) read_for_peer(*missing); // otherwise the store has noted its damage
+}
+
+void stream_replica::answer_patches() {
+  if (!patches_.has_requests() || is_reading_ || files_->has_message_changes()) return;
+  read_for_peer(patches_.answer(
+      {.store = s_.core.store(),
+       .unknown = repair_.unknown(),
+       .hole = repair_.hole(),
+       .has_flaws = !follower_,
+       .awaits_transfer = member_.needs_transfer() || member_.stands_in(),
+       .is_consistent = follower_ && follower_->is_consistent(),
+       .applied = member_.applied().index,
+       .log_end = std::max(member_.last().index, newest_mark(files_->marks()).index),
+       .term = member_.term()},
+      now()));
+}
+
+void stream_replica::read_for_peer(std::optional<stream_seq> missing) {
   commits_->touch_readers(now());
-  if (!*missing) return;
+  if (!missing) return;
   is_reading_ = true;
-  s_.turns.read_elsewhere(s_.core.store(), **missing, [this] { is_reading_ = false; });
+  s_.turns.read_elsewhere(s_.core.store(), *missing, [this] { is_reading_ = false; });
 }
 
 // Roles.
@@ -208,7 +317,7 @@ void stream_replica::check_leader() {
   if (leader_->is_drained() || now() >= drained_by_) {
     const std::optional<raft::node_id> successor = successor_;
     stop_leading();
-    if (successor) member_.hand_over(*successor);
+    if (successor) hand_over(*successor);
     return;
   }
   const auto later = [](nanos since, nanos span) {
@@ -225,22 +334,27 @@ void stream_replica::check_leader() {
 }
 
 void stream_replica::follow_wish() {
-  const bool serves = leader_ && !leader_->is_draining() && !successor_;
+  const bool serves = leader_ && !leader_->is_draining() && !successor_ && !relay_.is_busy();
   if (const auto heir = wish_.advance(serves ? leader_->committed_version() : 0)) {
     successor_ = heir;
     s_.turns.soon();
   }
 }
 
-void stream_replica::stop_leading() {
+void stream_replica::end_leadership() {
   successor_.reset();
-  drained_by_ = nanos::max();
+  drains_by_ = drained_by_ = nanos::max();
+  leader_.reset();
+}
+
+void stream_replica::stop_leading() {
   if (!leader_->is_clean() && rules_in_force.reopens_files) {
     log::info("{}: this replica has ceased to lead before a commit, and opens its files again",
               label_of(s_.setup));
     return drop_files();
   }
-  leader_.reset();
+  end_leadership();
+  has_been_current_ = true;
   files_->follow();
   s_.turns.soon();
 }
@@ -252,17 +366,69 @@ std::optional<api_error> stream_replica::step_down(const stream_placement& wante
   return std::nullopt;
 }
 
+raft::reluctance stream_replica::reluctance() const {
+  using enum raft::reluctance;
+  const stream_tools& node = *s_.setup.tools;
+  if (repair_.hole() > storage::hole_kind::messages) return std::max(failure_, no_state);
+  if (repair_.hole() != storage::hole_kind::none || repair_.has_scrubbed_damage())
+    return std::max(failure_, hole);
+  if (failure_ != none) return failure_;
+  if (s_.setup.store.kind == storage::medium::disk && (is_log_full_ || node.reserve->is_full()))
+    return full_disk;
+  if (is_finishing_ || tools_.is_leaving()) return leaving;
+  return pace_.is_slow(now()) ? slow_disk : none;
+}
+
+void stream_replica::consider_handover() {
+  const std::vector<raft::peer_status> peers =
+      member_.is_leader() ? member_.peers() : std::vector<raft::peer_status>{};
+  is_quorum_full_ = lacks_room_for_quorum(peers);
+  if (is_finishing_ && !leader_ && !may_be_succeeded()) relay_.give_up();
+  if (!member_.is_leader() || (leader_ && leader_->is_draining())) return;
+  const std::uint64_t spread = value(s_.setup.group->id);
+  if (leader_ && (is_finishing_ || successor_ == raft::node_id{})) {
+    if (const auto heir = fittest_peer(peers, raft::reluctance::hole, spread)) successor_ = heir;
+  } else if (!successor_ && now() >= hand_over_at_ && (leader_ || !is_whole())) {
+    successor_ = fittest_peer(peers, reluctance(), spread);
+    if (successor_) {
+      hand_over_at_ = now() + hand_over_again_after;
+      log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
+                tools_.name_of(*successor_), reason_for(reluctance()));
+    }
+  }
+  if (leader_ && (successor_ || is_finishing_)) begin_drain();
+  else if (successor_) hand_over(*std::exchange(successor_, std::nullopt));
+}
+
+bool stream_replica::may_be_succeeded() const {
+  return !member_.may_serve()
+         && std::ranges::any_of(member_.members().voters, [this](raft::node_id voter) {
+              return voter != member_.self() && port_.is_up(voter);
+            });
+}
+
+void stream_replica::begin_drain() {
+  drains_by_ = std::min(drains_by_, now() + longest_wait_for_pause);
+  if (now() < drains_by_ && (relay_.is_busy() || s_.service.is_in_mid_work()))
+    return s_.alarm.not_after(drains_by_);
+  drained_by_ = now() + (successor_ ? longest_drain_for_successor : longest_drain);
+  if (successor_ && rules_in_force.relays_messages) relay_.begin([this] { leader_->drain(); });
+  else leader_->drain();
+}
+
+void stream_replica::hand_over(raft::node_id to) {
+  if (member_.hand_over(to) && to != raft::node_id{}) relay_.announce(to);
+}
+
 void stream_replica::finish(bool is_deleted) {
   is_finishing_ = true;
   check_leader();
-  if (leader_ && is_deleted) {
-    leader_->end_requests();
-  } else if (leader_) {
-    leader_->drain();
-    drained_by_ = now() + longest_drain;
-    return s_.alarm.not_after(drained_by_);
+  if (is_deleted) {
+    if (leader_) leader_->end_requests();
+    drop_files();
+    relay_.give_up();
   }
-  if (is_deleted) drop_files();
+  if (!leader_) s_.service.take_gets_as_follower(nullptr);
 }
 
 bool stream_replica::may_flush() const {

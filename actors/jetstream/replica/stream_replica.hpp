@@ -12,8 +12,13 @@
 #include <cstdint>
 #include <optional>
 
+#include "actors/jetstream/handover/message_relay.hpp"
+#include "actors/jetstream/handover/succession.hpp"
 #include "actors/jetstream/members/wish_follower.hpp"
+#include "actors/jetstream/repair/patch_server.hpp"
+#include "actors/jetstream/repair/replica_repair.hpp"
 #include "actors/jetstream/replica/id_recall.hpp"
+#include "actors/jetstream/replica/read_gate.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "actors/jetstream/report/replica_report.hpp"
@@ -25,17 +30,19 @@ public:
   /// The files are synced so often while they change; until then the node's log has the changes.
   static constexpr std::chrono::seconds checkpoint_interval{1};
 
-  explicit stream_replica(const replica_parts& parts);
+  stream_replica(const replica_parts& parts, replica_repair::file_worker worker);
   ~stream_replica();
   stream_replica(const stream_replica&) = delete;
   stream_replica& operator=(const stream_replica&) = delete;
 
   /// After the stream's store and these two were opened.
-  void use_files(storage::consumer_log& log, commit_core& commits);
+  void use_files(storage::consumer_log& log, commit_core& commits, storage::hole_kind noted);
   /// A write has failed. Another replica is to lead until `use_files`.
-  void on_failure();
-  /// False: the actor has to open them again.
-  bool has_files() const { return follower_.has_value(); }
+  void on_failure(bool lacks_space);
+  /// False: the actor has to open them again, after the `mending`.
+  bool has_files() const { return files_.has_value(); }
+  std::optional<storage::mending_order> mending() const { return repair_.order(); }
+  bool may_write() const { return follower_.has_value(); }
   /// The setup has a new configuration.
   void on_change();
 
@@ -46,19 +53,35 @@ public:
   void end_turn();
   void on_written(const commit_unit& unit);
 
-  /// A leader first tries to commit what it has staged.
+  /// A leader first hands over, or at least tries to commit what it has staged.
   void finish(bool is_deleted);
-  bool has_finished() const { return is_finishing_ && !leader_; }
+  bool has_finished() const { return is_finishing_ && !leader_ && !relay_.holds_messages(); }
   /// No disk work waits for the node's log, so the files can be written to the end.
   bool may_flush() const;
 
-  bool is_log_full() const { return is_log_full_; }
+  /// In the log of this node, or on the disks of a quorum.
+  bool lacks_room() const { return is_log_full_ || is_quorum_full_; }
   stream_seq committed() const;
   std::int64_t consumer_count() const;
   const replica_report& report() const { return report_; }
 
 private:
   void read_notes();
+  void on_note(raft::node_id from, replica_note note);
+  void on_note_for_files(raft::node_id from, replica_note note);
+  void follow();
+  bool is_whole() const { return follower_ && !follower_->has_hole(); }
+  void check_files();
+  void serve_gets();
+  void answer_patches();
+  void read_for_peer(std::optional<stream_seq> missing);
+  raft::reluctance reluctance() const;
+  void consider_handover();
+  /// Its handover has not failed yet, and another voter runs.
+  bool may_be_succeeded() const;
+  void begin_drain();
+  void hand_over(raft::node_id to);
+  void end_leadership();
   void recall_ids();
   void lead();
   void check_leader();
@@ -76,8 +99,12 @@ private:
   wish_follower wish_{s_.setup, member_, port_};
   waiting_pulls pulls_;
   transfer_sender sender_;
+  patch_server patches_;
   id_recall recall_;
-  // These four while it has files.
+  message_relay relay_{s_, member_, port_};
+  read_gate reads_;
+  disk_pace pace_;
+  // These while it has files; a follower only if they have no flaws.
   storage::consumer_log* log_ = nullptr;
   commit_core* commits_ = nullptr;
   std::optional<storage::replica_files> files_;
@@ -85,11 +112,14 @@ private:
   std::optional<replica_leader> leader_;
 
   replica_report report_;
+  replica_repair repair_;
   std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
-  nanos drained_by_ = nanos::max();
-  nanos hand_over_at_{}; // the earliest, while it has no files
-  bool is_finishing_ = false, has_failed_ = false, is_log_full_ = false;
-  bool is_reading_ = false; // for a transfer
+  nanos drains_by_ = nanos::max(), drained_by_ = nanos::max();
+  nanos hand_over_at_{}; // the earliest that nobody has asked for
+  bool is_finishing_ = false, is_log_full_ = false, is_quorum_full_ = false;
+  bool has_been_current_ = false;                     // with these files
+  raft::reluctance failure_ = raft::reluctance::none; // of a write
+  bool is_reading_ = false;                           // for a peer
 };
 
 } // namespace troupe::jetstream

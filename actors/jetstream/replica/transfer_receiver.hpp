@@ -31,6 +31,7 @@ public:
   result<storage::search_result> advance(storage::replica_files& files,
                                          const storage::apply_listener& listener);
   bool is_installed() const { return is_installed_; }
+  bool has_head() const { return head_.has_value(); }
   /// Once it has come.
   const head_note& head() const { return *head_; }
   raft::log_index log_end() const { return log_end_; }

@@ -19,11 +19,12 @@ result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source&
   for (auto at = requests_.begin(); at != requests_.end();) {
     const auto& [follower, request] = *at;
     if (const auto* head = std::get_if<head_request>(&request)) {
-      hold(follower,
-           head_note{head->transfer, from.at, from.members, last, from.log_end,
-                     from.files.snapshot(),
-                     from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids},
-           from.at.index, now);
+      answers_.hold(
+          follower,
+          head_note{head->transfer, from.at, from.members, last, from.log_end,
+                    from.files.snapshot(),
+                    from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids},
+          from.at.index, now);
     } else if (const auto& asked = std::get<slice_request>(request);
                asked.at <= from.at.index && asked.from <= asked.last && asked.last <= last) {
       auto slice =
@@ -34,37 +35,14 @@ result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source&
         ++at;
         continue;
       }
-      hold(follower,
-           slice_note{asked.transfer, asked.from, slice->next, from.log_end,
-                      std::move(slice->bytes)},
-           from.at.index, now);
+      answers_.hold(follower,
+                    slice_note{asked.transfer, asked.from, slice->next, from.log_end,
+                               std::move(slice->bytes)},
+                    from.at.index, now);
     } // otherwise a leader that has opened its files again lacks a part; the follower asks again
     at = requests_.erase(at);
   }
   return missing;
-}
-
-void transfer_sender::hold(raft::node_id to, const replica_note& note, raft::log_index after,
-                           nanos now) {
-  held_note& held = answers_.try_emplace(to, held_note{after, now, {}}).first->second;
-  held.after = after;
-  held.bytes = encode_note(note);
-}
-
-std::vector<std::pair<raft::node_id, std::string>>
-transfer_sender::take_ready(raft::log_index committed) {
-  std::vector<std::pair<raft::node_id, std::string>> out;
-  for (auto& [to, held] : answers_)
-    if (held.after <= committed) out.emplace_back(to, std::move(held.bytes));
-  std::erase_if(answers_, [committed](const auto& one) { return one.second.after <= committed; });
-  return out;
-}
-
-transfer_sender::nanos transfer_sender::held_since() const {
-  nanos oldest = nanos::max();
-  for (const auto& [to, held] : answers_)
-    oldest = std::min(oldest, held.since);
-  return oldest;
 }
 
 } // namespace troupe::jetstream

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/jetstream/replica/replica_notes.hpp"
+#include "actors/jetstream/replica/held_notes.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 
 namespace troupe::jetstream {
@@ -36,23 +36,17 @@ public:
   bool has_requests() const { return !requests_.empty(); }
   /// The value is a message that has to be read first. Errors: a message cannot be read at all.
   result<std::optional<stream_seq>> answer(const transfer_source& from, nanos now);
-  std::vector<std::pair<raft::node_id, std::string>> take_ready(raft::log_index committed);
+  held_notes::addressed_notes take_ready(raft::log_index committed) {
+    return answers_.take_ready(committed);
+  }
   /// Of the oldest answer that is held; nanos::max() if there is none.
-  nanos held_since() const;
+  nanos held_since() const { return answers_.held_since(); }
   /// The state that the held answers show may never be committed.
-  void drop_answers() { answers_.clear(); }
+  void drop_answers() { answers_ = {}; }
 
 private:
-  struct held_note {
-    raft::log_index after{};
-    nanos since{};
-    std::string bytes;
-  };
-
-  void hold(raft::node_id to, const replica_note& note, raft::log_index after, nanos now);
-
   std::map<raft::node_id, replica_note> requests_;
-  std::map<raft::node_id, held_note> answers_;
+  held_notes answers_;
 };
 
 } // namespace troupe::jetstream

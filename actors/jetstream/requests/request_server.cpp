@@ -83,14 +83,43 @@ request_step request_server::serve_some(stream_core& core, consumer_set& consume
   commits_ = &commits;
   if (!gets_.requests.empty() || !calls_.requests.empty())
     commits.touch_readers(turns_.home().now());
-  const bool has_no_gets = serve_lane(gets_, core, consumers, now);
-  if (serve_lane(calls_, core, consumers, now) && has_no_gets) return {};
+  const auto serve_one = [&] { return serve_first(core, consumers, now); };
+  const bool has_no_gets = serve_lane(gets_, core, UINT64_MAX, serve_one);
+  if (serve_lane(calls_, core, UINT64_MAX, serve_one) && has_no_gets) return {};
   const bool is_for_call =
       calls_.missing
       && (!gets_.missing || calls_.requests.front().number < gets_.requests.front().number);
   const auto missing = std::exchange((is_for_call ? calls_ : gets_).missing, std::nullopt);
   if (missing) return {request_step::outcome::needs_read, *missing};
   return {request_step::outcome::again};
+}
+
+request_step request_server::serve_gets(stream_core& core, commit_log& files, std::uint64_t up_to,
+                                        std::int64_t now) {
+  commits_ = &files;
+  files.touch_readers(turns_.home().now());
+  const auto serve_one = [&] {
+    return serve(gets_.requests.front(), core, setup_.facts, now, *this);
+  };
+  if (serve_lane(gets_, core, up_to, serve_one)) return {};
+  if (const auto missing = std::exchange(gets_.missing, std::nullopt))
+    return {request_step::outcome::needs_read, *missing};
+  return {request_step::outcome::again};
+}
+
+void request_server::pass_gets_on() {
+  const stream_config& config = setup_.config;
+  const std::string to =
+      "$JS.API.DIRECT.GET."
+      + (config.mirror && !config.allow_direct ? config.mirror->name : config.name);
+  for (; !gets_.requests.empty(); pop(gets_)) {
+    const stream_request& get = gets_.requests.front();
+    if (get.batch && get.batch->sent > 0)
+      bus_.post({get.reply, status_headers({500, "Stream Offline"})});
+    else
+      bus_.post(
+          {get.key.empty() ? to : to + '.' + get.key, get.headers, get.body, get.reply, true});
+  }
 }
 
 bool request_server::is_held_up(const lane& one) {
@@ -101,15 +130,19 @@ bool request_server::is_held_up(const lane& one) {
   return is_get_first && is_removal(calls_.requests.front().call);
 }
 
-bool request_server::serve_lane(lane& from, stream_core& core, consumer_set& consumers,
-                                std::int64_t now) {
+template <class F>
+bool request_server::serve_lane(lane& from, const stream_core& core, std::uint64_t up_to,
+                                F serve_one) {
   const std::uint64_t& steps = core.store().index().steps;
   serving_ = &from;
-  for (left_ = request_slice; !from.requests.empty(); pop(from)) {
+  store_ = &core.store();
+  for (left_ = request_slice; !from.requests.empty() && from.requests.front().number <= up_to;
+       pop(from)) {
     left_ -= &from == &calls_ ? weight_of_api_call : 1;
     if (left_ < 0 || is_held_up(from)) return false;
     const std::uint64_t before = steps;
-    const request_step step = serve_first(core, consumers, now);
+    const request_step step = serve_one();
+    if (std::exchange(is_spoiled_, false)) return false;
     if (step.what == request_step::outcome::needs_read) from.missing = step.sequence;
     if (step.what != request_step::outcome::done) return false;
     left_ -= static_cast<std::int64_t>(steps - before) / steps_per_weight;
@@ -180,11 +213,13 @@ std::string request_server::step_down(const stream_request& request,
 void request_server::answer(std::string_view headers, std::string_view body,
                             stream_seq depends_on) {
   stream_request& request = serving_->requests.front();
+  is_spoiled_ = setup_.group && !store_->index().suspects.empty();
+  if (is_spoiled_) return;
   if (serving_ == &calls_) note_response(body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
   // A leader confirms each call with its group; its bus holds the answers to gets.
-  if (commits_->holds_output()) request.is_held = serving_ == &calls_;
+  if (setup_.group) request.is_held = serving_ == &calls_;
   else if (depends_on > commits_->committed() || is_removal(request.call)) request.is_held = true;
   if (request.is_held)
     commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body,
@@ -232,7 +267,7 @@ void request_server::refuse_call(const api_error& why) {
 }
 
 void request_server::give_back_all() {
-  while (!gets_.requests.empty())
+  while (!setup_.group && !gets_.requests.empty())
     pop(gets_);
   for (; !calls_.requests.empty(); pop(calls_))
     setup_.manager->give_back(origins_.front());

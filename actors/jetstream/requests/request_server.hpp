@@ -27,9 +27,17 @@ public:
 
   request_step serve_some(stream_core& core, consumer_set& consumers, commit_log& commits,
                           std::int64_t now);
+  /// On a follower, whose messages are all committed: the gets with numbers up to that one.
+  request_step serve_gets(stream_core& core, commit_log& files, std::uint64_t up_to,
+                          std::int64_t now);
+  /// Not below the number of any get that waits; 0 if none does.
+  std::uint64_t newest_get() const { return gets_.requests.empty() ? 0 : arrived_; }
+  /// Publishes the waiting gets again, for another replica.
+  void pass_gets_on();
+
   /// The stream cannot work.
   void refuse_all(const api_error& why);
-  /// The stream ends: the manager answers instead.
+  /// The stream ends: the manager answers instead. A replica keeps its gets.
   void give_back_all();
 
   // A leader's responses wait for its group, and are counted when they leave, in their order.
@@ -52,7 +60,8 @@ private:
   /// The first one of calls_.
   void refuse_call(const api_error& why);
   /// False if requests are left.
-  bool serve_lane(lane& from, stream_core& core, consumer_set& consumers, std::int64_t now);
+  template <class F>
+  bool serve_lane(lane& from, const stream_core& core, std::uint64_t up_to, F serve_one);
   bool is_held_up(const lane& one);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
   /// The response to STREAM.LEADER.STEPDOWN or CONSUMER.LEADER.STEPDOWN.
@@ -75,7 +84,9 @@ private:
   // During serve_some().
   commit_log* commits_ = nullptr;
   lane* serving_ = nullptr;
-  std::int64_t left_ = 0; // of the slice
+  const storage::stream_store* store_ = nullptr;
+  bool is_spoiled_ = false; // a replica has met damage: the request is left to another one
+  std::int64_t left_ = 0;   // of the slice
 };
 
 } // namespace troupe::jetstream

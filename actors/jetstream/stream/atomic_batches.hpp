@@ -24,6 +24,7 @@ public:
   /// A message with `Nats-Batch-Id`. The caller answers a refusal, or repeats after `needs_read`.
   objection publish(incoming_message& m, const reply_target& reply, std::int64_t now);
 
+  bool has_open() const { return open_.size() > 0; }
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now, held_answers& out);
 

@@ -23,6 +23,7 @@ public:
   objection publish(incoming_message& m, std::string_view control, const reply_target& reply,
                     std::int64_t now);
 
+  bool has_open() const { return open_.size() > 0; }
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now);
 

@@ -85,6 +85,7 @@ public:
   // Work on the files by another thread. It delays a reopening and the end.
 
   void begin_compaction();
+  bool is_compacting() const { return is_compacting_; }
   void end_compaction() { is_compacting_ = false; }
 
   // The end.

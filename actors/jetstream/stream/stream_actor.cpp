@@ -20,7 +20,8 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
            setup_.group ? stream_queue(value(setup_.group->id)) : std::string()),
       life_({setup_.tools->most_waiting_messages, setup_.tools->most_waiting_bytes},
             !is_in_memory() || setup_.group),
-      service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)) {
+      service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)),
+      noted_hole_(files.hole) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
   for (const known_id& one : std::exchange(setup_.inherited_ids, {}))
     core_->add_older_id(one);
@@ -67,7 +68,8 @@ stream_actor::behavior_type stream_actor::make_behavior() {
 void stream_actor::open() {
   if (setup_.group)
     replica_ = std::make_unique<stream_replica>(
-        replica_parts{setup_, bus_, turns_, alarm_, service_, *core_});
+        replica_parts{setup_, bus_, turns_, alarm_, service_, *core_},
+        std::bind_front(&stream_actor::work_on_files, this));
   start_parts();
   if (!replica_) service_.open();
   alarm_.not_after(home().now());
@@ -88,7 +90,7 @@ void stream_actor::start_parts() {
   upkeep_.emplace(core_->store(), setup_.store.kind, core_->usage().server(),
                   is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
                   steady_now());
-  if (replica_) replica_->use_files(*log_, *commits_);
+  if (replica_) replica_->use_files(*log_, *commits_, noted_hole_);
   else service_.load(*core_, *commits_, log_.get(), stored, is_whole);
   checkpoint_unit_ = 0;
   lane_ = std::make_shared<write_lane>();
@@ -227,10 +229,10 @@ void stream_actor::work() {
     if (replica_) work_as_replica();
     else work_alone();
     if (life_.is_ending()) return;
-    if (life_.is_sound()) compact();
-    else reopen_if_due();
+    if (may_write()) compact();
+    else if (!life_.is_sound()) reopen_if_due();
     alarm_.not_after(life_.next_due());
-    if (life_.is_sound()) alarm_.not_after(std::min(commits_->next_due(), upkeep_->next_due()));
+    if (may_write()) alarm_.not_after(std::min(commits_->next_due(), upkeep_->next_due()));
     advance_reports();
     tally_.update(service_.consumers());
     bus_.flush_notices();
@@ -256,8 +258,8 @@ void stream_actor::work_alone() {
 void stream_actor::work_as_replica() {
   replica_->begin_turn();
   check_replica_files();
-  if (life_.is_sound()) {
-    check_disk();
+  if (life_.is_sound()) check_disk();
+  if (may_write()) {
     advance_upkeep();
     write();
   }
@@ -325,7 +327,22 @@ void stream_actor::send_answers(const held_answers& answers) {
                                        : service_.failure());
 }
 
+bool stream_actor::may_write() const {
+  return life_.is_sound() && (!replica_ || replica_->may_write());
+}
+
+bool stream_actor::work_on_files(stream_turns::call work, stream_turns::call then) {
+  if (life_.is_compacting()) return false;
+  const auto end = [this, then = std::move(then)] {
+    life_.end_compaction();
+    then();
+  };
+  if (turns_.elsewhere(*setup_.tools->readers, std::move(work), end)) life_.begin_compaction();
+  return life_.is_compacting();
+}
+
 void stream_actor::compact() {
+  if (life_.is_compacting()) return;
   const std::shared_ptr<storage::compaction> copy = upkeep_->plan(home().now());
   if (!copy) return;
   const auto how = std::make_shared<result<void>>(error{errc::unavailable, "no thread is free"});
@@ -351,7 +368,7 @@ void stream_actor::compact() {
 void stream_actor::check_disk() {
   const bool is_full = !is_in_memory()
                        && (setup_.tools->reserve->is_full() || commits_->is_log_full()
-                           || (replica_ && replica_->is_log_full()));
+                           || (replica_ && replica_->lacks_room()));
   if (life_.on_disk_state(is_full, home().now())) report_disk();
 }
 
@@ -369,7 +386,7 @@ void stream_actor::on_failure(const error& why) {
   if (life_.lacks_space()) setup_.manager->set_disk_full();
   else setup_.manager->set_write_error(why.context);
   upkeep_->on_failure();
-  if (replica_) replica_->on_failure();
+  if (replica_) replica_->on_failure(life_.lacks_space());
   core_->store().rest(); // closes files
   if (!replica_) {
     service_.on_failure();
@@ -388,8 +405,13 @@ void stream_actor::reopen_if_due() {
   const auto opened =
       std::make_shared<result<stream_files>>(error{errc::unavailable, "no thread is free"});
   const auto open = [opened, files = setup_.files, options = setup_.store, config = core_->config(),
-                     label = label_of(setup_), is_replica = replica_ != nullptr] {
-    *opened = open_stream_files(*files, options, config, label, is_replica);
+                     label = label_of(setup_), is_replica = replica_ != nullptr,
+                     mending = replica_ ? replica_->mending() : std::nullopt] {
+    const result<void> mended =
+        mending ? storage::carry_out({files.get(), options.directory, options.key}, *mending)
+                : result<void>();
+    if (mended) *opened = open_stream_files(*files, options, config, label, is_replica);
+    else *opened = mended.error();
   };
   const auto then = [this, opened] { on_reopened(*opened); };
   // A replica that waited behind long compactions would be missed at the next election.
@@ -400,11 +422,14 @@ void stream_actor::reopen_if_due() {
 void stream_actor::on_reopened(result<stream_files>& files) {
   if (!files) log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
   if (!replica_) send_answers(commits_->give_up());
+  else if (!files) replica_->on_failure(files.error().code == errc::limit_exceeded);
   if (!life_.on_reopened(static_cast<bool>(files), home().now())) return;
   std::vector<storage::stored_consumer> before;
   if (!replica_) before = service_.consumers()->stored();
   service_.unload();
-  core_->replace(std::move(files->messages), replica_ != nullptr);
+  noted_hole_ = files->hole;
+  // The table lacks the ids of mended messages; a peer has those of the removed ones.
+  core_->replace(std::move(files->messages), replica_ && noted_hole_ == storage::hole_kind::none);
   log_ = std::move(files->consumers);
   start_parts();
   for (const storage::stored_consumer& one : before)

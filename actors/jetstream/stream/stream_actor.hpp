@@ -71,6 +71,9 @@ private:
   void send_answers(const held_answers& answers);
   void advance_upkeep();
   void compact();
+  /// See replica_repair::file_worker.
+  bool work_on_files(stream_turns::call work, stream_turns::call then);
+  bool may_write() const;
 
   void check_disk() override;
   bool holds_publishers() const override { return upkeep_->holds_publishers(); }
@@ -93,6 +96,7 @@ private:
   std::unique_ptr<stream_replica> replica_; // nullptr: the stream has one replica
   // These are made anew when the files are opened again.
   std::unique_ptr<storage::consumer_log> log_;
+  storage::hole_kind noted_hole_;
   std::optional<commit_core> commits_;
   std::optional<stream_upkeep> upkeep_;
   std::shared_ptr<write_lane> lane_;

@@ -49,7 +49,18 @@ void stream_bus::send_notice(const held_message& what) {
   routing::message m = compose(mapped ? *mapped : what.to, what.headers, what.body);
   m.reply = what.reply;
   if (!shard().publish(m, nullptr) && what.kind == output_kind::request)
-    post({std::string(what.reply), "NATS/1.0 503\r\n\r\n"});
+    post_no_responders(what.reply);
+}
+
+void stream_bus::post_no_responders(std::string_view reply) {
+  post({std::string(reply), "NATS/1.0 503\r\n\r\n"});
+}
+
+bool stream_bus::deliver_to_consumer(const routing::message& m) {
+  for (const routing::queue_match& group : shard().core().match(m.subject).queues)
+    if (group.name == consumer_queue_ && !group.members.empty())
+      return group.members[0]->owner->deliver(*group.members[0], m);
+  return false;
 }
 
 void stream_bus::release(const held_message& m, routing::producer* held_back) {

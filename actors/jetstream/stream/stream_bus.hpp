@@ -38,6 +38,7 @@ public:
   bool has_interest(std::string_view subject) const override;
   void post(notice what) override;
 
+  void post_no_responders(std::string_view reply);
   /// A pull request may wait for its answer here.
   void on_pull(std::string_view reply) const {
     if (on_pull_) on_pull_(reply);
@@ -56,6 +57,9 @@ public:
   void answer(std::string_view to, std::string_view headers, std::string_view body);
   /// False if nobody took it.
   bool deliver(const delivery& what, client_id consumer, haste hurry, routing::producer& held_back);
+  /// An ack or a pull request that another replica has taken. False: no consumer here wants it.
+  bool deliver_to_consumer(const routing::message& m);
+
   /// An answer or a delivery is being published. It points into the store, and its subject is a
   /// client's choice, so this stream and its consumers must not take it.
   bool is_sending() const { return sending_; }
@@ -92,6 +96,10 @@ public:
   void set(const std::set<std::string>& filters);
   /// As `set`, for filters that no client has chosen.
   void set_private(const std::set<std::string>& filters);
+  void add_filters_to(std::set<std::string>& all) const {
+    for (const auto& [filter, sub] : subscriptions_)
+      all.insert(filter);
+  }
   /// Called first for each traced message, also if it is not to be delivered.
   void trace_by(handler on_traced) { on_traced_ = std::move(on_traced); }
 

@@ -13,7 +13,10 @@ result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
                                        bool is_replica) {
-  auto messages = open_store(files, options, config.duplicate_window, observe::wall_nanoseconds());
+  storage::store_options of_store = options;
+  if (is_replica) of_store.on_lost = nullptr; // a peer may have them
+  auto messages =
+      open_store(files, std::move(of_store), config.duplicate_window, observe::wall_nanoseconds());
   if (!messages) return messages.error();
   if (const auto why = check_stream_lines(config))
     log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "
@@ -33,7 +36,13 @@ result<stream_files> open_stream_files(storage::file_system& files,
     log::warn("{}: {}", label, note);
   // See store_watch::listener.
   if (!(*consumers)->notes().empty() && options.on_lost) options.on_lost({});
-  return stream_files{std::move(*messages), std::move(*consumers)};
+  if (!is_replica) return stream_files{std::move(*messages), std::move(*consumers)};
+  if (!(*consumers)->notes().empty())
+    if (auto ok = storage::write_hole(files, options.directory, storage::hole_kind::consumers); !ok)
+      return ok.error();
+  const auto hole = storage::read_hole(files, options.directory);
+  if (!hole) return hole.error();
+  return stream_files{std::move(*messages), std::move(*consumers), *hole};
 }
 
 } // namespace troupe::jetstream

@@ -8,12 +8,14 @@
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 #include "storage/consumer_log.hpp"
+#include "storage/replica/mending.hpp"
 
 namespace troupe::jetstream {
 
 struct stream_files {
   opened_store messages;
   std::unique_ptr<storage::consumer_log> consumers;
+  storage::hole_kind hole = storage::hole_kind::none; // of a replica, as its folder notes
 };
 
 /// Logs the damage that it finds, under `label`. Waits for the disk.

@@ -52,6 +52,12 @@ void stream_intake::refuse(std::string_view reply, const api_error& why, held_an
   if (!core_.config().no_ack) replies_.refuse({reply, out}, why);
 }
 
+void stream_intake::give_back_waiting(const std::function<void(const published_message&)>& take) {
+  for (const waiting_message& m : std::exchange(backlog_, {}))
+    take({m.subject, m.reply, m.headers, m.body});
+  backlog_bytes_ = 0;
+}
+
 std::int64_t stream_intake::next_due() const {
   if (!backlog_.empty()) return 0;
   return std::min({std::max(core_.next_due(), core_.clock().wall(core_paused_until_)),

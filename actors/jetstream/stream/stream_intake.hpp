@@ -45,6 +45,10 @@ public:
   /// The text that replaces each `stored` answer after a failure of the disk.
   std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
+  bool has_open_batches() const { return atomic_.has_open() || fast_.has_open(); }
+  /// Hands out the messages that wait for a read, unanswered.
+  void give_back_waiting(const std::function<void(const published_message&)>& take);
+
   /// When advance() has something to do; `never` if it has not. Any change may move it. Cheap.
   std::int64_t next_due() const;
   /// Does a bounded part of the work that is due. If it returns work, the next call has to wait

@@ -8,10 +8,13 @@
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
-#include "actors/session/client_hub.hpp"
 
 namespace troupe::jetstream {
 namespace {
+
+std::set<std::string> direct_get_filters(const std::string& stream) {
+  return {"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"};
+}
 
 published_message published(const routing::message& m) {
   return {m.shown_subject(), m.reply, m.headers(), m.payload.substr(m.headers().size())};
@@ -21,20 +24,26 @@ published_message published(const routing::message& m) {
 
 stream_service::stream_service(const service_parts& parts)
     : setup_(parts.setup), bus_(parts.bus), turns_(parts.turns), alarm_(parts.alarm),
-      life_(parts.life), host_(parts.host),
-      subjects_(
-          bus_, [this](const routing::message& m) { take(&stream_service::take_message, m); },
-          bus_.queue()),
+      life_(parts.life), host_(parts.host), subjects_(
+                                                bus_,
+                                                [this](const routing::message& m) {
+                                                  if (divert_) [[unlikely]]
+                                                    return divert_(m);
+                                                  take(&stream_service::take_message, m);
+                                                },
+                                                bus_.queue()),
       direct_gets_(
           bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
           direct_get_queue),
       source_inboxes_(bus_,
                       [this](const routing::message& m) { take(&stream_service::take_copy, m); }),
       leader_marker_(bus_, [](const routing::message&) {}), requests_(setup_, bus_, turns_),
-      supervisor_(setup_, bus_, turns_, [this](std::string_view reply) {
-        commits_->after_consumers().add(answer_kind::plain, reply, {}, {});
-        turns_.soon();
-      }) {
+      supervisor_(setup_, bus_, turns_,
+                  [this](std::string_view reply) {
+                    commits_->after_consumers().add(answer_kind::plain, reply, {}, {});
+                    turns_.soon();
+                  }),
+      held_(*setup_.tools->hubs.at(home().index())) {
   subjects_.trace_by([this](const routing::message& m) { trace(m); });
   setup_.facts.complete = [this](stream_info& info) {
     if (sources_) sources_->describe(info, info.ts.unix_ns());
@@ -78,11 +87,9 @@ void stream_service::subscribe() {
   const stream_config& config = core_->config();
   subjects_.set({config.subjects.begin(), config.subjects.end()});
   std::set<std::string> gets;
-  const auto serve = [&gets](const std::string& stream) {
-    gets.insert({"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"});
-  };
-  if (config.allow_direct) serve(config.name);
-  if (sources_->serves_direct_gets()) serve(config.mirror->name);
+  if (config.allow_direct) gets = direct_get_filters(config.name);
+  if (sources_->serves_direct_gets()) gets.merge(direct_get_filters(config.mirror->name));
+  takes_gets_.reset();
   direct_gets_.set(gets);
   source_inboxes_.set(sources_->inboxes());
   if (setup_.place.id != 0)
@@ -108,10 +115,11 @@ void stream_service::end_requests(bool is_deleted) {
 void stream_service::close() {
   setup_.manager->detach();
   requests_.give_back_all();
-  for (bus_subscriptions* one : {&subjects_, &direct_gets_, &source_inboxes_, &leader_marker_})
+  for (bus_subscriptions* one : {&subjects_, &source_inboxes_, &leader_marker_})
     one->set({});
+  if (!setup_.group) direct_gets_.set({});
   supervisor_.stop_all();
-  release_publishers();
+  held_.release();
 }
 
 void stream_service::release() {
@@ -148,7 +156,7 @@ void stream_service::take_message(const routing::message& m) {
   turns_.soon();
   if (!life_.is_sound()) return intake_->refuse(m.reply, failure(), out);
   const stream_backlog waiting = backlog();
-  if (life_.holds_publisher(waiting) || host_.holds_publishers()) hold_publisher(m.producer);
+  if (life_.holds_publisher(waiting) || host_.holds_publishers()) held_.hold(m.producer);
   if (life_.is_overrun(waiting, m.producer.is_remote()))
     return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
   host_.check_disk();
@@ -168,15 +176,34 @@ void stream_service::take_copy(const routing::message& m) {
   turns_.soon();
 }
 
-void stream_service::hold_publisher(const routing::producer_ref& who) {
-  if (std::find(held_.rbegin(), held_.rend(), who) != held_.rend()) return;
-  held_.push_back(who);
-  setup_.tools->hubs[home().index()]->hold_producer_of(who);
+// A handover.
+
+bool stream_service::is_in_mid_work() const {
+  bool is_busy = intake_->has_open_batches();
+  supervisor_.for_each([&](const consumer_actor& one) { is_busy |= one.has_waiting_acks(); });
+  return is_busy;
 }
 
-void stream_service::release_publishers() {
-  for (const routing::producer_ref& who : std::exchange(held_, {}))
-    setup_.tools->hubs[home().index()]->release_producer_of(who);
+std::set<std::string> stream_service::consumer_filters() const {
+  std::set<std::string> all;
+  supervisor_.for_each([&](const consumer_actor& one) { one.subscriptions().add_filters_to(all); });
+  return all;
+}
+
+// Direct gets on a follower.
+
+void stream_service::take_gets_as_follower(const stream_config* config) {
+  const bool takes = config != nullptr && config->allow_direct;
+  if (std::exchange(takes_gets_, takes) == takes) return;
+  direct_gets_.set(takes ? direct_get_filters(config->name) : std::set<std::string>{});
+  if (!takes) requests_.pass_gets_on();
+}
+
+void stream_service::serve_gets_as_follower(stream_core& core, commit_log& files,
+                                            std::uint64_t up_to) {
+  core_ = &core;
+  if (!blocked_.requests && newest_get() != 0)
+    follow(requests_.serve_gets(core, files, up_to, read_time()), blocked_.requests);
 }
 
 // The end of a turn.
@@ -246,7 +273,7 @@ void stream_service::on_committed(std::uint64_t taken, std::uint64_t finished) {
   const stream_seq committed = commits_->committed(), last = core_->store().totals().last;
   if (waiting_messages_ > 0) waiting_messages_ = last - committed;
   if (!held_.empty() && life_.releases_publishers(backlog()) && !host_.holds_publishers())
-    release_publishers();
+    held_.release();
   supervisor_.on_answered(taken, finished);
   const stream_seq readable = commits_->holds_output() ? last : committed;
   if (std::exchange(announced_, readable) == readable) return;
@@ -286,7 +313,7 @@ api_error stream_service::failure() const {
 
 void stream_service::on_failure() {
   supervisor_.stop_all();
-  release_publishers();
+  held_.release();
 }
 
 } // namespace troupe::jetstream

@@ -15,6 +15,7 @@
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/requests/request_server.hpp"
 #include "actors/jetstream/source/source_set.hpp"
+#include "actors/jetstream/stream/held_publishers.hpp"
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
 
@@ -82,6 +83,27 @@ public:
   /// See request_server.
   void give_back_held() { requests_.give_back_held(); }
 
+  // A handover.
+
+  /// An end now would break an open batch, or drop acks. O(consumers).
+  bool is_in_mid_work() const;
+  std::set<std::string> consumer_filters() const;
+  void give_back_waiting(const std::function<void(const published_message&)>& take) {
+    intake_->give_back_waiting(take);
+  }
+  /// Published messages go there instead; nullptr ends that.
+  void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
+  /// No publisher would be held back.
+  bool has_room() const { return !life_.holds_publisher(backlog()) && !host_.holds_publishers(); }
+  void take_diverted(const routing::message& m) { take(&stream_service::take_message, m); }
+
+  // A replica takes direct gets in all roles, so `close` leaves them to these calls.
+
+  /// nullptr: it takes none, and passes those that wait to other replicas.
+  void take_gets_as_follower(const stream_config* config);
+  std::uint64_t newest_get() const { return requests_.newest_get(); }
+  void serve_gets_as_follower(stream_core& core, commit_log& files, std::uint64_t up_to);
+
   // While the files do not match the memory.
 
   api_error failure() const;
@@ -96,8 +118,6 @@ private:
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
   stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
-  void hold_publisher(const routing::producer_ref& who);
-  void release_publishers();
 
   /// `blocked` is set while the step's message is being read.
   void follow(const request_step& step, bool& blocked);
@@ -123,11 +143,13 @@ private:
   std::optional<source_set> sources_;
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
-  std::vector<routing::producer_ref> held_;
-  stream_seq announced_{};        // the consumers may read up to here
-  std::int64_t budget_ = 0;       // for deliveries ...
-  std::uint64_t budget_turn_ = 0; // ... in this turn
-  std::int64_t worked_at_ = 0;    // wall
+  held_publishers held_;
+  bus_subscriptions::handler divert_;
+  std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
+  stream_seq announced_{};                 // the consumers may read up to here
+  std::int64_t budget_ = 0;                // for deliveries ...
+  std::uint64_t budget_turn_ = 0;          // ... in this turn
+  std::int64_t worked_at_ = 0;             // wall
   delivery_share share_;
   struct {
     bool intake = false, requests = false, retention = false, sources = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/stream/stream_actor.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 
@@ -10,11 +11,6 @@ namespace troupe::jetstream {
 
 std::string label_of(const stream_setup& stream) {
   return "Stream '" + stream.account->name() + " > " + stream.config.name + "'";
-}
-
-std::string hole_text(const stream_setup& stream) {
-  return "this replica has damaged messages. If the others are sound, stop this server, move \""
-         + stream.store.directory + "\" away and start it again: it copies the stream anew";
 }
 
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
@@ -34,16 +30,11 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
 }
 
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
-  if (setup.group)
-    setup.store.on_lost = [tell = std::move(setup.store.on_lost),
-                           hole = setup.group->has_hole](storage::sequence_range lost) {
-      if (lost.count > 0) *hole = true;
-      else if (tell) tell(lost);
-    };
+  if (setup.group && setup.group->stored.checkpoint)
+    setup.store.synced = promised_by(*setup.group->stored.checkpoint).last();
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
                                  setup.group.has_value());
   if (!files) return files.error();
-  if (setup.group && *setup.group->has_hole) return error{errc::io_failed, hole_text(setup)};
   // Lazy: it is not resumed before its first message.
   auto handle =
       spawn_pinned<stream_actor, caf::lazy_init>(home, std::move(setup), std::move(*files));

@@ -43,6 +43,7 @@ struct stream_tools {
   std::vector<client_hub*> hubs;                 // by reactor; they can hold publishers back
   std::atomic<std::uint64_t>* next_id = nullptr; // of clients; streams and consumers have one too
   std::chrono::nanoseconds sync_interval{};      // zero: each message is durable before its PubAck
+  std::chrono::nanoseconds scrub_interval{};     // zero: never
   std::uint64_t most_waiting_messages = 100'000;
   std::uint64_t most_waiting_bytes = 128 << 20;
   std::int64_t max_payload = 1 << 20;
@@ -57,8 +58,6 @@ struct group_setup {
   bool is_sound = false;            // this node has never had a replica of it
   storage::stored_group stored{};
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
-  /// Set by any thread that finds a damaged message.
-  std::shared_ptr<std::atomic<bool>> has_hole = std::make_shared<std::atomic<bool>>(false);
 };
 
 /// The state of a stream that its files may lack.
@@ -84,8 +83,6 @@ struct stream_setup {
 
 /// "Stream 'account > name'", for the log.
 std::string label_of(const stream_setup& stream);
-/// Why a replica with damaged messages is offline.
-std::string hole_text(const stream_setup& stream);
 /// The stream's cluster block, cut to the consumer's replicas. Nothing outside of a cluster.
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);

@@ -17,8 +17,17 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
                              clean_restart, pause,     clock_step,         slow_disk};
   if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
+  const bool has_bad_disks =
+      !shape.faults.empty() || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
+  if (has_bad_disks) {
+    all.insert(all.end(), {flipped_stream, flipped_stream, cut_stream, cut_stream, rotten_segment,
+                           rotten_segment, damaged_catalog, full_disk});
+    for (std::string& config : world.configs)
+      config.insert(config.find("store_dir"), "scrub_interval: 2s, ");
+  }
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
+  if (!shape.faults.empty()) kinds_ = shape.faults;
 }
 
 void fault_injector::strike() { strike(world_.below(world_.servers.size())); }
@@ -37,6 +46,7 @@ void fault_injector::end() {
     world_.run_until(std::max(world_.time, calm_from_ + aftermath));
   while (world_.time < calm_from_);
   has_ended_ = true;
+  if (!damaged_.empty()) world_.run_until(world_.time + 5s); // a round of the scrubbers
 }
 
 void fault_injector::strike(size_t node) {
@@ -63,6 +73,7 @@ void fault_injector::restart_after(nanos duration, size_t node) {
     if (world_.servers[node]) return;
     world_.trace(host_of_node(node), "starts");
     if (shape_.is_in_memory) ++losses_[node];
+    world_.hosts[node].disk.files().space = UINT64_MAX;
     world_.start(node);
     if (forgetful_.contains(node)) look_for_doubt(node, 25);
   });
@@ -75,6 +86,9 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   if (kind == rare_path::power_cut) return cut_power(node, duration);
   if (kind == rare_path::empty_disk) return wipe(node, duration);
   if (kind == rare_path::damaged_log) return damage_log(node, duration);
+  if (kind >= rare_path::flipped_stream && kind <= rare_path::damaged_catalog)
+    return damage_files(kind, node, duration);
+  if (kind == rare_path::full_disk) return fill_disk(node, duration);
   if (kind == rare_path::shifting_majority) return shift_majority(node, duration);
   if ((kind == rare_path::kill || kind == rare_path::clean_restart) && !may_restart(node)) return;
   note(kind, node);
@@ -166,7 +180,7 @@ void fault_injector::part(rare_path kind, size_t node, nanos duration) {
 bool fault_injector::may_forget(size_t node) {
   if (!is_any_restarting() && check_health(world_, shape_).empty()) {
     was_healthy_ = true;
-    forgetful_.clear();
+    forgetful_ = damaged_;
   }
   if (was_healthy_ && forgetful_.size() < (shape_.replicas - 1) / 2) forgetful_.insert(node);
   return forgetful_.contains(node);
@@ -190,6 +204,58 @@ void fault_injector::damage_log(size_t node, nanos duration) {
   std::vector<std::string> parts = files.paths();
   std::erase_if(parts, [](const std::string& path) { return path.find("/log/") == path.npos; });
   if (!parts.empty()) files.flip(parts[world_.below(parts.size())], world_.below(UINT64_MAX));
+}
+
+void fault_injector::damage_files(rare_path kind, size_t node, nanos duration) {
+  if (!may_forget(node)) {
+    if (damaged_.empty()) return;
+    node = *damaged_.begin();
+  }
+  note(kind, node);
+  damaged_.insert(node);
+  if (kind != rare_path::rotten_segment) {
+    world_.cut_power(node);
+    restart_after(duration, node);
+  }
+  std::vector<std::string> paths = world_.hosts[node].disk.files().paths();
+  std::erase_if(paths, [kind](const std::string& path) {
+    if (kind == rare_path::damaged_catalog) return !path.ends_with("/catalog");
+    return path.find("/streams/") == path.npos
+           || (kind == rare_path::rotten_segment && !path.ends_with(".seg"));
+  });
+  for (uint64_t count = 1 + world_.below(8); count > 0 && !paths.empty(); --count)
+    damage_file(kind, node, paths[world_.below(paths.size())]);
+}
+
+void fault_injector::damage_file(rare_path kind, size_t node, const std::string& path) {
+  storage::test::faulty_file_system& files = world_.hosts[node].disk.files();
+  const auto bytes = storage::read_file(files, path);
+  if (!bytes) return;
+  const uint64_t at = world_.below(bytes->find_last_not_of('\0') + 2);
+  world_.trace(host_of_node(node), "damage to " + path + " at " + std::to_string(at));
+  if (path.ends_with("/meta")) ++losses_[node];
+  if (kind != rare_path::cut_stream) {
+    files.flip(path, 8 * at + world_.below(8));
+    return;
+  }
+  static_cast<void>(world_.below(4) == 0 ? files.remove(path) : (*files.open(path))->truncate(at));
+  files.kill();
+}
+
+void fault_injector::fill_disk(size_t node, nanos duration) {
+  note(rare_path::full_disk, node);
+  filled_.insert(node);
+  simulated_host& host = world_.hosts[node];
+  host.disk.files().space = world_.below(2) == 0 ? 0 : host.disk.files().used();
+  end_after(duration, [&host] { host.disk.files().space = UINT64_MAX; });
+}
+
+bool fault_injector::explains(size_t node, std::string_view text) const {
+  const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
+  return (filled_.contains(node) && (says("no space") || says("disk is full")))
+         || (damaged_.contains(node)
+             && (says("/quarantine/") || says("differs from its group")
+                 || says("file of the catalog")));
 }
 
 /// One node misses some writes. Then a second one forgets them, while a third is cut off.

@@ -18,13 +18,15 @@ public:
 
   /// Begins a fault, or none.
   void strike();
-  /// A transfer has begun on this node. A few of them meet a fault.
+  /// A transfer or a repair has begun on this node. A few of them meet a fault.
   void on_transfer(size_t node);
   /// Lets the simulation run until all faults are over. No further one begins.
   void end();
   /// All faults so far are over by then, and all servers run.
   nanos calm_from() const { return calm_from_; }
   bool is_any_restarting() const { return world_.time <= restarted_by_; }
+  /// That line of its log follows from a fault of its disk.
+  bool explains(size_t node, std::string_view text) const;
   /// How often the node has lost its streams.
   size_t losses_of(size_t node) const { return losses_.at(node); }
 
@@ -38,6 +40,9 @@ private:
   bool may_restart(size_t node) { return !shape_.is_in_memory || may_forget(node); }
   void wipe(size_t node, nanos duration);
   void damage_log(size_t node, nanos duration);
+  void damage_files(rare_path kind, size_t node, nanos duration);
+  void damage_file(rare_path kind, size_t node, const std::string& path);
+  void fill_disk(size_t node, nanos duration);
   void shift_majority(size_t lagging, nanos duration);
   void isolate(size_t node, nanos duration);
   void pause(simulated_server& server, nanos duration);
@@ -55,7 +60,8 @@ private:
   cluster_simulation& world_;
   const jetstream_shape& shape_;
   std::vector<rare_path> kinds_;
-  std::set<size_t> forgetful_;
+  std::set<size_t> forgetful_, filled_;
+  std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
   nanos calm_from_{}, restarted_by_{};
   size_t transfer_faults_left_ = 3;

@@ -199,6 +199,16 @@ void jetstream_client::read(stream_history& stream, uint64_t sequence) {
     stream.sequence_reads.push_back({sequence, answer.is_ok(), answer.span});
 }
 
+void jetstream_client::read_directly(stream_history& stream, uint64_t sequence) {
+  connection.send("$JS.API.DIRECT.GET." + stream.name, fmt::format(R"({{"seq":{}}})", sequence));
+  const std::optional<received_message> got = connection.receive();
+  if (!got || got->is_status) return;
+  const auto write = stream.writes.find(got->body);
+  if (write == stream.writes.end()) return world_.fail("nobody has published " + got->body);
+  ++world_.paths[rare_path::direct_get];
+  stream.sightings.push_back({sequence, write->second.subject, got->body, ++commons_.clock});
+}
+
 bool jetstream_client::read_info(stream_history& stream) {
   const api_answer answer = call_on(stream, "STREAM.INFO", {});
   // Any replica answers for a group without a leader, and promises nothing.

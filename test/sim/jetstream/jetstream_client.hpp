@@ -46,6 +46,8 @@ public:
   /// The sequence; 0 if the subject has no message.
   std::optional<uint64_t> read_last(stream_history& stream, const std::string& subject);
   void read(stream_history& stream, uint64_t sequence);
+  /// It may be stale, so only a message that it finds is recorded.
+  void read_directly(stream_history& stream, uint64_t sequence);
   bool read_info(stream_history& stream);
   /// Fills `stream.remaining`.
   bool read_all(stream_history& stream);

@@ -25,7 +25,8 @@ constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 7> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 8> logged_paths{{
+    {"this replica is repaired", rare_path::repair},
     {"begins a group", rare_path::new_group},
     {"with this replica alone", rare_path::ended_group},
     {"has left this server", rare_path::deleted_replica},
@@ -34,30 +35,8 @@ constexpr std::array<std::pair<std::string_view, rare_path>, 7> logged_paths{{
     {"has copied the catalog", rare_path::catalog_transfer},
     {"of an interrupted write", rare_path::torn_write},
 }};
-/// Any other error in a log fails the run: none of the faults damages a file or breaks an
-/// invariant.
+/// Any other error in a log fails the run, unless a fault of that node explains it.
 constexpr std::array<std::string_view, 2> expected_errors{"Route", "route"};
-
-void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape) {
-  std::vector<size_t> all(shape.nodes);
-  std::iota(all.begin(), all.end(), size_t{0});
-  jetstream::storage_setup sizes;
-  sizes.segment_bytes = size_t{1024} << world.below(4);
-  sizes.recent_bytes = size_t{256} << world.below(8);
-  sizes.journal_bytes = uint64_t{4096} << world.below(3);
-  sizes.log_part_bytes = uint64_t{2048} << world.below(4);
-  sizes.spare_step_bytes = 4096;
-  for (const size_t node : all) {
-    const bool has_jetstream = node < shape.jetstream_nodes;
-    std::string config = fmt::format("server_name: {}\nsystem_account: SYS\n", host_of_node(node));
-    if (has_jetstream) config += "jetstream { store_dir: /store, max_mem: 1G, max_file: 1G }\n";
-    std::vector<size_t> others = all;
-    std::erase(others, node);
-    if (!others.empty()) config += cluster_block(node, others, "name: west, pool_size: 1");
-    world.add(config, "SYS {}, B { jetstream: enabled }");
-    world.hosts[node].sizes = sizes;
-  }
-}
 
 void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes) {
   world.on_log = [&world, &faults, removes, elected = std::set<std::string>()](
@@ -69,7 +48,10 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
       ++world.paths[rare_path::failover];
     if (is_in_text("metadata leader") && !elected.emplace(text).second)
       ++world.paths[rare_path::meta_failover];
-    if (is_in_text("is behind the log")) faults.on_transfer(node);
+    if (is_in_text("is behind the log") || is_in_text("is being repaired"))
+      faults.on_transfer(node);
+    if (faults.explains(node, text)) return;
+    if (is_in_text("differs from its group")) level = config::log_level::error;
     // A removed server that comes back finds that its streams have gone on.
     if (removes && (is_in_text("being DISABLED") || is_in_text("/quarantine/"))) return;
     if (level >= config::log_level::error && std::ranges::none_of(expected_errors, is_in_text))
@@ -184,6 +166,27 @@ void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
 }
 
 } // namespace
+
+void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape) {
+  std::vector<size_t> all(shape.nodes);
+  std::iota(all.begin(), all.end(), size_t{0});
+  jetstream::storage_setup sizes;
+  sizes.segment_bytes = size_t{1024} << world.below(4);
+  sizes.recent_bytes = size_t{256} << world.below(8);
+  sizes.journal_bytes = uint64_t{4096} << world.below(3);
+  sizes.log_part_bytes = uint64_t{2048} << world.below(4);
+  sizes.spare_step_bytes = 4096;
+  for (const size_t node : all) {
+    const bool has_jetstream = node < shape.jetstream_nodes;
+    std::string config = fmt::format("server_name: {}\nsystem_account: SYS\n", host_of_node(node));
+    if (has_jetstream) config += "jetstream { store_dir: /store, max_mem: 1G, max_file: 1G }\n";
+    std::vector<size_t> others = all;
+    std::erase(others, node);
+    if (!others.empty()) config += cluster_block(node, others, "name: west, pool_size: 1");
+    world.add(config, "SYS {}, B { jetstream: enabled }");
+    world.hosts[node].sizes = sizes;
+  }
+}
 
 run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
                                    const jetstream_shape& shape) {

@@ -10,6 +10,9 @@
 
 namespace troupe::test {
 
+/// With small files, whose sizes the seed draws. None runs yet.
+void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape);
+
 run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
                                    const jetstream_shape& shape);
 

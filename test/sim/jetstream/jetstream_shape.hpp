@@ -4,6 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <vector>
+
+#include "test/sim/rare_paths.hpp"
 
 namespace troupe::test {
 
@@ -18,6 +21,7 @@ struct jetstream_shape {
   unsigned replicas = 1;
   bool is_in_memory = false; // needs three replicas or more
   member_changes changes = member_changes::none;
+  std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error
   /// Called before the servers start: to show that the checkers notice a broken rule.
   std::function<void(cluster_simulation&)> sabotage{};

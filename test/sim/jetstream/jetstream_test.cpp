@@ -22,6 +22,7 @@ const jetstream_shape three_in_memory{
 
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
+  if (!shape.faults.empty()) return shape.faults;
   if (shape.changes == member_changes::server_removal) return {removed_server, transfer};
   if (shape.changes == member_changes::through_one)
     return {replaced_peer, cancelled_change, deleted_replica, new_group, ended_group};
@@ -51,6 +52,9 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   if (shape.replicas >= 3)
     paths.insert(paths.end(), {empty_disk, damaged_log, shifting_majority, step_down, failover,
                                reopening, transfer, fault_in_transfer, catalog_transfer, doubt});
+  if (shape.replicas == 3 && shape.nodes == 3 && !shape.is_in_memory)
+    paths.insert(paths.end(), {flipped_stream, cut_stream, rotten_segment, damaged_catalog,
+                               full_disk, repair, direct_get});
   return paths;
 }
 
@@ -69,6 +73,12 @@ void search_seeds(jetstream_shape shape, uint64_t usual_seeds) {
   // Under sanitizers a cluster gets too few seeds for all paths.
   const bool is_short = shape.jetstream_nodes > 1 && search.last - search.first < 49;
   if (failures == 0 && !is_short) search.check_reached(paths_of(shape));
+}
+
+/// As Jepsen ran them: five replicas, and few kinds of faults.
+void search_jepsen_seeds(std::vector<rare_path> faults) {
+  search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 5, .faults = std::move(faults)},
+               TROUPE_SIM_SEEDS / 16);
 }
 
 /// The violation of the first seed that fails.
@@ -156,6 +166,31 @@ TEST_CASE("simulated JetStream: membership change with partition and kill as in 
       TROUPE_SIM_SEEDS / 8);
 }
 
+TEST_CASE("simulated JetStream: process crashes as in Jepsen", "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::kill});
+}
+
+TEST_CASE("simulated JetStream: flipped bits as in Jepsen", "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::flipped_stream, rare_path::rotten_segment, rare_path::kill});
+}
+
+TEST_CASE("simulated JetStream: cut files as in Jepsen", "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::cut_stream, rare_path::kill});
+}
+
+TEST_CASE("simulated JetStream: a damaged catalog as in Jepsen", "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::damaged_catalog, rare_path::kill});
+}
+
+TEST_CASE("simulated JetStream: power cuts as in Jepsen", "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::power_cut});
+}
+
+TEST_CASE("simulated JetStream: a power cut with pauses and partitions as in Jepsen",
+          "[jetstream][jepsen]") {
+  search_jepsen_seeds({rare_path::power_cut, rare_path::pause, rare_path::partition});
+}
+
 TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas", "[jetstream]") {
   using rules = jetstream::replica_rules;
   SECTION("holds_output") { CHECK(violation_without(&rules::holds_output, three_replicas) != ""); }
@@ -170,6 +205,11 @@ TEST_CASE("simulated JetStream: a seed fails without any one rule of the replica
   }
   SECTION("doubts_new_replicas") {
     CHECK(violation_without(&rules::doubts_new_replicas, three_in_memory) != "");
+  }
+  SECTION("sweeps_removals") {
+    jetstream_shape shape = three_replicas;
+    shape.faults = {rare_path::flipped_stream, rare_path::cut_stream};
+    CHECK(violation_without(&rules::sweeps_removals, shape) != "");
   }
   SECTION("confirms_absence") {
     CHECK(violation_without(&rules::confirms_absence, three_replicas) != "");

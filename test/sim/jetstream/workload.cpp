@@ -65,10 +65,10 @@ void workload::set_up() {
   client.connection.start([this, &client] {
     for (const stream_history& stream : streams) {
       // The window is longer than any run.
-      const std::string more =
-          fmt::format(R"(,"duplicate_window":{},"max_msgs_per_subject":{},"retention":"{}")",
-                      nanos(24h).count(), stream.most_per_subject,
-                      stream.is_work_queue ? "workqueue" : "limits");
+      const std::string more = fmt::format(
+          R"(,"duplicate_window":{},"max_msgs_per_subject":{},"retention":"{}","allow_direct":true)",
+          nanos(24h).count(), stream.most_per_subject,
+          stream.is_work_queue ? "workqueue" : "limits");
       std::string storage = storage_;
       if (shape_.changes == member_changes::through_one && world_.below(2) == 0)
         storage.at(storage.find(':') + 1) = '1';
@@ -137,6 +137,8 @@ void workload::operate(jetstream_client& client, size_t role) {
     else client.look_up(passing, false);
   } else if (role == stream_operator || role == system_operator) {
     step_down(client, role);
+  } else if (world_.below(4) == 0) {
+    client.read_directly(log_, known_sequence(log_) + world_.below(3));
   } else if (world_.below(3) == 0) {
     client.read_info(streams.at(world_.below(streams.size())));
   } else {

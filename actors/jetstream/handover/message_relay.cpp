@@ -1,0 +1,155 @@
+#include "actors/jetstream/handover/message_relay.hpp"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds relay_tick{5};
+/// Longer than a handover that fails, shorter than the 5 s that clients wait.
+constexpr std::chrono::seconds wait_for_successor{2};
+constexpr std::size_t relay_holds_from_bytes = 4 << 20, replayed_per_turn = 4096;
+
+routing::message message_of(const relayed_message& from, reactor_index here) {
+  routing::message m;
+  m.subject = from.subject;
+  m.reply = from.reply;
+  m.payload = from.payload;
+  if (from.header_bytes > 0) m.header_bytes = static_cast<std::int32_t>(from.header_bytes);
+  m.producer = {here, client_id{routing::remote_producer}};
+  return m;
+}
+
+} // namespace
+
+message_relay::message_relay(const replica_parts& stream, raft::group_member& member,
+                             const raft::raft_port& port)
+    : s_(stream), member_(member), port_(port),
+      subjects_(
+          s_.bus, [this](const routing::message& m) { take(m, false); }, s_.bus.queue()),
+      consumers_(
+          s_.bus, [this](const routing::message& m) { take(m, true); }, s_.bus.consumer_queue()),
+      held_(*s_.setup.tools->hubs.at(s_.bus.reactor())) {}
+
+message_relay::~message_relay() {
+  s_.service.divert(nullptr);
+  unsubscribe();
+  held_.release();
+}
+
+void message_relay::unsubscribe() {
+  subjects_.set({});
+  consumers_.set({});
+}
+
+void message_relay::begin(const std::function<void()>& close_service) {
+  const std::set<std::string> of_consumers = s_.service.consumer_filters();
+  s_.service.give_back_waiting([this](const published_message& m) {
+    core_.add({std::string(m.subject), std::string(m.reply), std::string(m.headers).append(m.body),
+               static_cast<std::uint32_t>(m.headers.size()), false},
+              now());
+  });
+  const std::vector<std::string>& subjects = s_.core.config().subjects;
+  subjects_.set({subjects.begin(), subjects.end()});
+  consumers_.set(of_consumers);
+  close_service();
+  core_.begin(member_.term());
+}
+
+void message_relay::announce(raft::node_id successor) {
+  if (core_.is_catching()) member_.send_note(successor, encode_note(core_.first_note()));
+}
+
+void message_relay::take(const routing::message& m, bool is_for_consumer) {
+  relayed_message copy{std::string(is_for_consumer ? m.subject : m.shown_subject()),
+                       std::string(m.reply), std::string(m.payload),
+                       static_cast<std::uint32_t>(m.headers().size()), is_for_consumer};
+  s_.turns.soon();
+  // A message on its way from another reactor would be overtaken once the subscription has ended.
+  if (core_.bytes() > relay_holds_from_bytes || (has_successor_ && !m.producer.is_remote()))
+    held_.hold(m.producer);
+  if (core_.bytes() > s_.setup.tools->most_waiting_bytes) refuse(copy);
+  else core_.add(std::move(copy), now());
+}
+
+void message_relay::on_note(raft::node_id from, relay_note note) {
+  if (core_.bytes() > 2 * s_.setup.tools->most_waiting_bytes)
+    for (const relayed_message& m : std::exchange(note.messages, {}))
+      refuse(m);
+  core_.on_note(from, std::move(note), now());
+}
+
+void message_relay::advance(role now_is) {
+  if (!is_active_ && !core_.is_busy()) return;
+  core_.on_time(now());
+  if (!port_.is_up(core_.predecessor())) core_.stop_awaiting();
+  const raft::node_id leader = member_.leader();
+  has_successor_ = now_is == role::other && leader != raft::node_id{} && !member_.is_leader()
+                   && leader != core_.predecessor()
+                   && s_.bus.shard().core().has_interest(leader_subject(s_.setup.place.id, leader));
+  if (now_is == role::serving) replay();
+  else if (has_successor_) pass_on(leader);
+
+  if (now_is != role::other || !holds_messages()) stranded_since_.reset();
+  else if (!stranded_since_) stranded_since_ = now();
+  else if (now() >= *stranded_since_ + wait_for_successor) give_up();
+
+  is_active_ = core_.is_busy();
+  if (is_active_) {
+    s_.service.divert([this](const routing::message& m) { take(m, false); });
+    if (now_is != role::other || holds_messages()) s_.alarm.not_after(now() + relay_tick);
+    return;
+  }
+  has_successor_ = false;
+  s_.service.divert(nullptr);
+  s_.turns.once_published([this] { held_.release(); });
+  if (refused_ > 0)
+    log::warn("{} has refused {} during a change of its leader", label_of(s_.setup),
+              observe::format_count(std::exchange(refused_, 0), "message"));
+}
+
+void message_relay::replay() {
+  core_.end_catching();
+  unsubscribe();
+  for (std::size_t n = 0; s_.service.has_room(); ++n) {
+    if (n == replayed_per_turn) return s_.turns.next_turn();
+    const std::optional<relayed_message> next = core_.take_message();
+    if (!next) return;
+    const routing::message m = message_of(*next, s_.bus.reactor());
+    if (!next->is_for_consumer) s_.service.take_diverted(m);
+    else if (!s_.bus.deliver_to_consumer(m)) refuse(*next);
+  }
+}
+
+void message_relay::pass_on(raft::node_id successor) {
+  core_.on_successor(now());
+  if (!core_.is_catching()) unsubscribe();
+  if (!core_.is_passing()) return give_up(); // it was deposed before it could serve them
+  while (std::optional<relay_note> taken = core_.take_note()) {
+    replica_note note = std::move(*taken);
+    if (!member_.send_note(successor, encode_note(note)))
+      return core_.put_back(std::get<relay_note>(std::move(note)));
+    stranded_since_.reset();
+  }
+}
+
+void message_relay::refuse(const relayed_message& m) {
+  ++refused_;
+  if (!m.reply.empty()) s_.bus.post_no_responders(m.reply);
+}
+
+void message_relay::give_up() {
+  core_.end_catching();
+  core_.stop_awaiting();
+  unsubscribe();
+  while (const std::optional<relayed_message> next = core_.take_message())
+    refuse(*next);
+}
+
+} // namespace troupe::jetstream

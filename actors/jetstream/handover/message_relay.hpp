@@ -1,0 +1,59 @@
+// Carries `relay_core`: takes over the subscriptions of a leader that hands over, sends the notes,
+// and gives the messages to the service of the replica that leads next.
+//
+// Part of `stream_replica`.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "actors/jetstream/handover/relay_core.hpp"
+#include "actors/jetstream/replica/replica_leader.hpp"
+#include "actors/jetstream/stream/held_publishers.hpp"
+
+namespace troupe::jetstream {
+
+class message_relay {
+public:
+  enum class role : std::uint8_t { serving, draining, other };
+
+  message_relay(const replica_parts& stream, raft::group_member& member,
+                const raft::raft_port& port);
+  ~message_relay();
+  message_relay(const message_relay&) = delete;
+  message_relay& operator=(const message_relay&) = delete;
+
+  /// Calls `close_service`, and subscribes in its place. No other node sees a gap.
+  void begin(const std::function<void()>& close_service);
+  /// Just before the successor is told to campaign.
+  void announce(raft::node_id successor);
+  void on_note(raft::node_id from, relay_note note);
+  /// In each turn, before the service works.
+  void advance(role now);
+  /// The senders of the waiting messages hear "no responders".
+  void give_up();
+
+  bool is_busy() const { return core_.is_busy(); }
+  /// Its end would lose messages.
+  bool holds_messages() const { return core_.is_passing() || core_.count() > 0; }
+
+private:
+  void take(const routing::message& m, bool is_for_consumer);
+  void replay();
+  void pass_on(raft::node_id successor);
+  void refuse(const relayed_message& m);
+  void unsubscribe();
+  nanos now() const { return s_.turns.home().now(); }
+
+  replica_parts s_;
+  raft::group_member& member_;
+  const raft::raft_port& port_;
+  relay_core core_;
+  bus_subscriptions subjects_, consumers_;
+  held_publishers held_;
+  std::optional<nanos> stranded_since_; // without a leader that takes its messages
+  std::uint64_t refused_ = 0;           // since the last line in the log
+  bool is_active_ = false, has_successor_ = false;
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,86 @@
+#include "actors/jetstream/handover/relay_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+/// A nats-server draws among all members of a queue group, so its messages never cease.
+constexpr std::chrono::milliseconds quiet_before_last_note{25}, longest_overlap{500};
+constexpr std::chrono::seconds wait_for_next_note{2};
+constexpr std::size_t relay_note_bytes = 256 * 1024;
+
+std::size_t relayed_bytes(const relayed_message& m) {
+  return sizeof m + m.subject.size() + m.reply.size() + m.payload.size();
+}
+
+} // namespace
+
+void relay_core::add(relayed_message m, nanos now) {
+  bytes_ += relayed_bytes(m);
+  caught_at_ = now;
+  own_.push_back(std::move(m));
+}
+
+void relay_core::begin(raft::term_number term) {
+  is_catching_ = owes_last_ = true;
+  term_ = term;
+  succeeded_at_.reset();
+}
+
+void relay_core::on_successor(nanos now) {
+  stop_awaiting();
+  if (!succeeded_at_) succeeded_at_ = now;
+  if (now >= std::max(*succeeded_at_, caught_at_) + quiet_before_last_note
+      || now >= *succeeded_at_ + longest_overlap)
+    is_catching_ = false;
+}
+
+std::optional<relay_note> relay_core::take_note() {
+  if (!owes_last_ || (is_catching_ && count() == 0)) return std::nullopt;
+  relay_note note{term_, ++sent_, false, {}};
+  for (const std::size_t before = bytes_; before - bytes_ < relay_note_bytes;) {
+    std::optional<relayed_message> next = take_message();
+    if (!next) break;
+    note.messages.push_back(std::move(*next));
+  }
+  note.is_last = !is_catching_ && count() == 0;
+  owes_last_ = !note.is_last;
+  return note;
+}
+
+void relay_core::put_back(relay_note note) {
+  owes_last_ = true;
+  for (; !note.messages.empty(); note.messages.pop_back()) {
+    bytes_ += relayed_bytes(note.messages.back());
+    passed_.push_front(std::move(note.messages.back()));
+  }
+}
+
+void relay_core::on_note(raft::node_id from, relay_note note, nanos now) {
+  if (std::pair{note.term, note.number} <= std::pair{heard_term_, heard_}) return;
+  heard_term_ = note.term;
+  heard_ = note.number;
+  heard_at_ = now;
+  predecessor_ = note.is_last ? raft::node_id{} : from;
+  for (relayed_message& m : note.messages) {
+    bytes_ += relayed_bytes(m);
+    passed_.push_back(std::move(m));
+  }
+}
+
+void relay_core::on_time(nanos now) {
+  if (now >= heard_at_ + wait_for_next_note) stop_awaiting();
+}
+
+std::optional<relayed_message> relay_core::take_message() {
+  std::list<relayed_message>& from = passed_.empty() && !awaits_notes() ? own_ : passed_;
+  if (from.empty()) return std::nullopt;
+  relayed_message next = std::move(from.front());
+  from.pop_front();
+  bytes_ -= relayed_bytes(next);
+  return next;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,75 @@
+// The publishes, acks and pull requests that arrive while the lead of a stream moves.
+//
+// The old leader goes on taking them, and passes them to its successor in notes. Once that one has
+// subscribed and none has come for a moment, it unsubscribes and sends a last note. The successor
+// holds the publishes that reach it directly until then, which keeps each publisher's order.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <optional>
+
+#include "actors/jetstream/replica/replica_notes.hpp"
+
+namespace troupe::jetstream {
+
+class relay_core {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// Messages wait here, or are still to come.
+  bool is_busy() const { return is_passing() || awaits_notes() || count() > 0; }
+  std::size_t count() const { return passed_.size() + own_.size(); }
+  std::size_t bytes() const { return bytes_; }
+  /// A message that has reached this node.
+  void add(relayed_message m, nanos now);
+
+  // The old leader.
+
+  void begin(raft::term_number term);
+  /// Tells the successor to await the others.
+  relay_note first_note() { return {term_, ++sent_, false, {}}; }
+  /// From `begin` to the last note.
+  bool is_passing() const { return owes_last_; }
+  bool is_catching() const { return is_catching_; }
+  /// In each turn in which another replica serves. That may end the catching.
+  void on_successor(nanos now);
+  /// For that replica. Unless it leaves, call `put_back`.
+  std::optional<relay_note> take_note();
+  void put_back(relay_note note);
+  /// This replica serves again, or gives up.
+  void end_catching() { is_catching_ = owes_last_ = false; }
+
+  // The new leader.
+
+  /// Repetitions are ignored.
+  void on_note(raft::node_id from, relay_note note, nanos now);
+  /// The node whose last note is awaited, if any.
+  raft::node_id predecessor() const { return predecessor_; }
+  bool awaits_notes() const { return predecessor_ != raft::node_id{}; }
+  void stop_awaiting() { predecessor_ = {}; }
+  void on_time(nanos now);
+  /// The next one whose turn has come.
+  std::optional<relayed_message> take_message();
+
+private:
+  std::list<relayed_message> passed_, own_; // by the predecessor; by clients
+  std::size_t bytes_ = 0;
+
+  bool is_catching_ = false, owes_last_ = false;
+  raft::term_number term_{};
+  std::uint64_t sent_ = 0;
+  nanos caught_at_{};
+  std::optional<nanos> succeeded_at_;
+
+  raft::node_id predecessor_{};
+  raft::term_number heard_term_{};
+  std::uint64_t heard_ = 0;
+  nanos heard_at_{};
+};
+
+} // namespace troupe::jetstream

@@ -1,0 +1,52 @@
+#include "actors/jetstream/handover/succession.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+/// Writes that are so late, one after the other for so long, make a disk count as slow for a while.
+constexpr std::chrono::milliseconds late_write{100};
+constexpr std::chrono::seconds late_for_too_long{2}, slow_for{60};
+
+} // namespace
+
+void disk_pace::on_turn(raft::log_index committed, raft::log_index durable, nanos now) {
+  if (awaited_ != raft::log_index{}) {
+    const nanos late = now - awaited_since_;
+    if (late >= late_write && late_for_ + late >= late_for_too_long) slow_until_ = now + slow_for;
+    if (durable < awaited_) return;
+    late_for_ = late >= late_write ? late_for_ + late : nanos{};
+  } else if (durable == committed && committed != seen_) {
+    late_for_ = {};
+  }
+  seen_ = committed;
+  awaited_ = durable < committed ? committed : raft::log_index{};
+  awaited_since_ = now;
+}
+
+std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
+                                          raft::reluctance below, std::uint64_t spread) {
+  const auto rank = [spread](const raft::peer_status& peer) {
+    return std::tuple{peer.reluctant, !peer.is_current, value(peer.node) * (spread | 1)};
+  };
+  const raft::peer_status* best = nullptr;
+  for (const raft::peer_status& peer : peers)
+    if (peer.may_lead && peer.is_following && peer.reluctant < below
+        && (best == nullptr || rank(peer) < rank(*best)))
+      best = &peer;
+  if (best == nullptr) return std::nullopt;
+  return best->node;
+}
+
+bool lacks_room_for_quorum(std::span<const raft::peer_status> peers) {
+  const auto voters = std::ranges::count(peers, true, &raft::peer_status::is_voter) + 1;
+  const auto full = std::ranges::count_if(peers, [](const raft::peer_status& peer) {
+    return peer.is_voter && peer.reluctant == raft::reluctance::full_disk;
+  });
+  return 2 * (voters - full) <= voters;
+}
+
+} // namespace troupe::jetstream

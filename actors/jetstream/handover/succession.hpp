@@ -1,0 +1,40 @@
+// Reasons to give up the lead of a group, and the peer to give it to.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "actors/raft/raft_core.hpp"
+
+namespace troupe::jetstream {
+
+/// The leader serves between attempts that fail.
+inline constexpr std::chrono::seconds hand_over_again_after{3};
+
+/// A disk is slow if the others commit entries long before it has them. So it takes no threshold
+/// that suits some kinds of disks only, and disks that are all slow move no leader.
+class disk_pace {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// In each turn. `durable`: in this node's log, and at most `committed`.
+  void on_turn(raft::log_index committed, raft::log_index durable, nanos now);
+  bool is_slow(nanos now) const { return now < slow_until_; }
+
+private:
+  raft::log_index awaited_{}, seen_{};
+  nanos awaited_since_{}, late_for_{}, slow_until_ = nanos::min();
+};
+
+/// The fittest voter, if it is less reluctant than `below`. `spread` chooses among equals.
+std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
+                                          raft::reluctance below, std::uint64_t spread);
+
+/// For a leader whose own disk has room: the voters without room leave no majority.
+bool lacks_room_for_quorum(std::span<const raft::peer_status> peers);
+
+} // namespace troupe::jetstream

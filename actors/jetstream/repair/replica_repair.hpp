@@ -1,0 +1,104 @@
+// Leads a replica from the damage that a start, a read, a digest or the scrubber has found, to
+// whole files. It votes and acks all the time, but serves nothing.
+//
+//   found     the files are opened again, and the suspect segments are read in full
+//   mending   it fetches the missing messages and writes those segments anew; then as `found`
+//   mended    it applies entries, and asks a peer for its removals. Without its consumers, or with
+//             files that differ, it takes a transfer instead
+//   closing   once files and checkpoint are durable, the file `hole` goes
+//
+// Part of `stream_replica`.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/repair/patch_search.hpp"
+#include "actors/jetstream/repair/scrubber.hpp"
+#include "actors/jetstream/replica/replica_leader.hpp"
+#include "actors/jetstream/report/replica_report.hpp"
+#include "actors/reactor/restart_budget.hpp"
+
+namespace troupe::jetstream {
+
+class replica_repair {
+public:
+  /// Runs `work` on another thread and `then` here; the files are neither opened again nor removed
+  /// meanwhile. False: other such work is under way, and a turn follows it.
+  using file_worker = std::function<bool(stream_turns::call work, stream_turns::call then)>;
+
+  replica_repair(const replica_parts& stream, raft::group_member& member,
+                 const raft::raft_port& port, replica_report& report, file_worker worker);
+
+  /// The files were opened, and nothing has changed them. `noted`: by their file `hole`.
+  void examine(const storage::file_marks& marks, storage::hole_kind noted);
+  /// The files are given up.
+  void on_dropped();
+  /// Notes the damage that reads have met.
+  void look_at_reads();
+  /// An entry does not fit the files. Throws unless a repair can help.
+  void on_difference(const std::string& text);
+
+  /// The files have to be opened again, after this order.
+  const std::optional<storage::mending_order>& order() const { return order_; }
+  storage::hole_kind hole() const { return hole_; }
+  /// Nothing may be written: a new frame would make the missing messages removed ones.
+  bool has_flaws() const { return !flaws_.empty(); }
+  const std::vector<storage::sequence_range>& unknown() const { return unknown_; }
+  /// No client has met that damage, so a leader has the time to hand over.
+  bool has_scrubbed_damage() const { return scrubbed_damage_.has_value(); }
+
+  void on_note(raft::node_id from, patch_note note);
+  /// In each turn while it has flaws.
+  void mend();
+  /// In each turn otherwise.
+  void advance(replica_follower& follower, storage::replica_files& files, bool is_serving);
+
+private:
+  void begin(storage::hole_kind kind);
+  void write_flaw();
+  [[noreturn]] void give_up() const;
+  void end_sweep();
+  void sweep(replica_follower& follower, storage::replica_files& files);
+  bool apply_removals(storage::replica_files& files);
+  void close(const replica_follower& follower);
+  void scrub(bool is_serving);
+  void ask(const std::optional<addressed_request>& request, nanos again_at);
+  patch_peers peers() const;
+  /// `then` is left out if the files are given up meanwhile.
+  bool work_on_files(std::function<result<void>(const storage::stream_files&)> work,
+                     std::function<void(const result<void>&)> then);
+  nanos now() const { return s_.turns.home().now(); }
+
+  replica_parts s_;
+  raft::group_member& member_;
+  const raft::raft_port& port_;
+  replica_report& report_;
+  file_worker worker_;
+  scrubber scrubber_;
+  restart_budget differences_;
+
+  storage::hole_kind hole_ = storage::hole_kind::none;
+  std::optional<storage::mending_order> order_;
+  std::uint64_t fetched_ = 0;     // messages, in this repair
+  raft::log_index anticipated_{}; // patches may show the entries up to here
+  nanos paused_until_{};          // after a failure of the disk
+  bool is_reported_ = false;      // as having a hole
+  std::uint64_t opening_ = 0;     // counts them
+
+  // These hold for one opening.
+  std::vector<storage::segment_flaw> flaws_; // the first is at the back
+  std::vector<storage::sequence_range> unknown_;
+  std::vector<std::uint64_t> mended_;
+  std::unique_ptr<message_fetch> fetch_;
+  std::unique_ptr<removal_sweep> sweep_;
+  std::string removals_; // of a patch, not applied yet
+  std::uint64_t removals_done_ = 0;
+  std::optional<std::pair<std::uint64_t, nanos>> scrubbed_damage_; // segment; time for a handover
+  bool is_working_ = false;                                        // on another thread
+};
+
+} // namespace troupe::jetstream

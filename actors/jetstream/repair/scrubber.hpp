@@ -1,0 +1,69 @@
+// Chooses the segments of a replica to check, one after the other, spread evenly over an interval.
+//
+// It begins anywhere, so that a server which is restarted often covers them all in time.
+//
+// Pure; times are those of the steady clock.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+
+#include "storage/segment/segment_check.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+class scrubber {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// An interval of zero switches it off.
+  scrubber(nanos interval, std::uint64_t random, nanos now)
+      : interval_(interval), random_(random), checked_at_(now) {}
+
+  nanos next_due(const storage::stream_store& store) const {
+    if (is_checking_ || interval_ <= nanos{}) return nanos::max();
+    nanos pause = interval_ / std::ssize(store.index().segments);
+    if (last_ == 0) pause = pause / 1024 * static_cast<int>(random_ >> 54);
+    return checked_at_ + (hurried_ > 0 ? shortest_pause : std::max(pause, shortest_pause));
+  }
+
+  /// Null unless one is due. `on_checked` has to follow.
+  std::shared_ptr<storage::segment_check> take(const storage::stream_store& store, nanos now) {
+    if (now < next_due(store)) return nullptr;
+    if (!store.can_plan_compaction()) {
+      checked_at_ += now - next_due(store) + shortest_pause;
+      return nullptr;
+    }
+    const auto& all = store.index().segments;
+    const auto behind = std::ranges::upper_bound(all, last_, {}, &storage::segment::number);
+    const auto place = last_ == 0 ? random_ : static_cast<std::uint64_t>(behind - all.begin());
+    const auto& in = all[place % all.size()];
+    last_ = in->number;
+    is_checking_ = true;
+    return std::make_shared<storage::segment_check>(store.files(), in);
+  }
+
+  void on_checked(nanos now) {
+    is_checking_ = false;
+    checked_at_ = now;
+    if (hurried_ > 0) --hurried_;
+  }
+
+  /// Damage seldom comes alone: the next round takes no more pauses than it has to.
+  void hurry(const storage::stream_store& store) { hurried_ = store.index().segments.size(); }
+
+private:
+  static constexpr nanos shortest_pause = std::chrono::milliseconds{100};
+
+  nanos interval_;
+  std::uint64_t random_;
+  nanos checked_at_;
+  std::uint64_t last_ = 0; // the number of the segment
+  std::size_t hurried_ = 0;
+  bool is_checking_ = false;
+};
+
+} // namespace troupe::jetstream

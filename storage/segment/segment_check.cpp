@@ -1,0 +1,32 @@
+#include "storage/segment/segment_check.hpp"
+
+#include <utility>
+
+#include "storage/segment/segment_walk.hpp"
+
+namespace troupe::storage {
+
+segment_check::segment_check(stream_files files, std::shared_ptr<const segment> in)
+    : files_(std::move(files)), in_(std::move(in)), number_(in_->number), durable_(in_->durable),
+      erasures_(in_->erasures) {}
+
+result<bool> segment_check::is_intact() const {
+  auto file = find_segment(files_, number_);
+  if (!file) return file.error();
+  if (!file->has_header || file->size < durable_) return false;
+  file->size = durable_;
+  const auto bytes = load_segment(files_, *file);
+  if (!bytes) return bytes.error();
+  segment_walk walk{*bytes, file->header};
+  while (walk.next())
+    if (walk.what == segment_walk::item::damage) return false;
+  return walk.end() == durable_;
+}
+
+void segment_check::run() {
+  if (durable_ == 0) return;
+  const result<bool> found = is_intact();
+  is_damaged_ = found ? !*found : found.error().code != errc::unavailable;
+}
+
+} // namespace troupe::storage

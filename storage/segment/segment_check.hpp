@@ -1,0 +1,35 @@
+// Reads one segment of an open store and checks all its sums, for the scrubber.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "storage/segment/segment.hpp"
+#include "storage/segment/segment_file.hpp"
+
+namespace troupe::storage {
+
+class segment_check {
+public:
+  /// On the store's thread, while no job replaces a file or erases.
+  segment_check(stream_files files, std::shared_ptr<const segment> in);
+
+  /// On a thread that may wait.
+  void run();
+
+  uint64_t number() const { return number_; }
+  uint64_t bytes() const { return durable_; }
+  /// On the store's thread. False also if the store has changed the file meanwhile.
+  bool has_found_damage() const { return is_damaged_ && in_->file && in_->erasures == erasures_; }
+
+private:
+  result<bool> is_intact() const;
+
+  stream_files files_;
+  std::shared_ptr<const segment> in_;
+  uint64_t number_, durable_;
+  size_t erasures_;
+  bool is_damaged_ = false;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,134 @@
+// Step-downs and clean restarts, without any fault: no publish is lost, doubled or reordered.
+#include <fmt/format.h>
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/replica/replica_rules.hpp"
+#include "test/actors/fixtures/actor_fixture.hpp"
+#include "test/sim/cluster_simulation.hpp"
+#include "test/sim/jetstream/jetstream_client.hpp"
+#include "test/sim/jetstream/jetstream_scenario.hpp"
+#include "test/sim/jetstream/replica_checker.hpp"
+#include "test/sim/seed_search.hpp"
+
+namespace troupe::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class handover_run {
+public:
+  handover_run(caf::actor_system& system, uint64_t seed, bool is_logged) : world_(system, seed, 2) {
+    world_.is_logged = is_logged;
+    add_jetstream_servers(world_, shape_);
+    for (size_t node = 0; node < shape_.nodes; ++node) {
+      world_.start(node);
+      publishers_.emplace_back(commons_, node, 3s, false).connection.stick_to(node);
+    }
+  }
+
+  std::string run() {
+    settle();
+    operate([this] { return operator_.create_stream(stream_.name, R"(,"num_replicas":3)"); });
+    for (int round = 0; round < 3 && world_.fault.empty(); ++round)
+      hand_over(world_.below(2 * shape_.nodes));
+    operate([this] { return operator_.read_all(stream_); });
+    check_order();
+    for (size_t node = 0; node < shape_.nodes; ++node)
+      world_.kill(node);
+    world_.shut_down();
+    return world_.fault;
+  }
+
+private:
+  void await(const std::function<bool()>& condition, const std::string& what) {
+    const nanos until = world_.time + 20s;
+    while (!condition() && world_.time < until)
+      world_.run_until(world_.time + 5ms);
+    if (!condition()) world_.fail("it waits in vain for " + what);
+  }
+
+  void settle() {
+    await([this] { return check_health(world_, shape_).empty(); }, "health");
+    world_.run_until(world_.time + 2s); // for the accounts' routes
+  }
+
+  void operate(const std::function<bool()>& call) {
+    operator_.connection.start([&] {
+      if (!call()) world_.fail("a request has failed");
+    });
+    await([this] { return !operator_.connection.is_busy(); }, "an answer");
+  }
+
+  /// Sends without waiting for the PubAcks, but for the last one.
+  void publish(size_t node) {
+    simulated_connection& connection = publishers_[node].connection;
+    for (int n = 0; n < 40; ++n) {
+      connection.sleep(world_.up_to(6ms));
+      connection.send(fmt::format("log.{}", node), std::to_string(++sent_.at(node)));
+    }
+    const auto answer = connection.receive();
+    if (!answer || answer->body.find("\"seq\"") == std::string::npos)
+      world_.fail("a publish has failed");
+  }
+
+  /// Restarts that node; if there is none, the leader steps down.
+  void hand_over(size_t restarted) {
+    for (size_t node = 0; node < shape_.nodes; ++node)
+      if (node != restarted) publishers_[node].connection.start([this, node] { publish(node); });
+    world_.run_until(world_.time + 10ms + world_.up_to(30ms));
+    if (restarted < shape_.nodes) {
+      world_.servers[restarted]->finish_streams();
+      await([&] { return world_.servers[restarted]->streams.is_finished(); }, "a stop");
+      world_.stop(restarted);
+    } else {
+      operate([this] { return operator_.step_down(stream_); });
+    }
+    for (const jetstream_client& one : publishers_)
+      await([&one] { return !one.connection.is_busy(); }, "a publisher");
+    if (restarted < shape_.nodes) world_.start(restarted);
+    settle();
+  }
+
+  void check_order() {
+    std::array<size_t, 3> stored{};
+    for (const stream_history::sighting& one : stream_.sightings)
+      if (const size_t next = ++stored.at(std::stoul(one.subject.substr(4)));
+          one.body != std::to_string(next))
+        return world_.fail(fmt::format("{} has {} in place of {}", one.subject, one.body, next));
+    if (stored != sent_) world_.fail("the last publishes are missing");
+  }
+
+  const jetstream_shape shape_{.nodes = 3, .jetstream_nodes = 3, .replicas = 3};
+  cluster_simulation world_;
+  client_commons commons_{world_};
+  std::deque<jetstream_client> publishers_;
+  jetstream_client operator_{commons_, 3, 3s, false};
+  stream_history stream_{.name = "log"};
+  std::array<size_t, 3> sent_{};
+};
+
+} // namespace
+
+TEST_CASE("simulated JetStream: a handover keeps each publish and its order", "[jetstream]") {
+  actor_fixture actors;
+  const seed_search search("JETSTREAM", TROUPE_SIM_SEEDS / 4);
+  for (uint64_t seed = search.first; seed <= search.last; ++seed) {
+    INFO("JETSTREAM_SEED=" << seed);
+    CHECK(handover_run(actors.sys, seed, search.only != 0).run() == "");
+  }
+}
+
+TEST_CASE("simulated JetStream: a handover without its relay loses publishes", "[jetstream]") {
+  actor_fixture actors;
+  jetstream::rules_in_force.relays_messages = false;
+  std::string found;
+  for (uint64_t seed = 1; seed <= 10 && found.empty(); ++seed)
+    found = handover_run(actors.sys, seed, false).run();
+  jetstream::rules_in_force = {};
+  CHECK(found != "");
+}
+
+} // namespace troupe::test
