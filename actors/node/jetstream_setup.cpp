@@ -14,6 +14,7 @@
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -394,7 +395,7 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   all->directory = now->directory;
   if (now->meta) all->meta = now->board->read();
   if (const auto& cluster = now->parts.tools->cluster)
-    all->replication = cluster->board->snapshot(*cluster, query.with_cluster_streams);
+    jetstream::add_cluster(*all, query, *cluster);
   jetstream::store_watch& watch = *now->parts.storage->watch;
   if (query.depth == observe::jetstream_depth::consumers) all->store = watch.refreshed();
   else if (query.depth != observe::jetstream_depth::totals) all->store = watch.latest();

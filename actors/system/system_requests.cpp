@@ -195,7 +195,10 @@ void system_service::send_statsz(const std::string& to) {
   if (const auto totals = parts_.jetstream(); totals && *totals) {
     observe::jetstream_snapshot& shown = stats.jetstream.emplace(**totals);
     shown.directory.clear();
-    if (shown.meta && !shown.meta->is_leader) shown.meta->group.replicas.clear();
+    if (shown.meta && !shown.meta->is_leader) { // as in nats-server
+      shown.meta->group.name = "_meta_";
+      shown.meta->group.replicas.clear();
+    }
   }
   stats.active_servers += peers_.servers();
   publish_in_order(to, [this, stats = std::move(stats)](const message_mark& mark) {

@@ -11,6 +11,7 @@ from harness.jetstream_cluster import Node
 from harness.nkeys import ACCOUNT, Key, Operator
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, Caller, ReplicaCase
+from harness.status_case import problems
 
 ADVISORY = "$JS.EVENT.ADVISORY"
 SYSTEM = {"user": "SYS", "pass": "p"}
@@ -122,6 +123,18 @@ class Usage(TaggedCase):
         self.assertTrue(a.insist("$JS.API.STREAM.DELETE.F")["success"])
         self.await_room(a, "H", 6000)
 
+    def test_usage_follows_a_stream_that_scales_and_moves(self) -> None:
+        n0, n1, n2 = self.tagged(ON + accounts(A="jetstream { max_file: 9000 }"))
+        a = self.at(n0)
+        a.create("H", **on(n0))
+        a.create("F", **on(n1))
+        a.publish("F", "x" * (2000 - OVERHEAD))
+        for change, servers in (on(n2), ["n2"]), ({}, ["n2"]), ({"num_replicas": 3}, ["n0", "n1", "n2"]):
+            self.assertNotIn("error", a.insist("$JS.API.STREAM.UPDATE.F", {"name": "F", **change}))
+            wait_until(lambda s=servers: [one["name"] for one in n0.server.json("/streamz")["streams"][0]["servers"]] == s
+                       and "desired" not in self.group("F"), "the change")
+            self.await_room(a, "H", 9000 - 2000 * len(servers))
+
     def test_a_tier_counts_its_own_streams_once(self) -> None:
         op, key = Operator(), Key(ACCOUNT)
         tiers = {"R1": {"disk_storage": 5000}, "R3": {"disk_storage": 4000}}
@@ -133,6 +146,8 @@ class Usage(TaggedCase):
             a.publish(name, "x" * (3000 - OVERHEAD))
         self.await_room(a, "H", 2000)
         self.await_room(a, "R", 1000)
+        a.publish("F", "x" * (2000 - OVERHEAD))
+        wait_until(lambda: [one["account"] for one in problems(n0.server, "storage_full")] == [key.public], "the problem")
         a.api("STREAM.PURGE.F")
         self.await_room(a, "H", 5000)
 

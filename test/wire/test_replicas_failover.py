@@ -348,7 +348,7 @@ class MissingNodes(LossCase):
         self.assertEqual(code(a.insist("$JS.API.STREAM.INFO.S")), 10118)
         self.assertTrue(a.has_no_responders("s.a"))
         listed = a.api("STREAM.LIST")
-        self.assertEqual((listed["total"], listed["missing"], listed["streams"]), (1, ["S"], []))
+        self.assertEqual((listed["total"], listed["missing"], [one["config"]["name"] for one in listed["streams"]]), (1, ["S"], ["S"]))
         self.cluster.start(home)
         self.assertEqual(a.store("s.a"), 2)
 

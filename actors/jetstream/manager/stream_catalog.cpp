@@ -63,7 +63,7 @@ jetstream_account_info stream_catalog::info_of(const account_entry& account) con
   for (const usage_row& row : account.usage_rows())
     add_usage(info, row);
   for (const auto& [name, stream] : account.streams)
-    add_stream(info, account.registry.find(name), 1);
+    add_stream(info, account.registry.find(name));
   info.api = {config::jetstream_api_level, account.api->total, account.api->errors, 0};
   return info;
 }
@@ -92,16 +92,16 @@ void add_usage(jetstream_account_info& info, const usage_row& row) {
   }
 }
 
-void add_stream(jetstream_account_info& info, const stream_config* config, std::uint64_t copies) {
-  const auto add = [config](account_usage& sum, std::uint64_t times) {
+void add_stream(jetstream_account_info& info, const stream_config* config) {
+  const auto add = [config](account_usage& sum) {
     ++sum.streams;
     if (config == nullptr) return;
     (config->storage == storage_type::memory ? sum.reserved_memory : sum.reserved_storage) +=
-        as_bytes(config->max_bytes) * times;
+        as_bytes(config->max_bytes);
   };
-  add(info.usage, copies);
+  add(info.usage);
   const auto tier = info.tiers.find(tier_of(config != nullptr ? config->num_replicas : 1));
-  if (tier != info.tiers.end()) add(tier->second, 1);
+  if (tier != info.tiers.end()) add(tier->second);
 }
 
 jetstream_server_limits stream_catalog::server_limits() const {

@@ -112,6 +112,6 @@ struct stream_catalog {
 
 /// Both add to the account's sums and to those of the tier. `config` may be nullptr.
 void add_usage(jetstream_account_info& info, const usage_row& row);
-void add_stream(jetstream_account_info& info, const stream_config* config, std::uint64_t copies);
+void add_stream(jetstream_account_info& info, const stream_config* config);
 
 } // namespace troupe::jetstream

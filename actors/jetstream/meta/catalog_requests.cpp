@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/jetstream/api/common_answers.hpp"
+#include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "config/version.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
@@ -201,18 +202,21 @@ void catalog_requests::list(const routed_ptr& r) {
 void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::string> names,
                                   const api_page& page) {
   std::map<raft::node_id, report_call> wanted;
-  std::map<std::string, std::string> missing;
+  std::map<std::string, std::string> missing, down;
   for (const std::string& name : names) {
     const assignment_ptr stream = router_.catalog().find(r->account(), name);
     raft::node_id node = router_.leader_of(*r->request->account, *stream);
     if (node == raft::node_id{}) node = router_.replica_of(*stream);
     missing[name] = node == raft::node_id{} ? "its servers are down" : "it does not answer";
-    if (node == raft::node_id{}) continue;
+    if (node == raft::node_id{}) {
+      down[name] = offline_stream_info(router_.catalog(), *stream, context_.tools);
+      continue;
+    }
     wanted[node].account = r->account();
     wanted[node].streams.push_back(name);
   }
-  gather(r, wanted, [r, page, missing](const std::vector<node_report>& all) {
-    std::map<std::string, std::string> offline = missing, by_name;
+  gather(r, wanted, [r, page, missing, down](const std::vector<node_report>& all) {
+    std::map<std::string, std::string> offline = missing, by_name = down;
     for (const node_report& report : all)
       for (const stream_text& one : report.streams) {
         if (!missing.contains(one.name)) continue;
@@ -230,7 +234,8 @@ void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::stri
 void catalog_requests::account_info(const routed_ptr& r, jetstream_account_info info) {
   const catalog_account& in = router_.catalog().account(r->account());
   for (const auto& [name, stream] : in.streams)
-    add_stream(info, in.registry.find(name), stream->goal().size());
+    add_stream(info, in.registry.find(name));
+  add_offline_usage(info, in, context_.tools, context_.port);
   std::map<raft::node_id, report_call> wanted;
   for (const auto& [id, node] : router_.catalog().nodes())
     if (context_.port.is_up(id)) wanted[id] = {r->account(), {}, true, {}};

@@ -442,7 +442,9 @@ stream_seq stream_replica::committed() const {
 }
 
 std::int64_t stream_replica::consumer_count() const {
-  return files_ ? static_cast<std::int64_t>(files_->consumer_count()) : 0;
+  return files_
+             ? static_cast<std::int64_t>(files_->consumer_count()) - count_direct_consumers(*log_)
+             : 0;
 }
 
 } // namespace troupe::jetstream

@@ -8,6 +8,7 @@
 #include "actors/jetstream/report/group_report.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "storage/consumer/consumer_replay.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -137,11 +138,26 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
     info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
     info.num_ack_pending = std::ranges::count_if(
         state.pending, [](const storage::pending_message& m) { return m.time != 0; });
+    info.num_redelivered =
+        std::ranges::count_if(state.pending, [](const storage::pending_message& m) {
+          return m.time == 0 || m.deliveries > 1;
+        });
     info.cluster = cluster_of_consumer(s_.setup, info.config);
     info.ts = asked;
   }
   std::ranges::sort(out, {}, &consumer_info::name);
   return out;
+}
+
+std::int64_t count_direct_consumers(const storage::consumer_log& log) {
+  std::int64_t count = 0;
+  // No text of a user matches: its quotes are escaped, and metadata has no booleans.
+  log.replayed().visit([&](const storage::stored_consumer& one) {
+    if (!storage::is_pseudo_consumer(one.name)
+        && one.config.find(R"("direct":true)") != std::string::npos)
+      ++count;
+  });
+  return count;
 }
 
 } // namespace troupe::jetstream

@@ -61,4 +61,7 @@ private:
   bool has_hole_ = false, is_recalling_ids_ = false;
 };
 
+/// Of a follower: those that serve mirrors and sources, which no info counts.
+std::int64_t count_direct_consumers(const storage::consumer_log& log);
+
 } // namespace troupe::jetstream

@@ -65,6 +65,11 @@ void stream_directory::replace_bytes(const listed_stream& stream, std::uint64_t 
   if (at->second.empty()) elsewhere_.erase(at);
 }
 
+stream_figures stream_directory::figures_of(std::uint64_t id) const {
+  const auto at = by_id_.find(id);
+  return at == by_id_.end() ? stream_figures{} : at->second->figures;
+}
+
 std::vector<stream_directory::entry> stream_directory::entries() const {
   std::vector<entry> out;
   out.reserve(by_name_.size());

@@ -57,6 +57,8 @@ public:
   void erase(const name& stream);
   void on_figures(raft::node_id from, const stream_figures& figures);
 
+  /// Zeros if there are none.
+  stream_figures figures_of(std::uint64_t id) const;
   /// By account and name.
   std::vector<entry> entries() const;
   /// Of the account's streams without a replica on this node.

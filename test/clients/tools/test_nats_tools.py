@@ -9,11 +9,12 @@ import unittest
 import urllib.request
 
 from harness import RawClient, Server, connect_line, pub, wait_until
+from harness.peer import exporter, recent_go_server
 from harness.server import free_port, server_binary
 
-EXPORTER = os.environ.get("NATS_EXPORTER") or shutil.which("prometheus-nats-exporter")
+EXPORTER = os.environ.get("NATS_EXPORTER") or shutil.which("prometheus-nats-exporter") or exporter("prometheus-nats-exporter")
 TOP = os.environ.get("NATS_TOP") or shutil.which("nats-top")
-PEER = os.environ.get("NATS_PEER_BIN") or shutil.which("nats-server")
+PEER = os.environ.get("NATS_PEER_BIN") or recent_go_server()
 CONFIG = """
 server_name: S1
 accounts: { $SYS: {users: [{user: sys, password: p}]}, A: {users: [{user: a, password: p}]} }
@@ -22,6 +23,7 @@ FLAGS = ["-varz", "-connz", "-connz_detailed", "-subz", "-routez", "-gatewayz", 
          "-jsz=all"]
 # Of the Go runtime of the exporter itself, not of the server.
 OWN = re.compile(r"^(go_|process_|promhttp_)")
+SINCE_2_15_4 = {"gnatsd_varz_max_connect_line"}
 # What a load determines, summed over the labels.
 DETERMINED = {"gnatsd_varz_in_msgs", "gnatsd_varz_in_bytes", "gnatsd_varz_out_msgs", "gnatsd_varz_out_bytes",
               "gnatsd_varz_total_connections", "gnatsd_varz_connections", "gnatsd_varz_slow_consumers", "gnatsd_varz_routes",
@@ -92,7 +94,7 @@ class Exporter(unittest.TestCase):
     def test_the_same_metrics_as_of_the_go_server(self):
         mine, want = self.scrape(server_binary()), self.scrape(os.path.abspath(PEER))
         self.assertEqual(sorted(set(want) - set(mine)), [], "missing")
-        self.assertEqual(sorted(set(mine) - set(want)), [], "more than there should be")
+        self.assertEqual(sorted(set(mine) - set(want) - SINCE_2_15_4), [], "more than there should be")
         self.assertGreater(len(want), 80)
         for name, metric in want.items():
             with self.subTest(metric=name):
