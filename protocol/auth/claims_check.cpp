@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t max_info_bytes = 8 * 1024;
 
-std::string enquote(std::string_view text) { return "\"" + std::string(text) + "\""; }
+std::string quoted(std::string_view text) { return "\"" + std::string(text) + "\""; }
 
 bool is_account_key(std::string_view key) { return is_public_nkey(key, nkey_role::account); }
 
@@ -30,11 +30,11 @@ void check_subject(std::string_view s, claim_faults& out) {
     return;
   }
   if (s.find(' ') != std::string_view::npos)
-    out.push_back("subject " + enquote(s) + " cannot have spaces");
+    out.push_back("subject " + quoted(s) + " cannot have spaces");
   if (s.front() == '.' || s.back() == '.')
-    out.push_back("subject " + enquote(s) + " cannot start or end with a `.`");
+    out.push_back("subject " + quoted(s) + " cannot start or end with a `.`");
   if (s.find("..") != std::string_view::npos)
-    out.push_back("subject " + enquote(s) + " cannot contain consecutive `.`");
+    out.push_back("subject " + quoted(s) + " cannot contain consecutive `.`");
 }
 
 void check_permission(const claim_permission& p, bool queues, claim_faults& out) {
@@ -45,12 +45,12 @@ void check_permission(const claim_permission& p, bool queues, claim_faults& out)
       if (blank == std::string::npos) continue;
       const std::string_view queue = std::string_view(entry).substr(blank + 1);
       if (queue.find(' ') != std::string_view::npos) {
-        out.push_back("Permission Subject " + enquote(entry) + " contains too many spaces");
+        out.push_back("Permission Subject " + quoted(entry) + " contains too many spaces");
         continue;
       }
       check_subject(queue, out);
       if (!queues)
-        out.push_back("Permission Subject " + enquote(entry) + " is not allowed to contain queue");
+        out.push_back("Permission Subject " + quoted(entry) + " is not allowed to contain queue");
     }
   }
 }
@@ -62,12 +62,12 @@ void check_permissions(const claim_permissions& p, claim_faults& out) {
 
 void check_limits(const user_permission_limits& l, const zone_offset& zones, claim_faults& out) {
   for (const std::string& cidr : l.sources) {
-    if (!parse_cidr(cidr)) out.push_back("invalid cidr " + enquote(cidr) + " in user src limits");
+    if (!parse_cidr(cidr)) out.push_back("invalid cidr " + quoted(cidr) + " in user src limits");
   }
   for (const claim_time_range& r : l.times) {
     if (!parse_time_of_day(r.start))
-      out.push_back("start in time range is invalid " + enquote(r.start));
-    if (!parse_time_of_day(r.end)) out.push_back("end in time range is invalid " + enquote(r.end));
+      out.push_back("start in time range is invalid " + quoted(r.start));
+    if (!parse_time_of_day(r.end)) out.push_back("end in time range is invalid " + quoted(r.end));
   }
   if (!l.locale.empty() && !zones(l.locale, 0))
     out.push_back("could not parse iana time zone by name: unknown time zone " + l.locale);
@@ -110,10 +110,10 @@ void check_export(const claim_export& e, claim_faults& out) {
   if (e.kind == claim_export_kind::unknown) out.push_back("invalid export type: \"unknown\"");
   static const std::set<std::string_view> of_services{"", "Singleton", "Stream", "Chunked"};
   if (service && of_services.count(e.response_type) == 0)
-    out.push_back("invalid response type for service: " + enquote(e.response_type));
+    out.push_back("invalid response type for service: " + quoted(e.response_type));
   if (e.kind == claim_export_kind::stream) {
     if (!e.response_type.empty())
-      out.push_back("invalid response type for stream: " + enquote(e.response_type));
+      out.push_back("invalid response type for stream: " + quoted(e.response_type));
     if (e.allow_trace) out.push_back("AllowTrace only valid for service export");
   }
   if (e.latency) {
@@ -140,8 +140,8 @@ void check_exports(const std::vector<claim_export>& exports, claim_faults& out) 
       if (i == j || exports[i].kind != exports[j].kind) continue;
       if (is_subset_match(exports[i].subject, exports[j].subject))
         out.push_back(std::string(text_of(exports[i].kind)) + " export subject "
-                      + enquote(exports[j].subject) + " already exports "
-                      + enquote(exports[i].subject));
+                      + quoted(exports[j].subject) + " already exports "
+                      + quoted(exports[i].subject));
     }
   }
 }
@@ -163,8 +163,8 @@ void check_local_subject(std::string_view local, std::string_view from, claim_fa
     const auto [end, failed] = std::from_chars(token.data() + 1, token.data() + token.size(), index);
     if (failed != std::errc() || end != token.data() + token.size()) continue;
     if (index > wildcards)
-      out.push_back("Reference " + std::string(token) + " in " + enquote(local) + " reference * in "
-                    + enquote(from) + " that do not exist");
+      out.push_back("Reference " + std::string(token) + " in " + quoted(local) + " reference * in "
+                    + quoted(from) + " that do not exist");
     else
       ++used;
   }
@@ -176,14 +176,14 @@ void check_local_subject(std::string_view local, std::string_view from, claim_fa
 void check_import_token(const claim_import& i, std::string_view importer, claim_faults& out) {
   const auto token = decode_activation_jwt(i.token);
   if (!token) {
-    out.push_back("import " + enquote(i.subject) + " contains an invalid activation token");
+    out.push_back("import " + quoted(i.subject) + " contains an invalid activation token");
     return;
   }
   if (token->data.issuer != i.account && token->issuer_account != i.account)
-    out.push_back("activation token doesn't match account for import " + enquote(i.subject));
+    out.push_back("activation token doesn't match account for import " + quoted(i.subject));
   if (token->data.subject != importer)
     out.push_back("activation token doesn't match account it is being included in, "
-                  + enquote(i.subject));
+                  + quoted(i.subject));
   if (token->kind != i.kind)
     out.push_back(std::string("mismatch between token import type ") + text_of(token->kind)
                   + " and type of import " + text_of(i.kind));
@@ -193,8 +193,8 @@ void check_import_token(const claim_import& i, std::string_view importer, claim_
   const std::string& subject =
       i.kind == claim_export_kind::service && !i.to.empty() ? i.to : i.subject;
   if (!is_subset_match(subject, token->import_subject))
-    out.push_back("activation token import subject " + enquote(token->import_subject)
-                  + " doesn't match import " + enquote(i.subject));
+    out.push_back("activation token import subject " + quoted(token->import_subject)
+                  + " doesn't match import " + quoted(i.subject));
 }
 
 void check_import(const claim_import& i, std::string_view importer, claim_faults& out) {
@@ -209,7 +209,7 @@ void check_import(const claim_import& i, std::string_view importer, claim_faults
   }
   if (i.share && !service)
     out.push_back("sharing information (for latency tracking) is only valid for services: "
-                  + enquote(i.subject));
+                  + quoted(i.subject));
   if (!i.token.empty()) check_import_token(i, importer, out);
 }
 
@@ -236,8 +236,8 @@ void check_imports(const account_claims& a, claim_faults& out) {
       std::string mine = local_filter(i);
       for (const std::string& other : others) {
         if (is_subset_match(mine, other) || is_subset_match(other, mine))
-          out.push_back("overlapping subject namespace for " + enquote(mine) + " and "
-                        + enquote(other) + " in same account " + enquote(i.account));
+          out.push_back("overlapping subject namespace for " + quoted(mine) + " and "
+                        + quoted(other) + " in same account " + quoted(i.account));
       }
       others.push_back(std::move(mine));
     }
@@ -252,13 +252,13 @@ void check_mappings(const std::vector<claim_mapping>& mappings, claim_faults& ou
     for (const claim_mapping_destination& d : destinations) {
       check_subject(d.subject, out);
       if (d.effective_weight() > 100)
-        out.push_back("Mapping " + enquote(source) + " has a weight "
+        out.push_back("Mapping " + quoted(source) + " has a weight "
                       + std::to_string(d.effective_weight()) + " that exceeds 100");
       total[d.cluster] += d.effective_weight();
     }
     for (const auto& [cluster, sum] : total) {
       if (sum > 100)
-        out.push_back("Mapping " + enquote(source)
+        out.push_back("Mapping " + quoted(source)
                       + " exceeds 100% among all of it's weighted to mappings");
     }
   }
@@ -269,18 +269,18 @@ void check_authorization(const external_authorization& e, claim_faults& out) {
     out.push_back("External authorization cannot have accounts without users specified");
   for (const std::string& user : e.auth_users) {
     if (!is_public_nkey(user, nkey_role::user))
-      out.push_back("AuthUser " + enquote(user) + " is not a valid user public key");
+      out.push_back("AuthUser " + quoted(user) + " is not a valid user public key");
   }
   for (const std::string& account : e.allowed_accounts) {
     if (account == every_key) {
       if (e.allowed_accounts.size() > 1)
         out.push_back("AllowedAccounts can only be a list of accounts or \"*\"");
     } else if (!is_account_key(account)) {
-      out.push_back("Account " + enquote(account) + " is not a valid account public key");
+      out.push_back("Account " + quoted(account) + " is not a valid account public key");
     }
   }
   if (!e.xkey.empty() && !is_public_nkey(e.xkey, nkey_role::curve))
-    out.push_back("XKey " + enquote(e.xkey) + " is not a valid public xkey");
+    out.push_back("XKey " + quoted(e.xkey) + " is not a valid public xkey");
 }
 
 void check_account_limits(const account_claims& a, claim_faults& out) {
@@ -308,7 +308,7 @@ void check_trace(const claim_trace& t, claim_faults& out) {
   if (!of_subject.empty())
     out.push_back("the account Trace.Destination " + of_subject.front());
   if (has_wildcard(t.destination))
-    out.push_back("the account Trace.Destination subject " + enquote(t.destination)
+    out.push_back("the account Trace.Destination subject " + quoted(t.destination)
                   + " is not a valid publish subject");
   if (t.sampling < 0 || t.sampling > 100)
     out.push_back("the account Trace.Sampling value '" + std::to_string(t.sampling)
@@ -328,13 +328,13 @@ claim_faults check_claims(const account_claims& a, int64_t now_s) {
   check_authorization(a.authorization, out);
   if (a.trace) check_trace(*a.trace, out);
   for (const auto& [key, scope] : a.signing_keys) {
-    if (!is_account_key(key)) out.push_back(enquote(key) + " is not a valid account signing key");
+    if (!is_account_key(key)) out.push_back(quoted(key) + " is not a valid account signing key");
   }
   if (a.strict_signing_key_usage && a.signing_keys.empty())
     out.push_back("strict signing key usage requires at least one signing key");
   check_info(a.description, a.info_url, out);
   if (!a.cluster_traffic.empty() && a.cluster_traffic != "system" && a.cluster_traffic != "owner")
-    out.push_back("unknown cluster traffic option: " + enquote(a.cluster_traffic));
+    out.push_back("unknown cluster traffic option: " + quoted(a.cluster_traffic));
   if (!is_account_key(a.data.subject)) out.push_back("subject is not an account public key");
   return out;
 }
@@ -355,7 +355,7 @@ claim_faults check_claims(const operator_claims& o, int64_t now_s) {
   claim_faults out;
   check_time(o.data, now_s, out);
   if (!o.account_server_url.empty() && o.account_server_url.find("://") == std::string::npos)
-    out.push_back("account server url " + enquote(o.account_server_url) + " requires a protocol");
+    out.push_back("account server url " + quoted(o.account_server_url) + " requires a protocol");
   for (const std::string& key : o.signing_keys) {
     if (!is_public_nkey(key, nkey_role::operator_))
       out.push_back(key + " is not an operator public key");
