@@ -65,9 +65,10 @@ result<std::string> pages::metrics(metrics_format format) {
   if (*streams) actors->children.push_back(stream_actors(**streams));
   bool healthy = healthz({}).status_code == 200;
   auto counts = request_counts();
-  return render_metrics({*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts,
-                         source_.reloads(), streams->get(), status().get()},
-                        format);
+  return render_metrics(
+      {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads(),
+       streams->get(), status().get()},
+      format);
 }
 
 result<std::string> pages::connz(const connz_options& options) {
@@ -88,8 +89,7 @@ result<std::string> pages::subsz(const subsz_options& options) {
 
 result<std::string> pages::accountz(const accountz_options& options) {
   using depth = accounts_request::depth;
-  auto node =
-      source_.node({options.account.empty() ? depth::names : depth::figures, options.account});
+  auto node = source_.node({options.account.empty() ? depth::names : depth::figures, options.account});
   if (!node) return node.error();
   auto streams = source_.jetstream({jetstream_depth::statuses, options.account});
   if (!streams) return streams.error();
@@ -113,8 +113,7 @@ result<std::string> pages::routez(const routez_options& options) {
 result<std::string> pages::gatewayz(const gatewayz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();
-  auto gateways =
-      source_.gateways(options.shows_accounts() ? routed_interest::list : routed_interest::count);
+  auto gateways = source_.gateways(options.shows_accounts() ? routed_interest::list : routed_interest::count);
   if (!gateways) return gateways.error();
   return render_gatewayz(options, node->server_id, *gateways, now_());
 }
@@ -130,8 +129,7 @@ result<std::string> pages::leafz(const leafz_options& options) {
 result<std::string> pages::jsz(const jsz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();
-  auto all = source_.jetstream(
-      {options.consumers ? jetstream_depth::consumers : jetstream_depth::streams});
+  auto all = source_.jetstream({options.consumers ? jetstream_depth::consumers : jetstream_depth::streams});
   return all ? render_jsz(options, all->get(), node->server_id, now_()) : all.error();
 }
 
@@ -189,8 +187,7 @@ result<std::string> pages::statusz(const statusz_options& options) {
     view.totals += reactor;
   std::vector<std::string> peers;
   for (const link_state& link : current->evidence.links)
-    if (options.peers && link.kind == "route" && link.connections > 0)
-      peers.push_back(link.server_id);
+    if (options.peers && link.kind == "route" && link.connections > 0) peers.push_back(link.server_id);
   if (!peers.empty()) view.peer_answers = source_.ask_peers(peers);
   return render_statusz(options, view);
 }
@@ -202,11 +199,9 @@ observe::health_snapshot pages::healthz(const health_request& request) {
     add_leaf_health(health, request, source_.node(), source_.leafs(routed_interest::nothing));
   if (health.status_code == 200 && request.operators_valid)
     add_operator_health(health, request, source_.process().operators, now_());
-  if (health.status_code != 200 || request.js_server_only || request.js_enabled
-      || request.js_enabled_only)
+  if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
-  const auto depth =
-      request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
+  const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
   add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));
   return health;
 }

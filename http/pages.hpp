@@ -5,8 +5,8 @@
 // server says; its code tells whose fault it is: `unavailable` the node did not answer (503),
 // `not_found` there is no such thing, everything else: the options are bad (400).
 //
-// Any thread but a reactor's and CAF's workers: a page waits until the reactors have answered, for
-// a few seconds at most.
+// Any thread but a reactor's and CAF's workers: a page waits until the reactors have answered, for a
+// few seconds at most.
 #pragma once
 
 #include "http/endpoints/accounts.hpp"

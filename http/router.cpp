@@ -45,8 +45,7 @@ std::string escaped(std::string_view path) {
   std::string out;
   for (unsigned char c : path) {
     const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos)
-      out += static_cast<char>(c);
+    if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos) out += static_cast<char>(c);
     else append_escaped(out, c);
   }
   return out;
@@ -65,8 +64,7 @@ std::string html_escaped(std::string_view text) {
   return out;
 }
 
-/// A path with empty parts or dots leads to the one without, as in Go's ServeMux; nothing for
-/// others.
+/// A path with empty parts or dots leads to the one without, as in Go's ServeMux; nothing for others.
 std::optional<response> clean_path_instead(std::string_view path, std::string_view target) {
   auto clean = normalize_base_path(path);
   if (path.ends_with('/') && clean != "/") clean += '/';
@@ -209,14 +207,10 @@ response router::handle(std::string_view target, std::string_view accept) {
   }
   for (auto& file : ui_files())
     if (file.path == path)
-      return {200,
-              std::string(file.content_type),
-              std::string(file.body),
-              false,
-              true,
+      return {200, std::string(file.content_type), std::string(file.body), false, true,
               ui_security_policy};
-  auto found =
-      std::find_if(std::begin(routes), std::end(routes), [&](auto& r) { return r.path == path; });
+  auto found = std::find_if(std::begin(routes), std::end(routes),
+                            [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
   return found->serve ? found->serve(pages_, parsed->params) : metrics(pages_, accept);

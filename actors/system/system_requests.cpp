@@ -85,37 +85,26 @@ void system_service::serve(work& w) {
   w.options = std::move(*options);
   if (!applies_to(w.options.filter, card().is)) return;
   switch (w.what.call) {
-  case system_call::statsz:
-    return send_statsz(w.reply);
-  case system_call::reload:
-    return serve_reload(w);
-  case system_call::kick:
-    return serve_kick(w);
-  case system_call::ldm:
-    return serve_lame_duck(w);
-  case system_call::profilez:
-    return serve_profile(w);
-  case system_call::account_info:
-    return serve_account_info(w);
-  case system_call::account_statz:
-    return serve_account_statz(w);
-  case system_call::account_conns:
-    return serve_account_conns(w);
-  case system_call::account_nsubs:
-    return serve_subscribers(w);
-  default:
-    return serve_page(w);
+    case system_call::statsz: return send_statsz(w.reply);
+    case system_call::reload: return serve_reload(w);
+    case system_call::kick: return serve_kick(w);
+    case system_call::ldm: return serve_lame_duck(w);
+    case system_call::profilez: return serve_profile(w);
+    case system_call::account_info: return serve_account_info(w);
+    case system_call::account_statz: return serve_account_statz(w);
+    case system_call::account_conns: return serve_account_conns(w);
+    case system_call::account_nsubs: return serve_subscribers(w);
+    default: return serve_page(w);
   }
 }
 
-// -- pages
-// -----------------------------------------------------------------------------------------
+// -- pages -----------------------------------------------------------------------------------------
 
 void system_service::serve_page(const work& w) {
   if (!parts_.hooks.page) return refuse(w, failed, "monitoring pages are not available");
   const bool account_jsz = w.what.one_account && w.what.call == system_call::jsz;
   const std::string options =
-      w.what.one_account ? options_of_account(w.what.call, w.body, w.account) : w.body;
+    w.what.one_account ? options_of_account(w.what.call, w.body, w.account) : w.body;
   auto page = parts_.hooks.page(account_jsz ? "ACCOUNT.JSZ" : page_name(w.what.call), options);
   if (page.silent) return;
   if (page.error_code != 0)
@@ -130,7 +119,8 @@ void system_service::serve_profile(const work& w) {
   system_hooks::profile taken;
   if (name.empty()) taken.error = "Profile name not specified";
   else if (name == "cpu" && (span <= 0s || span > longest_profile))
-    taken.error = "Duration " + go_duration_text(span.count()) + " should be between 0s and 15s";
+    taken.error =
+      "Duration " + go_duration_text(span.count()) + " should be between 0s and 15s";
   else if (!parts_.hooks.take_profile) taken.error = "Profile \"" + name + "\" not found";
   else taken = parts_.hooks.take_profile(name, span);
   reply(w, profile_json(taken.bytes, taken.error));
@@ -138,8 +128,7 @@ void system_service::serve_profile(const work& w) {
 
 void system_service::serve_account_info(const work& w) {
   if (!parts_.hooks.page) return refuse(w, failed, "monitoring pages are not available");
-  auto page =
-      parts_.hooks.page("ACCOUNTZ", options_of_account(system_call::accountz, {}, w.account));
+  auto page = parts_.hooks.page("ACCOUNTZ", options_of_account(system_call::accountz, {}, w.account));
   if (page.error_code != 0) return refuse(w, page.error_code, page.error, true);
   reply(w, member_of(page.data, "account_detail"));
 }
@@ -153,10 +142,8 @@ void system_service::serve_account_statz(const work& w) {
       list.push_back(account->snapshot());
   };
   if (names.empty())
-    for (const routing::account_ptr& account : parts_.context->accounts->all())
-      add(account);
-  for (const std::string& name : names)
-    add(parts_.context->accounts->find(name));
+    for (const routing::account_ptr& account : parts_.context->accounts->all()) add(account);
+  for (const std::string& name : names) add(parts_.context->accounts->find(name));
   // A server without any connection of theirs has nothing to say.
   if (list.empty() && !w.options.include_unused) return;
   reply(w, account_statz_json(card(), observe::wall_now(), list));
@@ -206,8 +193,7 @@ void system_service::send_statsz(const std::string& to) {
   });
 }
 
-// -- orders
-// ----------------------------------------------------------------------------------------
+// -- orders ----------------------------------------------------------------------------------------
 
 void system_service::serve_reload(const work& w) {
   if (!parts_.reload) return refuse(w, failed, "the server cannot reload its configuration");
@@ -220,7 +206,7 @@ void system_service::serve_kick(const work& w) {
   uint64_t closed = 0;
   for (const hub_handle& hub : hubs_)
     self->request(hub, answer_within, close_one{client_id{w.options.cid}})
-        .receive([&](uint64_t n) { closed += n; }, [](const caf::error&) {});
+      .receive([&](uint64_t n) { closed += n; }, [](const caf::error&) {});
   if (closed == 0 && !parts_.kick_leaf(w.options.cid))
     return refuse(w, failed, "no such client or leafnode id");
   reply(w, {});
@@ -231,8 +217,8 @@ void system_service::serve_lame_duck(const work& w) {
   auto outcome = lame_duck_outcome::no_client;
   for (const hub_handle& hub : hubs_)
     self->request(hub, answer_within, lame_duck_one{client_id{w.options.cid}})
-        .receive([&](lame_duck_outcome o) { outcome = std::max(outcome, o); },
-                 [](const caf::error&) {});
+      .receive([&](lame_duck_outcome o) { outcome = std::max(outcome, o); },
+               [](const caf::error&) {});
   if (outcome == lame_duck_outcome::no_client) return refuse(w, failed, "no such client id");
   if (outcome == lame_duck_outcome::not_ready)
     return refuse(w, failed,
@@ -241,8 +227,7 @@ void system_service::serve_lame_duck(const work& w) {
   reply(w, {});
 }
 
-// -- users and subscribers
-// -------------------------------------------------------------------------
+// -- users and subscribers -------------------------------------------------------------------------
 
 void system_service::serve_user_info(const work& w) {
   auto who = read_requester(w.client_info);
@@ -251,7 +236,7 @@ void system_service::serve_user_info(const work& w) {
   if (w.requester.reactor < hubs_.size()) {
     caf::scoped_actor self{*parts_.system};
     self->request(hubs_[w.requester.reactor], answer_within, user_query{w.requester.id})
-        .receive([&](const user_rules_ptr& r) { rules = r; }, [](const caf::error&) {});
+      .receive([&](const user_rules_ptr& r) { rules = r; }, [](const caf::error&) {});
   }
   user_info info;
   std::optional<config::permissions> permissions;
@@ -274,8 +259,8 @@ uint64_t system_service::count_subscribers(const std::string& account, const std
                                            const std::string& queue) {
   const routing::account_ptr where = parts_.context->accounts->find(account);
   if (!where || !is_valid_subject(subject)) return 0;
-  const auto report = gather_subscriptions(*parts_.system, hubs_,
-                                           {subs_slice::wanted::count, {where}, subject, queue});
+  const auto report = gather_subscriptions(
+    *parts_.system, hubs_, {subs_slice::wanted::count, {where}, subject, queue});
   return report ? report->counted : 0;
 }
 
@@ -293,10 +278,8 @@ void system_service::serve_subscribers(const work& w) {
   if (!parts_.context->accounts->find(account)) return;
   // "subject" or "subject queue".
   std::string_view text = w.body;
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front())))
-    text.remove_prefix(1);
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back())))
-    text.remove_suffix(1);
+  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front()))) text.remove_prefix(1);
+  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back()))) text.remove_suffix(1);
   const size_t blank = text.find(' ');
   std::string queue;
   if (blank != std::string_view::npos) {
@@ -307,15 +290,14 @@ void system_service::serve_subscribers(const work& w) {
   const uint64_t here = count_subscribers(account, subject, queue);
   routing::run_on(client_.handle, [self = shared_from_this(), to = w.reply, account, here,
                                    request = subscribers_request_json(account, subject, queue)](
-                                      routing::internal_client&) {
+                                    routing::internal_client&) {
     self->peers_.count_everywhere(account, request, here, [self = self.get(), to](uint64_t count) {
       self->answer(to, std::to_string(count));
     });
   });
 }
 
-// -- accounts of operator mode
-// -----------------------------------------------------------------------
+// -- accounts of operator mode -----------------------------------------------------------------------
 
 void system_service::serve_claims(const work& w) {
   if (!parts_.claims) return;
@@ -328,31 +310,25 @@ void system_service::serve_claims(const work& w) {
       answer(w.reply, claims_update_json(card(), mark(), a.account, a.message, a.failure));
   };
   switch (w.what.call) {
-  case system_call::claims_update:
-    return tell(
-        claims.update(w.body, w.what.one_account ? std::optional(w.account) : std::nullopt));
-  case system_call::claims_delete:
-    return tell(claims.remove(w.body));
-  case system_call::claims_list:
-    return answer(w.reply, claims_list_json(card(), mark(), claims.list()));
-  case system_call::claims_lookup: {
-    // A cache does not speak for accounts that it has by chance.
-    if (!claims.is_full()) {
-      // `resolver_sync` waits for one reply from each peer; others may take the first as final.
-      if (w.reply.starts_with(resolver_inbox_prefix)) answer(w.reply, {});
-      return;
+    case system_call::claims_update:
+      return tell(claims.update(w.body, w.what.one_account ? std::optional(w.account) : std::nullopt));
+    case system_call::claims_delete: return tell(claims.remove(w.body));
+    case system_call::claims_list: return answer(w.reply, claims_list_json(card(), mark(), claims.list()));
+    case system_call::claims_lookup: {
+      // A cache does not speak for accounts that it has by chance.
+      if (!claims.is_full()) {
+        // `resolver_sync` waits for one reply from each peer; others may take the first as final.
+        if (w.reply.starts_with(resolver_inbox_prefix)) answer(w.reply, {});
+        return;
+      }
+      auto jwt = claims.lookup(w.account);
+      if (!jwt) return log::error("Error looking up account \"{}\": {}", w.account, jwt.error().context);
+      return answer(w.reply, std::move(*jwt));
     }
-    auto jwt = claims.lookup(w.account);
-    if (!jwt)
-      return log::error("Error looking up account \"{}\": {}", w.account, jwt.error().context);
-    return answer(w.reply, std::move(*jwt));
-  }
-  case system_call::claims_pack:
-    for (std::string& line : claims.pack(w.body))
-      answer(w.reply, std::move(line));
-    return answer(w.reply, {});
-  default:
-    return;
+    case system_call::claims_pack:
+      for (std::string& line : claims.pack(w.body)) answer(w.reply, std::move(line));
+      return answer(w.reply, {});
+    default: return;
   }
 }
 

@@ -10,22 +10,11 @@ std::string render_index(const std::string& base_path) {
     const char* title;
   };
   static constexpr link links[] = {
-      {"/varz", "General"},
-      {"/jsz", "JetStream"},
-      {"/connz", "Connections"},
-      {"/accountz", "Accounts"},
-      {"/accstatz", "Account Stats"},
-      {"/subsz", "Subscriptions"},
-      {"/routez", "Routes"},
-      {"/leafz", "LeafNodes"},
-      {"/gatewayz", "Gateways"},
-      {"/raftz", "Raft Groups"},
-      {"/healthz", "Health Probe"},
-      {"/actorz", "Actors"},
-      {"/debug/vars", "Expvar"},
-      {"/metrics", "Metrics"},
-      {"/ui", "Dashboard"},
-      {"/statusz", "Problems"},
+      {"/varz", "General"},      {"/jsz", "JetStream"},          {"/connz", "Connections"},
+      {"/accountz", "Accounts"}, {"/accstatz", "Account Stats"}, {"/subsz", "Subscriptions"},
+      {"/routez", "Routes"},     {"/leafz", "LeafNodes"},        {"/gatewayz", "Gateways"},
+      {"/raftz", "Raft Groups"}, {"/healthz", "Health Probe"},   {"/actorz", "Actors"},
+      {"/debug/vars", "Expvar"}, {"/metrics", "Metrics"}, {"/ui", "Dashboard"}, {"/statusz", "Problems"},
       {"/streamz", "Streams of the Cluster"},
   };
   auto base = base_path == "/" ? std::string{} : base_path;

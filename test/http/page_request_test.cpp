@@ -36,13 +36,11 @@ TEST_CASE("page request: every page answers compact JSON, with or without option
 
 TEST_CASE("page request: options are the NATS server's", "[http]") {
   fake_source source;
-  for (uint64_t cid : {1, 2, 3})
-    source.some_connections.open.push_back(a_connection(cid));
+  for (uint64_t cid : {1, 2, 3}) source.some_connections.open.push_back(a_connection(cid));
   auto& second = source.some_connections.open[1];
   second.authorized_user = "bob";
   second.subs = {{"", "", "foo.*", "", "1", 0, 0, 2}};
-  auto page =
-      ask(source, "CONNZ", R"({"sort":"uptime","auth":true,"offset":1,"limit":1,"State":2})");
+  auto page = ask(source, "CONNZ", R"({"sort":"uptime","auth":true,"offset":1,"limit":1,"State":2})");
   CHECK(contains(page.data, R"("num_connections":1,"total":3,"offset":1,"limit":1)"));
   CHECK(contains(page.data, R"("cid":2)"));
   CHECK(contains(page.data, R"("authorized_user":"bob")"));
