@@ -146,7 +146,7 @@ class Usage(TaggedCase):
             a.publish(name, "x" * (3000 - OVERHEAD))
         self.await_room(a, "H", 2000)
         self.await_room(a, "R", 1000)
-        a.publish("F", "x" * (2000 - OVERHEAD))
+        wait_until(lambda: "error" not in a.publish("F", "x" * (2000 - OVERHEAD)), "n1 to learn that H is empty")
         wait_until(lambda: [one["account"] for one in problems(n0.server, "storage_full")] == [key.public], "the problem")
         a.api("STREAM.PURGE.F")
         self.await_room(a, "H", 5000)

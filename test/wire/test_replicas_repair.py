@@ -186,3 +186,5 @@ class WhileRunning(RepairCase):
         flip(leader, body(2))
         flip(follower, b"TRPSEG", offset=20)
         self.check(leader, follower)
+        self.assertRegex(leader.server.http("/metrics")[2].decode(),
+                         r"(?s)\ntroupe_raft_repairs_total 1\n.*repaired_messages_total 1\n.*scrubbed_bytes_total [1-9]")
