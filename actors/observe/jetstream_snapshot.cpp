@@ -43,6 +43,7 @@ void write_jetstream_limits(json_writer& w, const jetstream_snapshot& all) {
   w.begin_object();
   w.member_if("max_request_batch", o.max_request_batch);
   w.member_if("max_ack_pending", o.max_ack_pending);
+  w.member_if("max_ha_assets", o.max_ha_assets);
   w.member_if("max_duplicate_window", o.duplicate_window.count());
   w.member_if("max_batch_inflight_per_stream", o.batch.max_inflight_per_stream);
   w.member_if("max_batch_inflight_total", o.batch.max_inflight_total);

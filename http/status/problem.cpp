@@ -52,10 +52,10 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "run `troupe cluster found` on one server."},
     {"no_meta_leader", "critical", "",
      "Bring the missing servers back, with their stores. Until then no stream can be created, "
-     "changed, deleted or listed."},
+     "changed, deleted or listed. If they are gone for good, see `troupe cluster rescue --help`."},
     {"no_stream_leader", "critical", "",
      "Bring its missing servers back, with their stores. Until then it takes and delivers no "
-     "messages."},
+     "messages. If they are gone for good, see `troupe cluster rescue --help`."},
     {"connection_limit", "critical", "clients refused",
      "Look for an application that leaks connections, or raise `max_connections` and reload."},
     {"reload_failed", "warning", "",

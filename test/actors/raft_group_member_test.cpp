@@ -179,6 +179,40 @@ TEST_CASE("group_member: without a log it restarts in doubt and asks for a trans
   CHECK(bench.reaches([&] { return node.member->is_current(); }));
 }
 
+TEST_CASE("group_member: in doubt it follows no leader that its owner distrusts", "[raft]") {
+  member_bench bench{false};
+  auto& [first, second, third] = bench.nodes;
+  for (bench_node* node : {&second, &third}) {
+    node->member = nullptr;
+    bench.open(*node, false);
+  }
+  second.member->trust_only({second.id, third.id});
+  const log_position at = first.member->propose("a");
+  REQUIRE(bench.reaches([&] {
+    return bench.nodes[2].member->last().index >= at.index
+           || bench.nodes[2].member->needs_transfer();
+  }));
+  CHECK(second.member->leader() == node_id{});
+  second.member->trust_only({first.id, second.id, third.id});
+  CHECK(bench.all_apply("a"));
+}
+
+TEST_CASE("group_member: a survivor seizes its group, and stays its only voter", "[raft]") {
+  member_bench bench{true};
+  bench_node& survivor = bench.nodes[1];
+  bench.nodes[0].member->propose("a");
+  REQUIRE(bench.all_apply("a"));
+  bench.nodes[0].member = nullptr;
+  bench.nodes[2].member = nullptr;
+  survivor.member->seize();
+  REQUIRE(bench.reaches([&] { return survivor.member->may_serve(); }));
+  survivor.member = nullptr;
+  bench.open(survivor, false);
+  REQUIRE(bench.reaches([&] { return survivor.member->may_serve(); }));
+  survivor.member->propose("b");
+  CHECK(bench.reaches([&] { return survivor.applied == "ab"; }));
+}
+
 TEST_CASE("group_member: it drops a stranger's notes, and sees its leader's restart", "[raft]") {
   member_bench bench{false};
   bench_node& node = bench.nodes[1];

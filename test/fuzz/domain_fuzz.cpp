@@ -67,20 +67,26 @@ void lead(meta_catalog catalog, const call_body& call) {
   if (const auto* change = std::get_if<change_call>(&call)) {
     const raft::log_index before = last;
     const call_reply reply = core.change(*change, 0, 12);
-    require(reply.response.empty() || last == before);
+    require(reply.response.empty() || last == before || change->what == api_call::server_evacuate);
   }
   if (const auto* offer = std::get_if<offer_call>(&call)) core.on_offer(raft::node_id{1}, *offer);
   if (const auto* done = std::get_if<removals_done>(&call)) core.on_removals_done(*done);
+  if (const auto* report = std::get_if<peers_report>(&call))
+    core.members().on_report(raft::node_id{1}, *report);
+  if (const auto* rescue = std::get_if<rescue_call>(&call)) core.members().rescue(*rescue);
   require(static_cast<bool>(read_catalog(catalog.encode())));
 }
 
 void lead_on(const meta_catalog& catalog) {
+  lead(catalog, peers_report{{{"A", "S", raft::log_index{2}}}});
   for (const api_call what :
-       {api_call::stream_create, api_call::stream_update, api_call::account_purge})
+       {api_call::stream_create, api_call::stream_update, api_call::account_purge,
+        api_call::stream_cancel_move, api_call::stream_peer_remove, api_call::account_stream_move,
+        api_call::server_remove})
     lead(catalog, change_call{what,
                               "A",
                               "S",
-                              R"({"name":"S","num_replicas":3,"max_bytes":9})",
+                              R"({"name":"S","num_replicas":3,"max_bytes":9,"peer":"n"})",
                               "",
                               jetstream_limits{100, 100, 5},
                               {},

@@ -31,6 +31,7 @@ LIKE_ABOVE = {"route_auth"}  # of blocks that are not built
 ELSEWHERE = {("tls", "verify_cert_and_check_known_urls"): "refused for clients: test_tls_config.py",
              ("account_limits", "max_leafnodes"): "test_max_leafnodes_and_a_lower_one",
              ("jetstream", "unique_tag"): "needs a cluster: test_replicas.py",
+             ("jetstream_limits", "max_ha_assets"): "test_replicas_scaling.py",
              ("ocsp_cache", "preserve_revoked"): "test_ocsp_peer.py: test_a_revocation_outlives_its_answer"}
 
 

@@ -1,6 +1,7 @@
 """Streams change their servers: scaling, moves, the replacement of a peer, and restores with replicas."""
 
 import os
+import pathlib
 import subprocess
 import unittest
 
@@ -79,6 +80,52 @@ class Scaling(MemberCase):
         self.settled(3)
         self.assertEqual(self.content(nodes[2])[1], self.acked)
 
+    def test_encrypted_copies_go_on_where_they_were(self) -> None:
+        nodes = self.form("jetstream { key: a-key-of-this-test }\n" + accounts(A=ON))
+        self.a, self.acked = self.at(nodes[0]), {}
+        self.stream()
+        copies = {"F": {"sources": [{"name": "S"}]}, "M": {"sources": [{"name": "S"}], "storage": "memory"}, "I": {"mirror": {"name": "S"}}}
+        for name, config in copies.items():
+            self.a.create(name, **config)
+        for count in (3, 1, 3, 1):
+            self.fill(3)
+            for name in copies:
+                wait_until(lambda n=name: self.a.api(f"STREAM.INFO.{n}")["state"]["last_seq"] >= len(self.acked), f"the copies in {name}")
+                self.assertEqual(list(self.a.bodies(name).items()), list(self.acked.items())[-3:], (name, count))
+                self.a.api(f"STREAM.PURGE.{name}")
+                self.update(name, num_replicas=count)
+                self.settled(count, name)
+
+    def test_a_memory_stream_keeps_the_position_of_a_source_that_lags(self) -> None:
+        self.begin("", "", "")
+        self.stream()
+        self.stream("M", 1, storage="memory", sources=[{"name": "S"}], max_bytes=1000, discard="new")
+        self.fill(1)
+        wait_until(lambda: self.a.bodies("M"), "the first copy")
+        self.a.api("STREAM.PURGE.M")
+        self.a.store("m.a", "o" * 500)
+        self.a.store("s.a", "x" * 500)  # finds no room
+        self.a.store("m.a", "later")
+        for count in (3, 1):
+            self.update("M", num_replicas=count)
+            self.settled(count, "M")
+        self.a.api("STREAM.PURGE.M")
+        self.assertEqual(wait_until(lambda: self.a.bodies("M"), "the second copy"), {4: b"x" * 500})
+
+    def test_a_stream_that_has_lost_a_message_scales_with_the_rest(self) -> None:
+        self.begin("", "server_tags: [here]", "")
+        node = self.stream("S", 1, placement={"tags": ["here"]})
+        self.fill(3)
+        self.a.store("s.a", "to be damaged")
+        self.fill(3)
+        node.stop()
+        (segment,) = pathlib.Path(node.store).rglob("*.seg")
+        segment.write_bytes(segment.read_bytes().replace(b"to be damaged", b"to be DAMAGED"))
+        self.cluster.start(node)
+        self.update(num_replicas=3, placement=None)
+        self.settled(3)
+        self.assertEqual(self.content(self.cluster.nodes[2])[1], self.acked)
+
     def test_max_ha_assets_bounds_creation_and_scaling(self) -> None:
         nodes = self.form("jetstream { limits { max_ha_assets: 1 } }\n" + accounts(A=ON))
         self.a = self.at(nodes[0])
@@ -86,6 +133,10 @@ class Scaling(MemberCase):
         self.stream("T", 1)
         self.assertIn("max_ha_assets", self.a.api("STREAM.CREATE.U", {"name": "U", "num_replicas": 3})["error"]["description"])
         self.assertEqual(code(self.update("T", num_replicas=3)), 10005)
+        self.assertEqual(nodes[0].server.json("/jsz")["limits"]["max_ha_assets"], 1)
+        for node in nodes:
+            node.reload(node.config.replace("assets: 1", "assets: 2"))
+        wait_until(lambda: "error" not in self.update("T", num_replicas=3), "the meta leader to apply the limit")
 
 
 @troupe_only

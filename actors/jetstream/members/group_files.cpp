@@ -4,6 +4,7 @@
 #include <future>
 
 #include "actors/jetstream/source/source_set.hpp"
+#include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "storage/consumer/consumer_file.hpp"
 #include "storage/replica/replica_files.hpp"
@@ -23,20 +24,32 @@ result<std::vector<raft::log_entry>> read_entries_here(raft::log_writer& log, ra
   return read.get();
 }
 
+/// An opening repairs the file, so the stream's actor will not find this damage again.
+void report_consumer_damage(const storage::consumer_log& consumers,
+                            const storage::store_options& options) {
+  for (const std::string& note : consumers.notes())
+    log::warn("JetStream: {}", note);
+  if (!consumers.notes().empty() && options.on_lost) options.on_lost({});
+}
+
 } // namespace
 
 result<group_files> group_files::open(storage::file_system& files,
                                       const storage::store_options& options, bool has_group) {
   auto store = storage::stream_store::open(files, options);
   if (!store) return store.error();
+  for (const std::string& note : (*store)->recovery().notes)
+    log::warn("JetStream: {}", note);
   // This forgets the deliveries of messages that a crash has taken.
-  if (!has_group)
-    if (auto plain = storage::consumer_log::open(files, options.directory, (*store)->totals().last,
-                                                 options.key);
-        !plain)
-      return plain.error();
+  if (!has_group) {
+    const auto plain =
+        storage::consumer_log::open(files, options.directory, (*store)->totals().last, options.key);
+    if (!plain) return plain.error();
+    report_consumer_damage(**plain, options);
+  }
   auto consumers = storage::consumer_log::open_replicated(files, options.directory, options.key);
   if (!consumers) return consumers.error();
+  report_consumer_damage(**consumers, options);
   group_files out;
   out.store_ = std::move(*store);
   out.consumers_ = std::move(*consumers);
@@ -75,10 +88,8 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
 
 result<void> group_files::replace_consumers(raft::log_position at,
                                             std::vector<storage::stored_consumer> all) {
-  // A stream in memory keeps the positions of its sources only while it has a group.
-  std::erase_if(all, [this](const storage::stored_consumer& one) {
-    return storage::is_pseudo_consumer(one.name)
-           && (is_in_memory_ || one.name != source_set::checkpoint_name);
+  std::erase_if(all, [](const storage::stored_consumer& one) {
+    return storage::is_pseudo_consumer(one.name) && one.name != source_set::checkpoint_name;
   });
   std::uint32_t number = 0;
   for (storage::stored_consumer& one : all)

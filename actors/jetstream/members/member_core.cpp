@@ -12,6 +12,13 @@ namespace {
 /// Room and tags change without an event.
 constexpr std::chrono::seconds mend_again_after{5};
 
+bool may_settle(const stream_assignment& stream, raft::node_id leader) {
+  const std::vector<raft::node_id>& wanted = stream.moves.change.wanted;
+  return has_node(wanted, leader) && std::ranges::all_of(wanted, [&](raft::node_id node) {
+           return has_node(stream.peers, node);
+         });
+}
+
 } // namespace
 
 // Streams.
@@ -61,7 +68,7 @@ void member_core::on_report(raft::node_id from, const peers_report& report) {
     std::optional<stream_assignment> stream = entry_at(which);
     if (!stream) continue;
     if (has_node(stream->moves.leaving, from)) confirm_leaving(*stream, from);
-    else if (has_node(stream->moves.change.wanted, from)) settle_peers(*stream);
+    else if (may_settle(*stream, from)) settle_peers(*stream);
     else continue;
     forget_departed(*stream);
     propose_(*stream);

@@ -112,6 +112,17 @@ bool source_set::checkpoint(std::int64_t wall) {
   return true;
 }
 
+void source_set::add_checkpoint_to(std::vector<storage::stored_consumer>& out) {
+  if (log_ != nullptr || sources_.empty()) return;
+  saved_until_ = host_.stream.store().totals().last;
+  if (const auto mirror = sources_.find(""); mirror != sources_.end())
+    saved_identity_ = mirror->second.position().identity;
+  storage::stored_consumer& one = out.emplace_back();
+  one.name = checkpoint_name;
+  one.config =
+      is_recovering_ && !unplaced_.empty() ? loaded_text_ + added_lines_ : checkpoint_text();
+}
+
 std::string source_set::checkpoint_text() const {
   if (sources_.contains("")) return std::string("0\n") + identity_mark + saved_identity_;
   std::vector<source_position> known;

@@ -49,6 +49,8 @@ public:
   /// Call it after a turn's removals. True if it has staged a checkpoint, which has to be written
   /// with them.
   bool checkpoint(std::int64_t wall);
+  /// Adds the checkpoint as it would be now, for a stream without a log that gets one.
+  void add_checkpoint_to(std::vector<storage::stored_consumer>& out);
 
   /// True once after inboxes() or serves_direct_gets() may have changed.
   bool take_change() { return std::exchange(changed_, false); }

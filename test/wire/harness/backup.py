@@ -8,6 +8,7 @@ from typing import Any
 
 from .client import pub
 from .jetstream import Asker
+from .three_nodes import is_replicated
 
 
 def snapshot(client: Asker, stream: str, **options: Any) -> tuple[Any, bytes]:
@@ -37,6 +38,8 @@ def chunks(client: Asker) -> bytes:
 
 def restore(client: Asker, config: Any, archive: bytes, piece: int = 30000) -> Any:
     """The answer to the last chunk, or the refusal of the request."""
+    if is_replicated():
+        config = {**config, "num_replicas": client.c.replicas}
     answer = client.api(f"STREAM.RESTORE.{config['name']}", {"config": config, "state": {"messages": 0}})
     if "error" in answer:
         return answer
