@@ -158,6 +158,11 @@ TEST_CASE("members: a leader adds before it removes, and hands over before it go
   CHECK(step(2, {nodes({2, 3}), nodes({1})}) == std::pair{removing, nodes({2, 3})});
   CHECK(step(2, {nodes({2, 3}), {}}, false).first == removing);
   CHECK(step(2, {nodes({2, 3}), {}}).first == reached);
+  for (const bool is_checked : {false, true})
+    CHECK(next_wish_step(
+              {raft::node_id{1}, nodes({1}), nodes({1, 2}), {nodes({1, 2}), {}}, true, is_checked})
+              .voters.size()
+          == (is_checked ? 1 : 2));
 }
 
 TEST_CASE("members: a rescue takes the newest whole log of a group that stays without a leader") {

@@ -1,7 +1,6 @@
 """Streams change their servers: scaling, moves, the replacement of a peer, and restores with replicas."""
 
 import os
-import pathlib
 import subprocess
 import unittest
 
@@ -119,12 +118,24 @@ class Scaling(MemberCase):
         self.a.store("s.a", "to be damaged")
         self.fill(3)
         node.stop()
-        (segment,) = pathlib.Path(node.store).rglob("*.seg")
-        segment.write_bytes(segment.read_bytes().replace(b"to be damaged", b"to be DAMAGED"))
+        self.damage(node, b"to be damaged")
         self.cluster.start(node)
         self.update(num_replicas=3, placement=None)
         self.settled(3)
         self.assertEqual(self.content(self.cluster.nodes[2])[1], self.acked)
+
+    def test_the_replica_that_stays_alone_is_repaired_before_the_others_go(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream()
+        self.acked[self.a.store("s.a", "to be damaged")] = b"to be damaged"
+        self.fill(3)
+        nodes[1].stop()  # syncs its files
+        self.cluster.start(nodes[1])
+        self.lead(nodes[1])
+        self.damage(nodes[1], b"to be damaged")
+        self.update(num_replicas=1)
+        self.assertEqual(self.settled(1), {"n1"})
+        self.assertEqual(self.a.bodies(), self.acked)
 
     def test_max_ha_assets_bounds_creation_and_scaling(self) -> None:
         nodes = self.form("jetstream { limits { max_ha_assets: 1 } }\n" + accounts(A=ON))

@@ -1,6 +1,7 @@
 """Servers leave a JetStream cluster: evacuation, removal, and the rescue of groups without a quorum."""
 
 import os
+import pathlib
 import shutil
 import unittest
 
@@ -144,6 +145,29 @@ class Rescue(ServersCase):
             self.cluster.start(*nodes[3:])
             self.settled(3)
         self.assertEqual([len(os.listdir(node.store + "/troupe/quarantine")) for node in nodes[2:]], [0, 1, 1])
+
+    def test_a_damaged_survivor_goes_on_with_the_rest_and_reports_the_loss(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream()
+        self.lead(nodes[0]).store("s.a", "to be damaged")
+        self.a.consumer()
+        self.fill(3)
+        nodes[0].stop()  # syncs its files
+        self.cluster.start(nodes[0])
+        self.a = self.lead(nodes[0])
+        self.fill(3)
+        self.reader(nodes[0]).pull().next()
+        self.cluster.kill()
+        self.damage(nodes[0], b"to be damaged")
+        next(pathlib.Path(nodes[0].store).rglob("consumers.log")).unlink()
+        nodes[0].start()
+        wait_until(lambda: nodes[0].meta().get("cluster_size"), "the meta group")
+        status, text = self.command("rescue", "--all")
+        self.assertEqual(status, 0, text)
+        self.a = self.at(nodes[0])
+        self.fill(1)
+        self.assertEqual(self.a.bodies(), self.acked)
+        wait_until(lambda: [path.read_text().split() for path in pathlib.Path(nodes[0].store).rglob("lost")] == [["1"]], "the report")
 
     def test_meta_rescue_needs_as_many_servers_as_it_names(self) -> None:
         nodes = self.begin("", "", "", PINNED)

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <future>
 
+#include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "storage/consumer/consumer_file.hpp"
+#include "storage/replica/mending.hpp"
 #include "storage/replica/replica_files.hpp"
 
 namespace troupe::jetstream {
@@ -50,7 +52,12 @@ result<group_files> group_files::open(storage::file_system& files,
   auto consumers = storage::consumer_log::open_replicated(files, options.directory, options.key);
   if (!consumers) return consumers.error();
   report_consumer_damage(**consumers, options);
+  const auto hole = storage::read_hole(files, options.directory);
+  if (!hole) return hole.error();
   group_files out;
+  out.hole_ =
+      (*consumers)->notes().empty() ? *hole : std::max(*hole, storage::hole_kind::consumers);
+  out.on_lost_ = options.on_lost;
   out.store_ = std::move(*store);
   out.consumers_ = std::move(*consumers);
   out.is_in_memory_ = options.kind == storage::medium::memory;
@@ -67,12 +74,30 @@ result<void> group_files::write() {
   return {};
 }
 
+result<void> group_files::accept_losses(const storage::checkpoint_record& checkpoint,
+                                        raft::log_index last) {
+  const replica_checkpoint promised = promised_by(checkpoint);
+  if (const stream_seq own = store_->totals().last; own < promised.last()) {
+    if (on_lost_) on_lost_({own + 1, promised.last() - own});
+    store_->skip(promised.last() - own, store_->index().marks.last_time);
+  }
+  // The entries' changes would not fit damaged consumers, so these stay as they are.
+  if (hole_ >= storage::hole_kind::consumers
+      || consumers_->mark().index < promised.marks.consumers.index) {
+    if (on_lost_) on_lost_({});
+    return replace_consumers({last + 1, raft::term_number{1}}, consumers_->take_consumers());
+  }
+  return write();
+}
+
 result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group) {
   const storage::stored_group stored = log.load(group);
-  // The entries of a replica that is in the middle of a transfer do not continue its files.
-  if (!stored.checkpoint || stored.checkpoint->is_receiving) return {};
+  // The entries of a replica that awaits a transfer do not continue its files.
+  if (!stored.checkpoint || stored.checkpoint->is_receiving || hole_ == storage::hole_kind::all)
+    return {};
   storage::replica_files replica(*store_, *consumers_);
   const raft::log_index last = stored.before_entries.index + stored.entries.size();
+  if (auto ok = accept_losses(*stored.checkpoint, last); !ok) return ok;
   for (raft::log_index done = stored.checkpoint->at.index; done < last;) {
     const auto entries = read_entries_here(log, group, done + 1);
     if (!entries) return entries.error();
@@ -99,6 +124,8 @@ result<void> group_files::replace_consumers(raft::log_position at,
 }
 
 result<void> group_files::leave_group() {
+  if (hole_ != storage::hole_kind::none)
+    if (auto ok = storage::close_hole(store_->files(), false); !ok) return ok;
   return replace_consumers({raft::log_index{1}, raft::term_number{1}},
                            consumers_->take_consumers());
 }

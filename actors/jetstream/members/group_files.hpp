@@ -4,11 +4,13 @@
 // Thread: the manager's, while the stream has no actor. Waits for the disk.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "storage/consumer_log.hpp"
+#include "storage/replica/mending.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
@@ -29,11 +31,15 @@ public:
   result<void> begin_group(const stream_legacy& legacy);
 
 private:
+  /// No peer is left to repair them: makes the files fit for the entries up to `last`.
+  result<void> accept_losses(const storage::checkpoint_record& checkpoint, raft::log_index last);
   result<void> replace_consumers(raft::log_position at, std::vector<storage::stored_consumer> all);
   result<void> write();
 
   std::unique_ptr<storage::stream_store> store_;
   std::unique_ptr<storage::consumer_log> consumers_;
+  std::function<void(storage::sequence_range)> on_lost_;
+  storage::hole_kind hole_ = storage::hole_kind::none;
   bool is_in_memory_ = false;
 };
 

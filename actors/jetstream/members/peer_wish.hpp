@@ -23,7 +23,7 @@ class stranded_board {
 public:
   struct standing {
     bool is_stranded = false;
-    bool is_whole = false; // its files are not in the middle of a transfer
+    bool is_whole = false; // its files have no hole, and await no transfer
     raft::log_position last;
     bool operator==(const standing&) const = default;
   };

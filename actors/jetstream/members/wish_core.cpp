@@ -21,6 +21,8 @@ wish_step next_wish_step(const wish_input& in) {
     out.awaited = std::move(joining);
   } else if (!std::ranges::binary_search(in.wanted, in.self)) {
     out.what = handing_over;
+  } else if (in.wanted.size() == 1 && in.members.voters.size() > 1 && !in.are_files_checked) {
+    out.what = checking;
   } else {
     out.voters.assign(in.wanted.begin(), in.wanted.end());
     if (in.are_members_committed && in.members == raft::membership{out.voters, {}})

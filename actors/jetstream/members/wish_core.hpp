@@ -15,6 +15,7 @@ struct wish_input {
   std::span<const raft::node_id> holders; // the catalog lets them have a replica
   const raft::membership& members;
   bool are_members_committed = false;
+  bool are_files_checked = false;
 };
 
 struct wish_step {
@@ -22,6 +23,7 @@ struct wish_step {
     blocked, // `awaited` have to delete their earlier replicas
     copying, // `awaited` do not vote yet
     handing_over,
+    checking, // the leader reads its files, since it is to have the only replica
     removing,
     reached,
   } what = phase::removing;

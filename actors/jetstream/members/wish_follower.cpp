@@ -9,8 +9,8 @@
 namespace troupe::jetstream {
 
 wish_follower::wish_follower(stream_setup& stream, raft::group_member& member,
-                             const raft::raft_port& port)
-    : stream_(stream), member_(member), port_(port) {
+                             const raft::raft_port& port, replica_repair& repair)
+    : stream_(stream), member_(member), port_(port), repair_(repair) {
   stream_.group->standing->write({});
   advance(0);
 }
@@ -21,9 +21,7 @@ std::optional<raft::node_id> wish_follower::advance(std::uint64_t version) {
     member_.trust_only(place.holders);
   post_standing();
   std::optional<wish_step> step;
-  if (place.wish && version == place.version && member_.is_leader())
-    step = next_wish_step({member_.self(), place.wish->wanted, place.holders, member_.members(),
-                           member_.members_at(member_.committed()) == member_.members()});
+  if (place.wish && version == place.version && member_.is_leader()) step = next_step(*place.wish);
   member_.want_voters(step ? step->voters : std::vector<raft::node_id>{});
   if (place.wish) show(*place.wish, step);
   else stream_.facts.cluster->desired.reset();
@@ -36,12 +34,21 @@ std::optional<raft::node_id> wish_follower::advance(std::uint64_t version) {
   return std::nullopt;
 }
 
+wish_step wish_follower::next_step(const peer_wish& wish) {
+  wish_input in{member_.self(), wish.wanted, stream_.place.holders, member_.members(),
+                member_.members_at(member_.committed()) == member_.members()};
+  in.are_files_checked = next_wish_step(in).what == wish_step::phase::checking
+                         && repair_.verify(wish.shown.created.unix_ns());
+  return next_wish_step(in);
+}
+
 std::optional<raft::node_id> wish_follower::choose_heir(const peer_wish& wish) {
   constexpr std::chrono::seconds serve_between_attempts{3};
   if (port_.home().now() < step_down_at_) return std::nullopt;
   std::vector<raft::node_id> able;
   for (const raft::peer_status& peer : member_.peers())
-    if (peer.may_lead && peer.is_current && std::ranges::binary_search(wish.wanted, peer.node))
+    if (peer.may_lead && peer.is_current && peer.reluctant < raft::reluctance::hole
+        && std::ranges::binary_search(wish.wanted, peer.node))
       able.push_back(peer.node);
   if (able.empty()) return std::nullopt;
   step_down_at_ = port_.home().now() + serve_between_attempts;
@@ -61,6 +68,8 @@ desired_status wish_follower::status_of(const std::optional<wish_step>& step) co
   case wish_step::phase::copying:
     return {"copying the stream to " + names + missing_text(step->awaited, port_, tools),
             "catchup"};
+  case wish_step::phase::checking:
+    return {"checking the files of the replica that stays", "membership"};
   case wish_step::phase::reached:
     return {"waiting for the meta leader to record the change", "meta"};
   default:
@@ -81,6 +90,7 @@ void wish_follower::show(const peer_wish& wish, const std::optional<wish_step>& 
 void wish_follower::post_standing() {
   stranded_board::standing now;
   if (member_.leader() == raft::node_id{}) now = standing_of(member_, port_);
+  if (repair_.hole() != storage::hole_kind::none) now.is_whole = false;
   if (std::exchange(posted_, now) != now) stream_.group->standing->write(now);
 }
 

@@ -12,6 +12,7 @@
 
 #include "actors/jetstream/members/peer_wish.hpp"
 #include "actors/jetstream/members/wish_core.hpp"
+#include "actors/jetstream/repair/replica_repair.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/raft/group_member.hpp"
 
@@ -19,13 +20,15 @@ namespace troupe::jetstream {
 
 class wish_follower {
 public:
-  wish_follower(stream_setup& stream, raft::group_member& member, const raft::raft_port& port);
+  wish_follower(stream_setup& stream, raft::group_member& member, const raft::raft_port& port,
+                replica_repair& repair);
 
   /// In each turn. `version`: of the committed configuration while this replica serves, else 0.
   /// Returns the peer that it is to step down for.
   std::optional<raft::node_id> advance(std::uint64_t version);
 
 private:
+  wish_step next_step(const peer_wish& wish);
   std::optional<raft::node_id> choose_heir(const peer_wish& wish);
   desired_status status_of(const std::optional<wish_step>& step) const;
   void show(const peer_wish& wish, const std::optional<wish_step>& step);
@@ -34,6 +37,7 @@ private:
   stream_setup& stream_;
   raft::group_member& member_;
   const raft::raft_port& port_;
+  replica_repair& repair_;
   std::weak_ptr<const peer_wish> reported_;
   stranded_board::standing posted_;
   std::uint64_t holders_version_ = 0;

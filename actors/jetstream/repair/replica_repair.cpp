@@ -96,6 +96,7 @@ void replica_repair::on_dropped() {
   }
   if (order_) order_->mended = mended_;
   mended_.clear();
+  verified_for_.reset();
   ++opening_;
   is_working_ = false;
   fetch_.reset();
@@ -105,6 +106,15 @@ void replica_repair::on_dropped() {
 void replica_repair::end_sweep() {
   sweep_.reset();
   removals_.clear();
+}
+
+bool replica_repair::verify(std::int64_t occasion) {
+  if (s_.setup.store.kind == storage::medium::memory) return true;
+  if (std::exchange(verified_for_, occasion) != occasion) {
+    scrubber_.begin_round(s_.core.store());
+    s_.turns.soon();
+  }
+  return !scrubber_.is_in_round() && !is_reported_ && !scrubbed_damage_;
 }
 
 void replica_repair::scrub(bool is_serving) {

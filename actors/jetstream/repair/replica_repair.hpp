@@ -51,6 +51,10 @@ public:
   /// No client has met that damage, so a leader has the time to hand over.
   bool has_scrubbed_damage() const { return scrubbed_damage_.has_value(); }
 
+  /// While it serves. True once all segments were read and found intact since the first call for
+  /// this `occasion`.
+  bool verify(std::int64_t occasion);
+
   void on_note(raft::node_id from, patch_note note);
   /// In each turn while it has flaws.
   void mend();
@@ -93,6 +97,7 @@ private:
   std::vector<storage::segment_flaw> flaws_; // the first is at the back
   std::vector<storage::sequence_range> unknown_;
   std::vector<std::uint64_t> mended_;
+  std::optional<std::int64_t> verified_for_;
   std::unique_ptr<message_fetch> fetch_;
   std::unique_ptr<removal_sweep> sweep_;
   std::string removals_; // of a patch, not applied yet

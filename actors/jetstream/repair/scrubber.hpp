@@ -24,6 +24,7 @@ public:
       : interval_(interval), random_(random), checked_at_(now) {}
 
   nanos next_due(const storage::stream_store& store) const {
+    if (!is_checking_ && round_end_ != 0) return checked_at_;
     if (is_checking_ || interval_ <= nanos{}) return nanos::max();
     nanos pause = interval_ / std::ssize(store.index().segments);
     if (last_ == 0) pause = pause / 1024 * static_cast<int>(random_ >> 54);
@@ -42,6 +43,7 @@ public:
     const auto place = last_ == 0 ? random_ : static_cast<std::uint64_t>(behind - all.begin());
     const auto& in = all[place % all.size()];
     last_ = in->number;
+    if (last_ >= round_end_ || in == all.back()) round_end_ = 0;
     is_checking_ = true;
     return std::make_shared<storage::segment_check>(store.files(), in);
   }
@@ -54,6 +56,12 @@ public:
 
   /// Damage seldom comes alone: the next round takes no more pauses than it has to.
   void hurry(const storage::stream_store& store) { hurried_ = store.index().segments.size(); }
+  /// Checks all present segments without a pause, also if it is switched off.
+  void begin_round(const storage::stream_store& store) {
+    last_ = UINT64_MAX; // the first one follows
+    round_end_ = store.index().segments.back()->number;
+  }
+  bool is_in_round() const { return round_end_ != 0 || is_checking_; }
 
 private:
   static constexpr nanos shortest_pause = std::chrono::milliseconds{100};
@@ -61,7 +69,8 @@ private:
   nanos interval_;
   std::uint64_t random_;
   nanos checked_at_;
-  std::uint64_t last_ = 0; // the number of the segment
+  std::uint64_t last_ = 0;      // the number of the segment
+  std::uint64_t round_end_ = 0; // likewise; 0: no round is under way
   std::size_t hurried_ = 0;
   bool is_checking_ = false;
 };

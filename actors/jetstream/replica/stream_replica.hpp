@@ -96,7 +96,6 @@ private:
   const cluster_tools& tools_;
   raft::raft_port& port_;
   raft::group_member member_;
-  wish_follower wish_{s_.setup, member_, port_};
   waiting_pulls pulls_;
   transfer_sender sender_;
   patch_server patches_;
@@ -113,6 +112,7 @@ private:
 
   replica_report report_;
   replica_repair repair_;
+  wish_follower wish_{s_.setup, member_, port_, repair_};
   std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
   nanos drains_by_ = nanos::max(), drained_by_ = nanos::max();
   nanos hand_over_at_{}; // the earliest that nobody has asked for

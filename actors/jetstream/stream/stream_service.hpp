@@ -68,6 +68,9 @@ public:
   void end_requests(bool is_deleted);
   /// Stages the positions of the sources, whether or not that is due.
   void save_sources() { sources_->checkpoint(never); }
+  void add_sources_to(std::vector<storage::stored_consumer>& out) {
+    sources_->add_checkpoint_to(out);
+  }
 
   /// Throws what a message has thrown in the middle of a match.
   void check() const;

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import pathlib
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -54,6 +55,14 @@ class MemberCase(ReplicaCase):
         for _ in range(count):
             body = b"m%d" % next(_bodies)
             self.acked[self.a.store("s.a", body)] = body
+
+    def damage(self, node: Node, text: bytes) -> None:
+        """Changes that message in the node's only segment, in place."""
+        (segment,) = pathlib.Path(node.store).rglob("*.seg")
+        wait_until(lambda: text in segment.read_bytes(), "the message in the segment")
+        with segment.open("r+b") as file:
+            file.seek(file.read().index(text))
+            file.write(text.upper())
 
     @contextlib.contextmanager
     def load(self) -> Iterator[None]:
