@@ -9,9 +9,9 @@ from tools import TREE, ToolCase, server_binary
 class ScenarioCase(ToolCase):
     seconds = 150  # an audit waits for each replica that does not recover
 
-    def play(self, name: str, server: str | None = None, code: int = 0) -> Any:
-        self.run_tool("faults", f"{TREE}/deploy/scenarios/{name}.toml", "--server", server or server_binary(), "--dir", self.cluster_folder,
-                      "--out", self.path("report.json"), "--html", self.path("report.html"), code=code)
+    def play(self, name: str) -> Any:
+        self.run_tool("faults", f"{TREE}/deploy/scenarios/{name}.toml", "--server", server_binary(), "--dir", self.cluster_folder,
+                      "--out", self.path("report.json"), "--html", self.path("report.html"))
         with open(self.path("report.json"), encoding="utf-8") as f:
             return json.load(f)
 

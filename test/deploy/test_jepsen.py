@@ -19,6 +19,9 @@ class Jepsen(ScenarioCase):
     def test_snapshots(self) -> None:
         self.assertIn("catalog at ", self.survives("jepsen-snapshots", 5)["faults"][2]["detail"])
 
+    def test_membership(self) -> None:
+        self.assertEqual(self.survives("jepsen-membership", 3)["jetstream"]["replicas_read"], ["n1", "n2", "n3"])
+
     def test_a_server_that_does_not_sync_is_found_out(self) -> None:
         lazy = self.script("lazy", f'[ "$1" != -c ] || sed -i "s/: always/: 2m/" "$2"\nexec {server_binary()} "$@"')
         scenario = self.write("s.toml", """
