@@ -10,7 +10,7 @@ class ScenarioCase(ToolCase):
     seconds = 150  # an audit waits for each replica that does not recover
 
     def play(self, name: str) -> Any:
-        self.run_tool("faults", f"{TREE}/deploy/scenarios/{name}.toml", "--server", server_binary(), "--dir", self.cluster_folder,
+        self.run_tool("faults", f"{TREE}/deploy/scenarios/{name}.toml", "--server", server_binary(),
                       "--out", self.path("report.json"), "--html", self.path("report.html"))
         with open(self.path("report.json"), encoding="utf-8") as f:
             return json.load(f)

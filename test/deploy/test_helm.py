@@ -107,7 +107,7 @@ class StatefulSet(ToolCase):
             self.roll(trials)
             workload.stop()
             tallies = list(trials.tally().values())
-            self.assertEqual(check_jetstream(Expect(), tallies), [], "\n".join(map(str, tallies)))
+            self.assertEqual(check_jetstream(Expect(failed_requests=0, redeliveries=0), tallies), [], "\n".join(map(str, tallies)))
             self.assertEqual([tally.replicas for tally in tallies], [list(CHART.hosts)] * 2)
         except Exception as e:
             e.add_note("\n".join(f"{pod.name}:\n{pod.log.read_text()[-3000:]}" for pod in self.pods))

@@ -16,6 +16,12 @@ class Jepsen(ScenarioCase):
     def test_split_brain(self) -> None:
         self.survives("jepsen-split-brain", 3)
 
+    def test_bit_flips(self) -> None:
+        self.survives("jepsen-bit-flips", 5)
+
+    def test_cut_files(self) -> None:
+        self.survives("jepsen-cut-files", 5)
+
     def test_snapshots(self) -> None:
         self.assertIn("catalog at ", self.survives("jepsen-snapshots", 5)["faults"][2]["detail"])
 

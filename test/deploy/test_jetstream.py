@@ -142,7 +142,9 @@ class Upgrade(JetStreamCase):
 
     def test_three_replicating_nodes_are_upgraded(self) -> None:
         self.start(3, "--jetstream")
-        self.assertRegex(self.upgrade(self.script("next", f'exec {server_binary()} "$@"'), 0), r" [1-9][\d,]* PubAcks, 0 of them lost")
+        said = self.upgrade(self.script("next", f'exec {server_binary()} "$@"'), 0)
+        self.assertRegex(said, r"(?s) [1-9][\d,]* PubAcks, 0 of them lost.* [1-9][\d,]* deliveries, 0 repeated")
+        self.assertEqual(said.count(" 0 failed; read from n1, n2, n3"), 2, said)
 
     def test_a_cluster_without_jetstream_stays_as_it_is(self) -> None:
         node = self.start(1).nodes[0]
