@@ -118,6 +118,10 @@ class Faults(JetStreamCase):
         _, counts = self.faults('nodes = 1\nfault = [ { at = "300ms", kill = "n1", for = "300ms" } ]\nduration = "2s"', 0)
         self.assertGreater(counts["longest_gap_seconds"], 0.2)
 
+    def test_a_gap_that_lasts_to_the_end_is_measured(self) -> None:
+        text, _ = self.faults('nodes = 1\nfault = [ { at = 0, kill = "n1", for = "1s" } ]\nduration = "1001ms"\nexpect.served_within = "700ms"', 1)
+        self.assertIn("FAILED  served_within", text)
+
     def test_a_lost_store_fails(self) -> None:
         text, counts = self.faults(f'nodes = 1\nfault = [ {{ at = 0, restart = "n1", server = "{self.forgetful()}" }} ]\nduration = "1s"', 1)
         self.assertIn("FAILED  lost_pubacks = 0: there were", text)

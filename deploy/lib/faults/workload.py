@@ -259,6 +259,7 @@ class Workload:
         self.stored_filling = "x" * load.stored_size
         self.prefix = f"{load.subject}.{secrets.token_hex(6)}"
         self.quiet = threading.Event()
+        self.quiet_since = 0.0
         self.ended = threading.Event()
         self.talkers = {name: Talker(self, name) for name in nodes}
         self.listeners = {name: Listener(self, name) for name in nodes}
@@ -284,7 +285,8 @@ class Workload:
     def stop(self) -> None:
         """Gives what is under way some time to arrive."""
         self.quiet.set()
-        end = time.monotonic() + SETTLE_SECONDS
+        self.quiet_since = time.monotonic()
+        end = self.quiet_since + SETTLE_SECONDS
         while time.monotonic() < end and (any(p.sent and not p.arrived[-1] for p in self.paths(last=True))
                                           or any(member.busy() for member in self.members)):
             self.ended.wait(0.05)

@@ -82,9 +82,8 @@ class Trial:
         """Call it when the clients have ended. It makes each replica lead, but those on the servers `down`."""
         times = sorted(at for client in self.clients for at in client.served if at)
         failed = sum((client.errors + Counter({"unanswered": len(client.waiting)}) for client in self.clients), Counter[str]())
-        last = max((client.sent[-1] for client in self.clients if client.sent), default=0.0)
         tally = Tally(self.title, sum(len(client.sent) for client in self.clients), len(times), dict(failed),
-                      max([0.0, *(b - a for a, b in itertools.pairwise([*times, last]))]))
+                      max([0.0, *(b - a for a, b in itertools.pairwise([*times, self.load.quiet_since]))]))
         gone = False
         try:
             if not (gone := self.is_gone(api)):
