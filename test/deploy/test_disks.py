@@ -98,11 +98,11 @@ class Damage(StoreCase):
     def test_a_store_from_before_is_refused(self) -> None:
         self.cluster("-n", "1", "--jetstream", "--port", "0", "--server", server_binary())
         self.cluster("stop")
-        mine = self.write("cluster/n1.store/mine", "precious")
+        files = {path: path.read_bytes() for path in Path(self.cluster_folder).rglob("*") if path.is_file()}
         scenario = self.write("s.toml", 'nodes = 1\nfault = [{at = 0, wipe = "n1"}]')
         done = self.run_tool("faults", scenario, "--jetstream", "--server", server_binary(), "--dir", self.cluster_folder, code=2)
         self.assertIn("runs only on those that it creates", done.stderr)
-        self.assertTrue(os.path.exists(mine))
+        self.assertEqual([path for path, content in files.items() if not path.exists() or path.read_bytes() != content], [])
 
     def test_mistakes_in_a_scenario(self) -> None:
         own = {"node": {"a": {"url": "127.0.0.1"}}}

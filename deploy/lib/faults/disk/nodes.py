@@ -2,18 +2,21 @@
 
 import signal
 import subprocess
+from pathlib import Path
 
 from ..cluster import Node
 from ..injector import STOP_SECONDS, LocalNodes
 from ..scenario import DISK_FAULTS, DRIVE_FAULTS, Fault, Scenario
 from ..text import Problem, count
 from .drive import Drive
-from .store import Store
+from .store import Store, refuse_existing
 from .syscalls import NEEDS
 
 
 class DiskNodes(LocalNodes):
     def __init__(self, scenario: Scenario, servers: list[str], folder: str) -> None:
+        for store in sorted(Path(folder).glob("*.store")):  # before a new cluster replaces the folder's logs and state
+            refuse_existing(str(store))
         self.stores: dict[str, Store] = {}
         self.drives: dict[str, Drive] = {}
         self.died: list[str] = []  # by themselves, before a fault started them again

@@ -15,13 +15,15 @@ FILES = {"messages": ("troupe/streams/*.seg", "jetstream/*/streams/*/msgs/*.blk"
          "all": ("*",)}
 
 
+def refuse_existing(path: str) -> None:
+    if os.path.lexists(path):
+        raise Problem(f"{path} exists, and this scenario damages stores: it runs only on those that it creates. Name a new folder with --dir")
+
+
 class Store:
     def __init__(self, path: str, seed: str = "") -> None:
-        try:
-            os.mkdir(path, 0o700)
-        except FileExistsError:
-            raise Problem(f"{path} exists, and this scenario damages stores: it runs only on those that it creates. "
-                          "Name a new folder with --dir") from None
+        refuse_existing(path)
+        os.mkdir(path, 0o700)
         self.path = os.path.realpath(path)
         self.random = random.Random(seed)
 
