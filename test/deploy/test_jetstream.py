@@ -5,6 +5,7 @@ import os
 import re
 import sys
 import unittest
+from types import SimpleNamespace
 from typing import Any
 
 from tools import TREE, Server, ToolCase, server_binary, wait_until
@@ -14,6 +15,7 @@ sys.path.insert(0, f"{TREE}/deploy/lib")
 from faults.address import Address, connect  # noqa: E402
 from faults.cluster import Cluster, give_jetstream, plan  # noqa: E402
 from faults.jetstream.trials import Trials  # noqa: E402
+from faults.upgrade import objections  # noqa: E402
 from faults.workload import Load, Workload  # noqa: E402
 from raw_client import pub  # noqa: E402
 
@@ -182,6 +184,11 @@ class UpgradeGates(JetStreamCase):
         self.cluster("kill", "n3")
         self.assertRegex(self.upgrade("--repair", code=1), r"stopped before n1, .* the meta group needs 2 .* \(n3: down or behind\)")
         self.assertEqual(self.restarted(), [])
+
+    def test_a_monitor_without_an_answer_opens_no_gate(self) -> None:
+        nodes = SimpleNamespace(addresses={n.name: n.address for n in self.nodes}, monitors={n.name: n.monitor for n in self.nodes})
+        nodes.monitors["n1"] += "/nothing"
+        self.assertIn("/jsz of n1 does not list its streams", "".join(objections(nodes, "n1")))
 
     def test_healthz_gates_the_next_node(self) -> None:
         others = " ".join(str(node.process.pid) for node in self.nodes[1:])

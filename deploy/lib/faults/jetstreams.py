@@ -15,7 +15,7 @@ class JetStream:
     of_troupe: bool
     server: str
     members: frozenset[str] = frozenset()  # of its meta group, by their server names
-    clustered: bool = False
+    clustered: bool = False  # also if it may be, and its monitor does not answer
 
     def replicates_with(self, other: "JetStream") -> bool:
         return self.of_troupe and other.of_troupe and other.server in self.members
@@ -32,7 +32,7 @@ def jetstream_of(address: Address, monitor: str | None) -> JetStream | None:
     server = str(info.get("server_name", ""))
     page = fetch(monitor, "jsz")
     if not isinstance(page, dict):
-        return JetStream(of_troupe, server) if info.get("jetstream") else None
+        return JetStream(of_troupe, server, clustered=bool(monitor and info.get("cluster"))) if info.get("jetstream") else None
     if not isinstance(page.get("config"), dict) or page.get("disabled"):
         return None
     meta = page.get("meta_cluster") or {}

@@ -67,5 +67,5 @@ def fetch(jetstreams: dict[str, JetStream], monitors: dict[str, str | None]) -> 
             query = f"jsz?accounts=1&streams=1&limit={ACCOUNTS_MAX}" + ("" if its.of_troupe else "&consumers=1")
             status, jsz[its.server] = pages.answer(monitors[name], query, PAGE_SECONDS)
             if status != 200 or not jsz[its.server]:
-                raise Problem(f"/jsz of {name} does not list its streams, so their quorums are unknown. --allow-downtime skips this check")
+                raise Problem(f"/jsz of {name} does not list its streams, so their quorums are unknown")
     return jsz

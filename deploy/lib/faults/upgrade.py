@@ -165,7 +165,10 @@ def groups_by_node(nodes: Upgradable, names: list[str]) -> list[tuple[str, quoru
 
 def refuse_certain_downtime(nodes: Upgradable, note: Callable[[str], None]) -> None:
     """Before any node is touched."""
-    groups = groups_by_node(nodes, nodes.waiting())
+    try:
+        groups = groups_by_node(nodes, nodes.waiting())
+    except Problem as problem:
+        raise Problem(f"nothing was changed, because {problem}. --allow-downtime skips this check") from None
     for server, group in groups:
         if objection := group.objection(server, at_best=True):
             raise Problem(plain(f"nothing was changed, because without {server} {objection}. Give it three, or pass --allow-downtime"))
@@ -185,7 +188,10 @@ def patiently(check: Callable[[], list[str]], deadline: float, note: Callable[[s
 
 
 def objections(nodes: Upgradable, name: str) -> list[str]:
-    return [text for server, group in groups_by_node(nodes, [name]) if (text := group.objection(server))]
+    try:
+        return [text for server, group in groups_by_node(nodes, [name]) if (text := group.objection(server))]
+    except Problem as problem:
+        return [f"a group may lose its majority: {problem}"]
 
 
 def unhealthy(nodes: Upgradable, name: str) -> list[str]:
