@@ -6,6 +6,7 @@ import sys
 import unittest
 from pathlib import Path
 
+from scenario_case import need_seccomp
 from tools import SECONDS, TREE, ToolCase, server_binary, wait_until
 
 sys.path.insert(0, f"{TREE}/deploy/lib")
@@ -30,6 +31,7 @@ class StoreCase(ToolCase):
 class Drives(StoreCase):
     def setUp(self) -> None:
         super().setUp()
+        need_seccomp()
         self.drive = Drive(self.store)
         self.addCleanup(self.drive.close)
 

@@ -2,7 +2,7 @@
 
 import unittest
 
-from scenario_case import ScenarioCase
+from scenario_case import ScenarioCase, need_seccomp
 from tools import server_binary
 
 
@@ -29,6 +29,7 @@ class Jepsen(ScenarioCase):
         self.assertEqual(self.survives("jepsen-membership", 3)["jetstream"]["replicas_read"], ["n1", "n2", "n3"])
 
     def test_a_server_that_does_not_sync_is_found_out(self) -> None:
+        need_seccomp()
         lazy = self.script("lazy", f'[ "$1" != -c ] || sed -i "s/: always/: 2m/" "$2"\nexec {server_binary()} "$@"')
         scenario = self.write("s.toml", """
             nodes = 1
