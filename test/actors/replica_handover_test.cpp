@@ -1,0 +1,141 @@
+// The cores of a handover, and of direct gets on a follower.
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/handover/relay_core.hpp"
+#include "actors/jetstream/handover/succession.hpp"
+#include "actors/jetstream/replica/read_gate.hpp"
+#include "test/catch.hpp"
+
+using namespace std::chrono_literals;
+using namespace troupe;
+using namespace troupe::jetstream;
+
+namespace {
+
+constexpr raft::node_id old_leader{1};
+
+relayed_message relayed(const std::string& body) { return {"s", {}, body}; }
+
+std::string bodies_from(relay_core& relay) {
+  std::string all;
+  while (const auto next = relay.take_message())
+    all += next->payload;
+  return all;
+}
+
+raft::peer_status voter_with(std::uint64_t node, raft::reluctance reluctant) {
+  return {raft::node_id{node}, true, true, 0, true, true, reluctant};
+}
+
+} // namespace
+
+TEST_CASE("handover: the successor takes its own messages after the last note, and each once") {
+  relay_core old, next;
+  old.begin(raft::term_number{1});
+  next.on_note(old_leader, old.first_note(), 0ms);
+  old.add(relayed("a"), 0ms);
+  old.add(relayed("b"), 0ms);
+  next.add(relayed("d"), 1ms);
+  old.on_successor(2ms);
+  old.put_back(*old.take_note());
+  const relay_note note = *old.take_note();
+  next.on_note(old_leader, note, 3ms);
+  next.on_note(old_leader, note, 3ms);
+  CHECK(bodies_from(next) == "ab");
+
+  old.add(relayed("c"), 20ms);
+  old.on_successor(30ms);
+  CHECK(old.is_catching());
+  old.on_successor(45ms);
+  next.on_note(old_leader, *old.take_note(), 46ms);
+  CHECK(bodies_from(next) == "cd");
+  CHECK_FALSE((old.is_busy() || next.is_busy()));
+  CHECK(old.bytes() + next.bytes() == 0);
+}
+
+TEST_CASE("handover: neither side waits for ever") {
+  relay_core old, next;
+  old.begin(raft::term_number{1});
+  next.on_note(old_leader, old.first_note(), 0ms);
+  next.add(relayed("a"), 0ms);
+  for (auto now = 0ms; now <= 2s; now += 10ms) {
+    old.add(relayed("x"), now);
+    old.on_successor(now);
+    next.on_time(now);
+    REQUIRE(old.is_catching() == (now < 500ms));
+    REQUIRE(bodies_from(next) == (now < 2s ? "" : "a"));
+  }
+}
+
+TEST_CASE("handover: a note is refused if a message would break a protocol line") {
+  const auto is_taken = [](const relayed_message& m) {
+    return decode_note(encode_note(relay_note{{}, 1, false, {m}})).has_value();
+  };
+  CHECK(is_taken({"s", "", "x", 1}));
+  CHECK_FALSE(is_taken({"s", "", "x", 2}));
+  CHECK_FALSE(is_taken({"s\r\n", "", "x"}));
+  CHECK_FALSE(is_taken({"s", "a b", "x"}));
+  CHECK_FALSE(is_taken({"", "", "x"}));
+}
+
+TEST_CASE("handover: a disk is slow if it trails the commits again and again") {
+  const auto is_slow_after = [](const std::vector<std::chrono::milliseconds>& delays) {
+    disk_pace pace;
+    std::chrono::nanoseconds now{};
+    raft::log_index index{};
+    for (const auto delay : delays) {
+      index = index + 1;
+      pace.on_turn(index, delay > 0ms ? index - 1 : index, now += 1s);
+      pace.on_turn(index, index, now += delay);
+    }
+    CHECK_FALSE(pace.is_slow(now + 61s));
+    return pace.is_slow(now);
+  };
+  CHECK(is_slow_after({2s}));
+  CHECK(is_slow_after(std::vector(10, 200ms)));
+  CHECK_FALSE(is_slow_after(std::vector(100, 50ms)));
+  CHECK_FALSE(is_slow_after({1500ms, 0ms, 1500ms, 10ms, 1500ms}));
+}
+
+TEST_CASE("handover: the lead goes to a fitter voter only") {
+  using enum raft::reluctance;
+  std::vector peers{voter_with(2, full_disk), voter_with(3, slow_disk)};
+  CHECK(fittest_peer(peers, hole, 0) == raft::node_id{3});
+  CHECK_FALSE(fittest_peer(peers, slow_disk, 0));
+  peers[1].is_following = false;
+  CHECK(fittest_peer(peers, hole, 0) == raft::node_id{2});
+  CHECK_FALSE(lacks_room_for_quorum(peers));
+  peers[1].reluctant = full_disk;
+  CHECK(lacks_room_for_quorum(peers));
+}
+
+TEST_CASE("read gate: a follower first applies what its leader had committed") {
+  read_gate gate;
+  const raft::log_index behind{4}, committed{5};
+  REQUIRE(gate.advance({2, old_leader, behind}, 0ms)->number == 2);
+  CHECK_FALSE(gate.advance({3, old_leader, behind}, 1ms));
+  SECTION("later gets take another round") {
+    gate.on_note({2, {}, committed});
+    gate.advance({3, old_leader, behind}, 2ms);
+    CHECK(gate.readable() == 0);
+    CHECK(gate.advance({3, old_leader, committed}, 3ms)->number == 3);
+    CHECK(gate.readable() == 2);
+  }
+  SECTION("far behind, it leaves them to others") {
+    gate.on_note({2, {}, committed});
+    gate.advance({3, old_leader, behind}, gate.next_due());
+    CHECK(gate.readable() == 0);
+    CHECK((gate.is_withdrawn(1s) && !gate.is_withdrawn(3s)));
+  }
+  SECTION("a silent leader delays them only") {
+    gate.advance({3, old_leader, behind}, gate.next_due());
+    CHECK(gate.readable() == 2);
+  }
+  SECTION("without a leader it waits for an election once") {
+    gate.advance({3, {}, behind}, 2ms);
+    CHECK(gate.readable() == 0);
+    gate.advance({4, {}, behind}, gate.next_due());
+    CHECK(gate.readable() == 4);
+  }
+}
