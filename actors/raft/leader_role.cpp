@@ -249,6 +249,11 @@ bool leader_role::hand_over(node_id to, core_time now) {
 }
 
 void leader_role::decide(core_time now) {
+  // The successor has said meanwhile that its server stops too.
+  if (const follower_progress* heir = find(successor_);
+      heir != nullptr && heir->reluctant() == reluctance::leaving
+      && context_.reluctant == reluctance::leaving)
+    successor_ = {};
   if (is_handing_over() && now >= hand_over_ends_)
     context_.effects.late_successor = std::exchange(successor_, {});
   commit();

@@ -15,6 +15,7 @@
 #include "actors/routing/handover_order.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
+#include "protocol/jetstream/api_subject.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/subject/private_subject.hpp"
@@ -239,9 +240,14 @@ bool shard_actor::deliver_queue(const queue_match& q, const message& m, uint8_t 
       note_remote_queue(*next, q.name, hops);
     return false;
   }
-  uint64_t near = q.total_weight;
-  for (const remote_weight& w : q.remote)
+  uint64_t near = q.total_weight, on_node = q.total_weight;
+  for (const remote_weight& w : q.remote) {
     if (w.reactor > links_place_) near -= w.weight;
+    if (w.reactor >= links_place_) on_node -= w.weight;
+  }
+  // A replica here answers a direct get sooner, and another server may have fallen silent.
+  const bool stays = on_node != near && on_node != 0 && q.name == direct_get_queue;
+  if (stays) near = on_node;
   uint64_t at = pick_below(random_, near);
   if (at < q.local_weight && deliver_to_member(q, m, at)) return true;
   if (near == q.local_weight) {
@@ -251,7 +257,7 @@ bool shard_actor::deliver_queue(const queue_match& q, const message& m, uint8_t 
   // Elsewhere, by weight; also when no member here could take it.
   at = at < q.local_weight ? pick_below(random_, near - q.local_weight) : at - q.local_weight;
   for (const remote_weight& w : q.remote) {
-    if (w.reactor > links_place_) continue;
+    if (w.reactor > links_place_ || (stays && w.reactor == links_place_)) continue;
     if (at < w.weight) {
       note_remote_queue(w.reactor, q.name, hops);
       return false;

@@ -79,7 +79,8 @@ public:
       add({in.number, in.last_number, true, first, next});
       for (size_t slot = in.index.find_from(live_); slot < in.index.slots(); ++slot)
         flaws_.back().intact += in.index.size(slot) > 0 ? 1 : 0;
-      if (i + 1 == count) end_stream(store_.totals().last_time);
+      if (i + 1 == count)
+        end_stream(next == reached_.last + 1 ? reached_.last_time : store_.totals().last_time);
     }
     if (reached_.last > store_.totals().last) {
       add_lost(next, reached_.last + 1);
@@ -236,6 +237,7 @@ result<void> write_mended(const stream_files& files, uint64_t stream_id, const s
 
 result<void> carry_out(const stream_files& files, const mending_order& order) {
   file_system& disk = *files.system;
+  if (auto done = disk.make_directory(files.directory); !done) return done;
   if (auto done = write_hole(disk, files.directory, order.kind); !done) return done;
   for (const uint64_t number : order.suspects)
     if (auto done = remove_file(disk, files.summary_path(number)); !done) return done;

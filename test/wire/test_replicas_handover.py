@@ -110,6 +110,25 @@ class Handover(ReplicaCase):
 
         self.under_load([leader, *self.others(leader, stalled)], step_down_in_vain)
 
+    def test_a_fast_batch_goes_on(self) -> None:
+        nodes = self.form()
+        a = Caller(self, self.stream(allow_batched=True).server)
+        for node, step in zip(nodes, ("1.0", "2.1", "3.2"), strict=True):
+            self.lead(node)
+            answers = a.effects(pub("s.a", "", f"{a.inbox}.id.10.fail.{step}.$FI"), "s.a")
+        self.assertEqual(json.loads(answers[-1][1]), {"stream": "S", "seq": 3, "batch": "id", "count": 3})
+
+    def test_servers_that_stop_together_do_not_wait_for_each_other(self) -> None:
+        nodes = self.form()
+        for n in range(30):
+            self.stream(f"S{n}")
+        for node in nodes:
+            node.server.signal(signal.SIGTERM)
+        for node in nodes:
+            self.addCleanup(node.kill)
+            self.assertEqual(node.server.wait_exit(), 0)
+            self.assertNotIn("has not taken over in time", node.server.log())
+
 
 class DirectGets(ReplicaCase):
     def test_a_client_reads_its_own_writes_at_any_replica(self) -> None:
@@ -133,3 +152,13 @@ class DirectGets(ReplicaCase):
         last.stop()
         last.start()
         self.assertTrue(self.at(last).has_no_responders("$JS.API.DIRECT.GET.S.s.key"))
+
+    def test_a_silent_follower_swallows_none_of_another_replica(self) -> None:
+        self.form()
+        leader = self.stream(allow_direct=True)
+        self.at(leader).publish("s.key", "value")
+        self.cluster.await_health()
+        silent, follower = self.others(leader)
+        silent.server.signal(signal.SIGSTOP)
+        for node in [leader, follower] * 20:
+            self.assertEqual(self.at(node).ask("$JS.API.DIRECT.GET.S.s.key")[1], b"value")

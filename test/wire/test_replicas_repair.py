@@ -107,6 +107,22 @@ class AtTheStart(RepairCase):
             self.assertEqual(self.lead(node).bodies(), {seq: body(seq) for seq in range(1, 22) if seq not in (7, 12)})
         self.assertIn("has lost 1 message to damage on the disk: 12", self.cluster.log())
 
+    def test_a_damaged_replica_that_lags_has_the_message_after_its_repair(self) -> None:
+        lagging = self.others(self.fill())[0]
+        lagging.stop()
+        ahead = self.others()
+        for seq in 21, 22:
+            self.at(ahead[0]).store("s.a", body(seq))
+        self.expected = [self.content(node) for node in ahead][0]
+        self.cluster.stop()
+        flip(lagging, body(3))
+        for node in ahead:
+            flip(node, body(21))
+            node.start()
+        wait_until(lambda: self.group().get("leader"), "an election")
+        self.cluster.start(lagging)
+        self.check(*self.nodes)
+
     def test_a_hole_is_not_served_while_the_whole_replica_is_away(self) -> None:
         self.fill()
         self.cluster.stop()
@@ -181,7 +197,7 @@ class WhileRunning(RepairCase):
         damaged.server.wait_log(REPAIRED)
 
     def test_the_scrubber_finds_what_nobody_reads(self) -> None:
-        leader = self.fill("jetstream { scrub_interval: 200ms }\n")
+        leader = self.fill("jetstream { scrub_interval: \"200ms\" }\n")
         follower = self.others(leader)[0]
         flip(leader, body(2))
         flip(follower, b"TRPSEG", offset=20)

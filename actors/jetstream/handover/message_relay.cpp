@@ -63,7 +63,10 @@ void message_relay::begin(const std::function<void()>& close_service) {
 }
 
 void message_relay::announce(raft::node_id successor) {
-  if (core_.is_catching()) member_.send_note(successor, encode_note(core_.first_note()));
+  if (!core_.is_catching()) return;
+  relay_note note = core_.first_note();
+  note.batches = batches_;
+  member_.send_note(successor, encode_note(std::move(note)));
 }
 
 void message_relay::take(const routing::message& m, bool is_for_consumer) {
@@ -82,6 +85,7 @@ void message_relay::on_note(raft::node_id from, relay_note note) {
   if (core_.bytes() > 2 * s_.setup.tools->most_waiting_bytes)
     for (const relayed_message& m : std::exchange(note.messages, {}))
       refuse(m);
+  if (!note.batches.empty()) batches_ = std::exchange(note.batches, {});
   core_.on_note(from, std::move(note), now());
 }
 
@@ -107,6 +111,7 @@ void message_relay::advance(role now_is) {
     return;
   }
   has_successor_ = false;
+  batches_.clear();
   s_.service.divert(nullptr);
   s_.turns.once_published([this] { held_.release(); });
   if (refused_ > 0)
@@ -117,6 +122,8 @@ void message_relay::advance(role now_is) {
 void message_relay::replay() {
   core_.end_catching();
   unsubscribe();
+  for (const open_fast_batch& one : std::exchange(batches_, {}))
+    s_.service.resume(one);
   for (std::size_t n = 0; s_.service.has_room(); ++n) {
     if (n == replayed_per_turn) return s_.turns.next_turn();
     const std::optional<relayed_message> next = core_.take_message();

@@ -25,6 +25,10 @@ public:
 
   /// Calls `close_service`, and subscribes in its place. No other node sees a gap.
   void begin(const std::function<void()>& close_service);
+  /// All that the service has taken is committed, so the next leader may continue its batches.
+  void keep_batches() {
+    if (core_.is_catching()) batches_ = s_.service.open_fast_batches();
+  }
   /// Just before the successor is told to campaign.
   void announce(raft::node_id successor);
   void on_note(raft::node_id from, relay_note note);
@@ -51,6 +55,7 @@ private:
   relay_core core_;
   bus_subscriptions subjects_, consumers_;
   held_publishers held_;
+  std::vector<open_fast_batch> batches_;
   std::optional<nanos> stranded_since_; // without a leader that takes its messages
   std::uint64_t refused_ = 0;           // since the last line in the log
   bool is_active_ = false, has_successor_ = false;

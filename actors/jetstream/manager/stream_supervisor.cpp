@@ -249,7 +249,8 @@ void stream_supervisor::close_all(std::span<account_entry* const> accounts) {
       return (one.second.meta.id == 0 && !one.second.is_listed) || one.second.restoring;
     });
     of->registry = {};
-    of->share.clear();
+    // A node that stops passes requests on while its streams hand over.
+    if (!parts_.tools->cluster || !parts_.tools->cluster->is_stopping) of->share.clear();
   }
   finish(actors, false);
 }

@@ -1,18 +1,28 @@
 #include "actors/jetstream/repair/patch_server.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::jetstream {
 namespace {
 
-bool follows_log(const patch_source& from) {
-  return !from.has_flaws && !from.awaits_transfer && from.hole <= storage::hole_kind::messages;
+bool will_follow_log(const patch_source& from) {
+  return !from.awaits_transfer && from.hole <= storage::hole_kind::messages;
+}
+
+bool follows_log(const patch_source& from) { return !from.has_flaws && will_follow_log(from); }
+
+/// The log brings it the messages from here on, so it must not say that it lacks them.
+stream_seq end_of_answers(const patch_source& from, const patch_request& asked) {
+  if (!asked.wants_messages || !will_follow_log(from)) return asked.end;
+  const stream_seq cut = from.unknown.empty() ? stream_seq{} : end_of(from.unknown.back());
+  return std::min(asked.end, std::max(from.store.totals().last + 1, cut));
 }
 
 bool may_answer_patch(const patch_source& from, const patch_request& asked) {
-  if (asked.from == stream_seq{} || asked.from >= asked.end) return false;
+  if (asked.from == stream_seq{} || asked.from >= end_of_answers(from, asked)) return false;
   if (follows_log(from) && !from.is_consistent) return false;
-  if (asked.wants_messages) return !follows_log(from) || asked.from <= from.store.totals().last;
+  if (asked.wants_messages) return true;
   if (from.has_flaws) return false;
   // The asker would serve what is left of its consumers; this replica is to lead instead.
   return !follows_log(from) || (from.applied >= asked.after && !asked.is_last_resort);
@@ -25,8 +35,9 @@ std::optional<stream_seq> patch_server::answer(const patch_source& from, held_no
   std::optional<stream_seq> missing;
   for (const auto& [peer, asked] : std::exchange(requests_, {})) {
     if (!may_answer_patch(from, asked)) continue;
-    auto patch = storage::read_patch(from.store, {asked.from, asked.end - asked.from},
-                                     asked.wants_messages ? messages : removals, from.unknown);
+    auto patch =
+        storage::read_patch(from.store, {asked.from, end_of_answers(from, asked) - asked.from},
+                            asked.wants_messages ? messages : removals, from.unknown);
     if (!patch) continue;
     if (patch->slice.next == asked.from) {
       missing = patch->slice.needs_read;

@@ -35,6 +35,7 @@ public:
   held_notes::addressed_notes take_ready(raft::log_index committed) {
     return answers_.take_ready(committed);
   }
+  held_notes::nanos held_since() const { return answers_.held_since(); }
 
 private:
   std::map<raft::node_id, patch_request> requests_;

@@ -26,7 +26,11 @@ void fields(auto& io, patch_note& x) {
 void fields(auto& io, relayed_message& x) {
   io(x.subject, x.reply, x.payload, x.header_bytes, x.is_for_consumer);
 }
-void fields(auto& io, relay_note& x) { io(x.term, x.number, x.is_last, x.messages); }
+void fields(auto& io, fast_batch_state& x) {
+  io(x.allows_gaps, x.window, x.max_window, x.received, x.acknowledged, x.stored);
+}
+void fields(auto& io, open_fast_batch& x) { io(x.id, x.state); }
+void fields(auto& io, relay_note& x) { io(x.term, x.number, x.is_last, x.messages, x.batches); }
 void fields(auto& io, commit_request& x) { io(x.number); }
 void fields(auto& io, commit_note& x) { io(x.number, x.committed, x.upper); }
 void fields(auto& io, storage::format::store_digest& x) {

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "protocol/raft/ids.hpp"
 #include "storage/log/log_records.hpp"
@@ -92,6 +93,7 @@ struct relay_note {
   std::uint64_t number = 0;
   bool is_last = false;
   std::vector<relayed_message> messages;
+  std::vector<open_fast_batch> batches{}; // in the first note
 };
 
 // A follower asks its leader before it answers direct gets: `read_gate`.

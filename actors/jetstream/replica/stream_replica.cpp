@@ -15,7 +15,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::milliseconds longest_drain{500}, longest_drain_for_successor{2500};
-/// For a moment without an open batch.
+/// For a moment without an open atomic batch.
 constexpr std::chrono::milliseconds longest_wait_for_pause{300};
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
@@ -316,6 +316,7 @@ void stream_replica::check_leader() {
   if (!leader_->still_leads()) return stop_leading();
   if (leader_->is_drained() || now() >= drained_by_) {
     const std::optional<raft::node_id> successor = successor_;
+    if (leader_->is_drained()) relay_.keep_batches();
     stop_leading();
     if (successor) hand_over(*successor);
     return;
@@ -326,7 +327,8 @@ void stream_replica::check_leader() {
   const nanos stalled = leader_->stalled_since();
   const nanos give_up_at =
       std::min(later(stalled, longest_stall),
-               later(std::max(stalled, sender_.held_since()), longest_stall_of_transfer));
+               later(std::max(stalled, std::min(sender_.held_since(), patches_.held_since())),
+                     longest_stall_of_transfer));
   if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, drained_by_));
   log::warn("{}: no quorum confirms its entries; it takes no messages until one does",
             label_of(s_.setup));
@@ -387,7 +389,9 @@ void stream_replica::consider_handover() {
   if (!member_.is_leader() || (leader_ && leader_->is_draining())) return;
   const std::uint64_t spread = value(s_.setup.group->id);
   if (leader_ && (is_finishing_ || successor_ == raft::node_id{})) {
-    if (const auto heir = fittest_peer(peers, raft::reluctance::hole, spread)) successor_ = heir;
+    if (const auto heir = fittest_peer(
+            peers, is_finishing_ ? raft::reluctance::leaving : raft::reluctance::hole, spread))
+      successor_ = heir;
   } else if (!successor_ && now() >= hand_over_at_ && (leader_ || !is_whole())) {
     successor_ = fittest_peer(peers, reluctance(), spread);
     if (successor_) {
@@ -401,6 +405,8 @@ void stream_replica::consider_handover() {
 }
 
 bool stream_replica::may_be_succeeded() const {
+  if (member_.is_leader() && !fittest_peer(member_.peers(), raft::reluctance::leaving, 0))
+    return false;
   return !member_.may_serve()
          && std::ranges::any_of(member_.members().voters, [this](raft::node_id voter) {
               return voter != member_.self() && port_.is_up(voter);
@@ -428,7 +434,11 @@ void stream_replica::finish(bool is_deleted) {
     drop_files();
     relay_.give_up();
   }
-  if (!leader_) s_.service.take_gets_as_follower(nullptr);
+  if (leader_) return;
+  s_.service.take_gets_as_follower(nullptr);
+  // Its leader must not wait for it to take over.
+  member_.set_reluctance(reluctance());
+  member_.advance();
 }
 
 bool stream_replica::may_flush() const {

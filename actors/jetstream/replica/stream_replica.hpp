@@ -59,8 +59,9 @@ public:
   /// No disk work waits for the node's log, so the files can be written to the end.
   bool may_flush() const;
 
-  /// In the log of this node, or on the disks of a quorum.
-  bool lacks_room() const { return is_log_full_ || is_quorum_full_; }
+  bool is_log_full() const { return is_log_full_; }
+  /// It leads, and the voters with room on their disks are no majority.
+  bool is_quorum_full() const { return is_quorum_full_; }
   stream_seq committed() const;
   std::int64_t consumer_count() const;
   const replica_report& report() const { return report_; }

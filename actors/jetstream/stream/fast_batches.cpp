@@ -55,6 +55,21 @@ fast_batches::batch* fast_batches::open(const fast_batch_reply& asked, std::int6
   return fresh;
 }
 
+std::vector<open_fast_batch> fast_batches::all() const {
+  std::vector<open_fast_batch> out;
+  open_.for_each([&out](const std::string& id, const batch& one) { out.push_back({id, one}); });
+  return out;
+}
+
+void fast_batches::resume(const open_fast_batch& one, std::int64_t now) {
+  const batch& state = one.state;
+  if (one.id.size() > max_batch_id_bytes || state.window == 0 || state.window > state.max_window
+      || state.acknowledged > state.received || open_.touch(one.id, now) != nullptr)
+    return;
+  generation_ = core_.generation();
+  if (batch* fresh = open_.open(one.id, now)) *fresh = state;
+}
+
 /// Reports a gap before the sequence `next`. False if the gap ends the batch.
 bool fast_batches::reach(const arrival& a, std::uint64_t next) {
   const std::uint64_t expected = a.of.received + 1;

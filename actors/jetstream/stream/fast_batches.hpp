@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/open_batches.hpp"
 #include "actors/jetstream/stream/publish_replies.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
@@ -23,7 +24,9 @@ public:
   objection publish(incoming_message& m, std::string_view control, const reply_target& reply,
                     std::int64_t now);
 
-  bool has_open() const { return open_.size() > 0; }
+  std::vector<open_fast_batch> all() const;
+  /// Of an earlier leader, whose messages are all committed.
+  void resume(const open_fast_batch& one, std::int64_t now);
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now);
 
@@ -31,12 +34,7 @@ private:
   /// The open batches of a stream share this many messages between two acks.
   static constexpr std::uint64_t shared_window = 500;
 
-  struct batch {
-    bool allows_gaps = false;
-    std::uint64_t window = 0, max_window = 0;
-    std::uint64_t received = 0, acknowledged = 0; // sequences of the batch
-    stream_seq stored{};                          // of its last stored message
-  };
+  using batch = fast_batch_state;
   /// One message with its batch.
   struct arrival {
     batch& of;

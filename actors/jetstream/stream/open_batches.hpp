@@ -68,6 +68,11 @@ public:
     on_node_ -= std::ssize(by_id_);
     by_id_.clear();
   }
+  template <class F>
+  void for_each(F visit) const {
+    for (const auto& [id, one] : by_id_)
+      visit(id, one.batch);
+  }
   std::size_t size() const { return by_id_.size(); }
 
   std::int64_t next_due() const { return clock_.wall(due_); }

@@ -365,10 +365,14 @@ void stream_actor::compact() {
 
 // Failures of the disk.
 
+bool stream_actor::is_own_disk_full() const {
+  return !is_in_memory()
+         && (setup_.tools->reserve->is_full() || commits_->is_log_full()
+             || (replica_ && replica_->is_log_full()));
+}
+
 void stream_actor::check_disk() {
-  const bool is_full = !is_in_memory()
-                       && (setup_.tools->reserve->is_full() || commits_->is_log_full()
-                           || (replica_ && replica_->lacks_room()));
+  const bool is_full = is_own_disk_full() || (replica_ && replica_->is_quorum_full());
   if (life_.on_disk_state(is_full, home().now())) report_disk();
 }
 
@@ -376,8 +380,12 @@ void stream_actor::report_disk() {
   const bool is_full = life_.phase() == stream_phase::full;
   core_->set_disk_full(is_full);
   if (!is_full) return setup_.manager->set_write_error("");
-  setup_.manager->set_disk_full();
-  log::error("{} refuses messages: {}", label_of(setup_), disk_full_text);
+  const bool is_elsewhere = replica_ && replica_->is_quorum_full() && !is_own_disk_full();
+  const std::string_view why =
+      is_elsewhere ? "no space left on the disks of a majority of its replicas" : disk_full_text;
+  if (is_elsewhere) setup_.manager->set_write_error(why);
+  else setup_.manager->set_disk_full();
+  log::error("{} refuses messages: {}", label_of(setup_), why);
 }
 
 void stream_actor::on_failure(const error& why) {

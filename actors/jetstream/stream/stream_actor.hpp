@@ -77,6 +77,7 @@ private:
 
   void check_disk() override;
   bool holds_publishers() const override { return upkeep_->holds_publishers(); }
+  bool is_own_disk_full() const;
   void report_disk();
   void on_failure(const error& why);
   void reopen_if_due();

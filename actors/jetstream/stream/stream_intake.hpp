@@ -45,7 +45,8 @@ public:
   /// The text that replaces each `stored` answer after a failure of the disk.
   std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
-  bool has_open_batches() const { return atomic_.has_open() || fast_.has_open(); }
+  bool has_atomic_batches() const { return atomic_.has_open(); }
+  fast_batches& fast() { return fast_; }
   /// Hands out the messages that wait for a read, unanswered.
   void give_back_waiting(const std::function<void(const published_message&)>& take);
 

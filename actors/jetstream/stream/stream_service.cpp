@@ -179,7 +179,7 @@ void stream_service::take_copy(const routing::message& m) {
 // A handover.
 
 bool stream_service::is_in_mid_work() const {
-  bool is_busy = intake_->has_open_batches();
+  bool is_busy = intake_->has_atomic_batches();
   supervisor_.for_each([&](const consumer_actor& one) { is_busy |= one.has_waiting_acks(); });
   return is_busy;
 }

@@ -88,12 +88,14 @@ public:
 
   // A handover.
 
-  /// An end now would break an open batch, or drop acks. O(consumers).
+  /// An end now would break an atomic batch, or drop acks. O(consumers).
   bool is_in_mid_work() const;
   std::set<std::string> consumer_filters() const;
   void give_back_waiting(const std::function<void(const published_message&)>& take) {
     intake_->give_back_waiting(take);
   }
+  std::vector<open_fast_batch> open_fast_batches() { return intake_->fast().all(); }
+  void resume(const open_fast_batch& one) { intake_->fast().resume(one, read_time()); }
   /// Published messages go there instead; nullptr ends that.
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.

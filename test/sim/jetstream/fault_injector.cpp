@@ -252,6 +252,7 @@ void fault_injector::fill_disk(size_t node, nanos duration) {
 
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
+  if (says("a majority of its replicas")) return !filled_.empty();
   return (filled_.contains(node) && (says("no space") || says("disk is full")))
          || (damaged_.contains(node)
              && (says("/quarantine/") || says("differs from its group")
