@@ -1,6 +1,7 @@
 """Streams change their servers: scaling, moves, the replacement of a peer, and restores with replicas."""
 
 import os
+import signal
 import subprocess
 import unittest
 
@@ -206,6 +207,24 @@ class Moves(MemberCase):
         self.leader()
         self.assertEqual(self.a.bodies(), self.acked)
         self.assertEqual(self.a.api("CONSUMER.INFO.S.C")["num_pending"], 10)
+
+    def test_a_restore_is_answered_although_a_server_fails_meanwhile(self) -> None:
+        nodes = self.begin("", "", "")
+        self.system.api("META.LEADER.STEPDOWN", {"placement": {"preferred": "n0"}})
+        wait_until(lambda: nodes[0].meta().get("leader") == "n0", "the meta leader")
+        self.stream()
+        self.fill(5)
+        client = Asker(self, nodes[0].server, **self.login)
+        config, archive = snapshot(client, "S")
+        self.a.api("STREAM.DELETE.S")
+        wait_until(lambda: not self.holders(), "the deletion")
+        nodes[2].server.signal(signal.SIGSTOP)  # it counts as up for a moment
+        try:
+            self.assertNotIn("error", restore(client, config, archive))
+        finally:
+            nodes[2].server.signal(signal.SIGCONT)
+        self.settled(3)
+        self.assertEqual(self.content(nodes[2])[1], self.acked)
 
     @unittest.skipUnless(nats_tool(), "no nats tool")
     def test_the_nats_tool_scales_restores_and_removes(self) -> None:

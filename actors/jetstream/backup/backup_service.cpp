@@ -14,6 +14,21 @@ namespace {
 
 constexpr std::string_view too_many_transfers = "too many snapshots and restores are under way";
 
+/// A majority of the wanted servers has the stream, and the others are down.
+bool awaits_only_absent_servers(const stream_info& info) {
+  if (!info.cluster || !info.cluster->desired || info.cluster->leader.empty()) return false;
+  const cluster_info& group = *info.cluster;
+  std::size_t copies = 0;
+  for (const desired_replica& wanted : group.desired->replicas) {
+    if (wanted.offline) continue;
+    const auto peer = std::ranges::find(group.replicas, wanted.peer, &replica_info::peer);
+    if (wanted.name != group.leader && (peer == group.replicas.end() || peer->pending))
+      return false;
+    ++copies;
+  }
+  return copies > group.desired->replicas.size() / 2 && copies < group.desired->replicas.size();
+}
+
 } // namespace
 
 backup_service::backup_service(const manager_parts& parts, stream_supervisor& supervisor,
@@ -136,17 +151,16 @@ void backup_service::answer_adopted() {
     const stream_entry* stream = catalog_.accounts.at(job->meta.account).find(job->meta.name);
     if (stream == nullptr || stream->meta.created != job->meta.created)
       job->failure = make_api_error(api_errc::stream_name_exist_restore_failed);
-    if (!job->failure && (!stream->is_listed || stream->wish)) {
-      unlisted_.emplace_back(std::move(job), std::move(info));
-      continue;
-    }
     stream_info_ptr latest = info;
-    if (!job->failure && stream->actor)
+    if (!job->failure && stream->is_listed && stream->actor)
       report_streams(*parts_.system, {&stream->actor, 1}, false,
                      [&](std::size_t, const observe::stream_snapshot& s) {
                        latest = std::make_shared<const stream_info>(s.info);
                      });
-    answer(*job, latest);
+    if (job->failure
+        || (stream->is_listed && (!stream->wish || awaits_only_absent_servers(*latest))))
+      answer(*job, latest);
+    else unlisted_.emplace_back(std::move(job), std::move(info));
   }
 }
 

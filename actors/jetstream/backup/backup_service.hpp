@@ -33,8 +33,9 @@ public:
   /// Starts the restored stream or removes its files, and answers the last chunk. In a cluster that
   /// answer waits for the catalog, by which all nodes find the stream, and for its replicas.
   void complete(const restore_job_ptr& job);
-  /// Call after streams have changed by the catalog.
+  /// Call after streams have changed by the catalog, and now and then while `has_unanswered`.
   void answer_adopted();
+  bool has_unanswered() const { return !unlisted_.empty(); }
   /// Breaks off all transfers and waits for their threads. The next start removes their files.
   void stop() { threads_.stop(); }
 

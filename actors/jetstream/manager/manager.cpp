@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
+#include <chrono>
 #include <exception>
 #include <future>
 #include <utility>
@@ -182,6 +183,12 @@ using manager_future = std::shared_future<std::shared_ptr<manager>>;
 manager_handle::behavior_type manager_actor(manager_handle::pointer self,
                                             const manager_future& started) {
   const std::shared_ptr<manager>& state = started.get();
+  const auto is_check_due = std::make_shared<bool>(false);
+  const auto check_later = [state, self, is_check_due] {
+    if (state->backups().has_unanswered() && !std::exchange(*is_check_due, true))
+      self->delayed_anon_send(caf::actor_cast<manager_handle>(self), std::chrono::milliseconds(500),
+                              check_restores{});
+  };
   return {
       [state](const api_request_ptr& request) {
         contain_failure([&] { state->requests().serve(request); });
@@ -189,8 +196,14 @@ manager_handle::behavior_type manager_actor(manager_handle::pointer self,
       [state](const stream_failed& what) {
         contain_failure([&] { state->supervisor().restart(what); });
       },
-      [state](const restore_job_ptr& job) {
+      [state, check_later](const restore_job_ptr& job) {
         contain_failure([&] { state->backups().complete(job); });
+        check_later();
+      },
+      [state, check_later, is_check_due](const check_restores&) {
+        *is_check_due = false;
+        contain_failure([&] { state->backups().answer_adopted(); });
+        check_later();
       },
       [state](const local_order_ptr& order) {
         contain_failure([&] {

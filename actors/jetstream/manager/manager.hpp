@@ -26,11 +26,13 @@ struct account_changed {
 };
 /// All streams write what they have and end; then the storage closes and the manager ends.
 struct finish_all {};
+/// To itself, while a restore waits for replicas: their servers fail without an order.
+struct check_restores {};
 
 using manager_handle =
     caf::typed_actor<caf::reacts_to<api_request_ptr>, caf::reacts_to<stream_failed>,
                      // An archive has arrived, or its transfer has failed.
-                     caf::reacts_to<restore_job_ptr>,
+                     caf::reacts_to<restore_job_ptr>, caf::reacts_to<check_restores>,
                      // From the meta actor.
                      caf::reacts_to<local_order_ptr>,
                      // These three are answered once clients on all reactors see the effect.
@@ -50,3 +52,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::policy_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_all)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::check_restores)
