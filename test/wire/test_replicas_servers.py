@@ -84,6 +84,21 @@ class Removal(ServersCase):
         self.settled(1)
         self.assertEqual(self.a.bodies(), self.acked)
 
+    def test_a_removed_server_that_returns_empty_has_its_loss_reported(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        self.pinned_stream("S", 1)
+        self.pinned_stream("T", 1)
+        self.fill(3)
+        self.a.api("STREAM.PEER.REMOVE.T", {"peer": "n2"})
+        wait_until(lambda: self.settled(1, "T") != {"n2"}, "the move")
+        self.assertEqual([path for node in nodes for path in pathlib.Path(node.store).rglob("started_empty")], [])
+        self.kill(nodes[2])
+        self.remove("n2")
+        shutil.rmtree(nodes[2].store)
+        self.cluster.start(nodes[2])
+        heir = self.named(self.settled(1).pop()).server
+        wait_until(lambda: "stream_started_empty" in [one["kind"] for one in heir.json("/statusz")["problems"]], "the problem")
+
     def test_an_evacuation_moves_what_it_can_and_names_the_rest(self) -> None:
         nodes = self.begin("", "", PINNED)
         self.pinned_stream("S", 1)

@@ -15,6 +15,9 @@ namespace troupe::jetstream {
 
 namespace {
 
+/// A sole voter appends an entry at each start, before it has looked at its files.
+constexpr std::uint64_t beyond_first_entries = 1000;
+
 result<std::vector<raft::log_entry>> read_entries_here(raft::log_writer& log, raft::group_id group,
                                                        raft::log_index from) {
   using entries = result<std::vector<raft::log_entry>>;
@@ -123,6 +126,12 @@ result<void> group_files::replace_consumers(raft::log_position at,
   return write();
 }
 
+bool group_files::lacks_beginning(const storage::stored_group& stored) const {
+  const raft::log_index last = stored.before_entries.index + stored.entries.size();
+  return last != raft::log_index{}
+         && value(std::max(last, store_->mark().index)) < beyond_first_entries;
+}
+
 result<void> group_files::leave_group() {
   if (hole_ != storage::hole_kind::none)
     if (auto ok = storage::close_hole(store_->files(), false); !ok) return ok;
@@ -137,8 +146,6 @@ result<void> group_files::begin_group(const stream_legacy& legacy) {
     for (const storage::stored_consumer& one : *legacy.consumers)
       if (is_in_memory_ || one.number == storage::consumer_number{}) all.push_back(one);
   }
-  // A sole voter appends an entry at each start, before it has looked at its files.
-  constexpr std::uint64_t beyond_first_entries = 1000;
   const raft::log_position at{store_->mark().index + beyond_first_entries, raft::term_number{1}};
   store_->set_mark(at);
   return replace_consumers(at, std::move(all));

@@ -29,6 +29,9 @@ public:
   /// Marks both files with an entry that no log has, so that each other replica takes a transfer.
   /// `legacy` has the consumers that the stream has kept in memory.
   result<void> begin_group(const stream_legacy& legacy);
+  /// For a group that was to start with `begin_group`: it has run without those files. That shows
+  /// only while its log is short.
+  bool lacks_beginning(const storage::stored_group& stored) const;
 
 private:
   /// No peer is left to repair them: makes the files fit for the entries up to `last`.

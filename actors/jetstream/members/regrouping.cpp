@@ -1,5 +1,6 @@
 #include "actors/jetstream/members/regrouping.hpp"
 
+#include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/group_files.hpp"
 #include "actors/observe/logger.hpp"
 
@@ -54,6 +55,10 @@ result<void> regroup_stream(const manager_parts& parts, stream_supervisor& super
   auto files = group_files::open(*place->files, place->store, old != raft::group_id{});
   if (!files) return files.error();
   if (old != raft::group_id{}) {
+    if (local.meta.id != 0 && value(old) != stream.id
+        && files->lacks_beginning(cluster.log->load(old)))
+      if (auto ok = parts.storage->watch->add_empty_start(local.meta, place->store.directory); !ok)
+        return ok;
     if (auto ok = files->apply_log(*cluster.log, old); !ok) return ok;
     if (auto ok = store_group(parts, local, 0, {}); !ok) return ok;
     local.successor.legacy.consumers.reset(); // a group has logged them all
