@@ -34,7 +34,8 @@ result<std::string_view> format::body_of(std::string_view bytes, std::string_vie
   const auto lowest = in.fixed<uint16_t>();
   const auto sum = in.fixed<uint32_t>();
   if (!has_magic || !in.ok() || sum != crc32c(in.rest())) return damaged_file();
-  if (lowest > known) return newer_format(version, known);
+  // The sum covers neither, and one flipped bit must not keep a server from starting.
+  if (lowest > known && version > known) return newer_format(version, known);
   return in.rest();
 }
 

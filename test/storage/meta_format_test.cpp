@@ -23,6 +23,9 @@ TEST_CASE("meta: only a replicated stream needs a reader of format 2") {
     const std::string bytes = *read_file(files, store->directory_of(7) + "/meta");
     CHECK(bytes[8] == (group == 0 ? 1 : 2));
     CHECK(bytes[10] == bytes[8]);
+    std::string flipped = bytes;
+    flipped[10] ^= 4;
+    CHECK(decode_stream_meta(flipped, keys));
     CHECK((bytes.find("ORDERS") == std::string::npos) == !keys.key.empty());
   }
   const stream_meta meta = (*store_directory::open(files, "js", keys))->streams().at(0);
@@ -75,6 +78,6 @@ TEST_CASE("sealed file: it opens with its key or as the previous one, and shows 
   CHECK(failure(sealed, {}) == errc::unauthorized);
   CHECK(failure(plain + "x", {}) == errc::malformed);
   CHECK(failure(encode_sealed_file("TRPxxx\r\n", "content", {}), {}) == errc::malformed);
-  sealed[10] = 2;
+  sealed[8] = sealed[10] = 2;
   CHECK(failure(sealed, keys("old")) == errc::unavailable);
 }

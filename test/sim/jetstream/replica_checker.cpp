@@ -112,7 +112,7 @@ std::string check_health(const cluster_simulation& world, const jetstream_shape&
 
 bool has_replica_in_doubt(const simulated_server& server) {
   const observe::jetstream_snapshot_ptr node = statuses_of(server);
-  if (!node) return false; // it has stopped
+  if (!node) return false; // it was removed, or its start has failed the run
   for (const observe::jetstream_account_snapshot& account : node->accounts)
     for (const observe::stream_status& stream : account.statuses)
       if (stream.replica_trouble.ends_with("in doubt")) return true;
