@@ -115,7 +115,7 @@ void message_relay::advance(role now_is) {
   s_.service.divert(nullptr);
   s_.turns.once_published([this] { held_.release(); });
   if (refused_ > 0)
-    log::warn("{} has refused {} during a change of its leader", label_of(s_.setup),
+    log::warn("{} has dropped {} during a change of its leader", label_of(s_.setup),
               observe::format_count(std::exchange(refused_, 0), "message"));
 }
 
@@ -148,7 +148,9 @@ void message_relay::pass_on(raft::node_id successor) {
 
 void message_relay::refuse(const relayed_message& m) {
   ++refused_;
-  if (!m.reply.empty()) s_.bus.post_no_responders(m.reply);
+  // A replica that has lost touch cannot know that: the stream may have gone on with one replica,
+  // which subscribes outside of the group.
+  if (!m.reply.empty() && member_.is_leader()) s_.bus.post_no_responders(m.reply);
 }
 
 void message_relay::give_up() {

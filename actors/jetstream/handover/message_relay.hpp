@@ -34,7 +34,7 @@ public:
   void on_note(raft::node_id from, relay_note note);
   /// In each turn, before the service works.
   void advance(role now);
-  /// The senders of the waiting messages hear "no responders".
+  /// Drops the waiting messages. If it still leads, their senders hear "no responders".
   void give_up();
 
   bool is_busy() const { return core_.is_busy(); }
