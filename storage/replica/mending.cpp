@@ -51,6 +51,12 @@ std::vector<sequence_range> ranges_within(const std::vector<sequence_range>& joi
   return subtract_ranges(joined, {{{}, value(first)}, {end, format::max_sequence - end}});
 }
 
+std::optional<stream_seq> first_record_of(const segment& in) {
+  for (size_t slot = 0; slot < in.index.slots(); ++slot)
+    if (in.index.size(slot) > 0) return in.index.sequence(slot);
+  return std::nullopt;
+}
+
 class flaw_search {
 public:
   flaw_search(const stream_store& store, const format::store_digest& reached)
@@ -65,12 +71,10 @@ public:
     for (size_t i = 0; i < count; ++i) {
       const segment& in = *segments[i];
       const stream_seq first = in.index.first();
-      const bool follows_gap = number < in.number;
-      if (follows_gap && std::max(next, live_) < first)
+      if (number < in.number && std::max(next, live_) < first)
         add({number, in.number - 1, false, next, first});
       // Without its header nothing says where the segments before it have ended.
-      if (follows_gap && in.is_damaged)
-        add_lost(next, in.index.slots() > 0 ? in.index.sequence(0) : report_.ends[i]);
+      if (in.is_damaged) add_lost(next, first_record_of(in).value_or(report_.ends[i]));
 
       number = in.last_number + 1;
       const bool has_neighbour = i + 1 < count && segments[i + 1]->number == number;

@@ -75,7 +75,7 @@ private:
   }
 
   result<segment_summary> summary_of(const segment_file& file, segment& in) {
-    if (mode_ == open_mode::serve)
+    if (mode_ == open_mode::serve && !in.is_damaged)
       if (auto stored = read_file(*files_.system, files_.summary_path(in.number)))
         if (auto summary = decode_summary(std::move(*stored), file, files_.key.get())) {
           in.has_summary = true;
@@ -102,7 +102,9 @@ private:
 
   void report_damage() {
     for (const auto& [in, damage] : damage_) {
-      if (damage.claimed && in_ranges(erased_, *damage.claimed)) {
+      // A flipped bit may have given the record the sequence of an erased message elsewhere.
+      if (damage.claimed && in_ranges(erased_, *damage.claimed)
+          && in_ranges({damage.lost}, *damage.claimed)) {
         unerased_.push_back({in->number, damage.offset, damage.size, *damage.claimed});
         continue;
       }

@@ -20,6 +20,7 @@ struct mending_pair {
     disk.is_cached = peer_disk.is_cached = true;
     if (seed % 3 == 0)
       own.options.key = std::make_shared<data_key>(std::string(32, 'k'), store_keys{}.cipher);
+    own.options.random = [this] { return random(); };
     REQUIRE((own.open() && peer.open()));
     own.store->set_compression(seed % 4 == 0);
     peer.files->lead();
@@ -114,6 +115,32 @@ TEST_CASE("mending: a replica equals its peer again after any damage, and a cras
     REQUIRE(f.scrub().empty());
     REQUIRE(*read_hole(f.disk, "s") == hole_kind::none);
   }
+}
+
+TEST_CASE("mending: the summary of a segment with a damaged header hides no other damage") {
+  faulty_file_system disk(1);
+  test_replica one(disk, 1024);
+  REQUIRE(one.open());
+  for (const char letter : {'a', 'b', 'c'})
+    one.store->append("s", {}, std::string(300, letter), 1);
+  REQUIRE((one.write() && one.compact() && one.write() && disk.open("s/1.idx")));
+  disk.flip("s/1.seg", 0);
+  disk.flip("s/1.seg", 8 * read_file(disk, "s/1.seg")->find("bbb"));
+  REQUIRE(one.open());
+  CHECK(find_flaws(*one.store, {}).at(0).missing.at(0).first == stream_seq{2});
+}
+
+TEST_CASE("mending: a record that a flip has given an erased sequence is missing") {
+  faulty_file_system disk(1);
+  test_replica one(disk, 4096);
+  REQUIRE(one.open());
+  for (const char* body : {"first", "second", "third"})
+    one.store->append("s", {}, body, 1);
+  REQUIRE((one.write() && one.store->remove(stream_seq{3}, "s", true) && one.write()));
+  const size_t record = read_file(disk, "s/1.seg")->find("sfirst") - format::record_bytes;
+  disk.flip("s/1.seg", 8 * (record + 8) + 1);
+  REQUIRE(one.open());
+  CHECK(one.store->recovery().lost.at(0).first == stream_seq{1});
 }
 
 TEST_CASE("mending: a patch does not take an unknown sequence for a removed one") {
