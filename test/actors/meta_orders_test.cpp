@@ -103,9 +103,12 @@ struct ordered_manager : troupe::test::actor_fixture {
   raft::log_index sound_after{};
 };
 
-/// It has fewer peers than replicas, so it goes offline when it is opened and needs no reactor.
+/// Its configuration names another stream, so it goes offline when it is opened and needs no
+/// reactor.
 stream_assignment unable_stream(std::uint64_t id, const std::string& name) {
-  return assignment(id, name, nodes({1}), R"(,"num_replicas":3)");
+  stream_assignment stream = assignment(id, name, nodes({1}));
+  stream.config = config_text("OTHER");
+  return stream;
 }
 
 } // namespace

@@ -3,7 +3,6 @@
 import pathlib
 import shutil
 import signal
-import time
 
 from harness.account_server import AccountServer
 from harness.client import pub
@@ -43,9 +42,9 @@ class Bounds(ReplicaCase):
             return nodes[0].server.log().count("> S' has the leader")
 
         wait_until(has_failed, "the failure of all replicas")
-        before, began = elections(), time.monotonic()
-        wait_until(lambda: elections() >= before + 8, "hand-overs")
-        self.assertGreater(time.monotonic() - began, 0.5)
+        before, attempts = elections(), nodes[0].server.log().count("cannot be opened again")
+        wait_until(lambda: nodes[0].server.log().count("cannot be opened again") >= attempts + 3, "attempts, one a second")
+        self.assertLess(elections() - before, 3)
 
     def test_a_failed_fetch_of_an_account_is_repeated(self) -> None:
         operator, account = Operator(), Key(ACCOUNT)

@@ -100,6 +100,8 @@ peer_planner::outcome peer_planner::cancel(stream_assignment& stream) {
   config.num_replicas = origin->num_replicas;
   config.placement = origin->placement;
   wish(stream, stream.moves.change.origin, change_kind::scaling);
+  // Every node would fail on an entry with that, and a peer may have offered it.
+  if (config.storage == storage_type::unset) config.storage = storage_type::file;
   stream.config = to_json(config);
   mend(stream, config);
   return std::nullopt;

@@ -248,7 +248,11 @@ TEST_CASE("simulated JetStream: a seed fails if the only disk is replaced", "[je
       world.start(0);
     });
   };
-  CHECK(first_violation({.sabotage = replace_disk}).starts_with("a stream or consumer was lost"));
+  const std::string violation = first_violation({.sabotage = replace_disk});
+  INFO(violation);
+  // A client or the look at the nodes may notice it first.
+  CHECK((violation.starts_with("a stream or consumer was lost")
+         || violation.ends_with("has removed a stream without an order")));
 }
 
 } // namespace troupe::test
