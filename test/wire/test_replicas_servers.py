@@ -84,6 +84,18 @@ class Removal(ServersCase):
         self.settled(1)
         self.assertEqual(self.a.bodies(), self.acked)
 
+    def test_a_stream_that_loses_its_only_replica_while_it_scales_up_has_that_reported(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        self.pinned_stream("S", 1)
+        self.fill(3)
+        self.kill(nodes[2])
+        self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3})
+        shutil.rmtree(nodes[2].store)
+        self.cluster.start(nodes[2])
+        self.settled(3)
+        wait_until(lambda: any(one["kind"] == "stream_started_empty" for node in nodes for one in node.server.json("/statusz")["problems"]),
+                   "the problem")
+
     def test_a_removed_server_that_returns_empty_has_its_loss_reported(self) -> None:
         nodes = self.begin("", "", PINNED)
         self.pinned_stream("S", 1)

@@ -173,6 +173,13 @@ void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) co
   group.standing = stream.standing;
   group.is_sound = std::exchange(stream.is_sound, false);
   if (stream.meta.id != 0) group.stored = parts_.tools->cluster->log->load(group.id);
+  if (stream.meta.id == 0 || stream.meta.group == stream.meta.id) return;
+  group.report_empty_start = [watch = parts_.storage->watch, meta = stream.meta,
+                              directory = setup.store.directory] {
+    if (auto ok = watch->add_empty_start(meta, directory); !ok)
+      log::error("Stream '{} > {}' starts empty, and cannot record that: {}", meta.account,
+                 meta.name, ok.error().context);
+  };
 }
 
 void stream_supervisor::open(std::span<opening> streams, node_phase phase) {

@@ -307,6 +307,10 @@ void stream_replica::read_for_peer(std::optional<stream_seq> missing) {
 // Roles.
 
 void stream_replica::lead() {
+  // Files without a mark: the founder has lost its own before anybody had copied them.
+  if (const auto& report = s_.setup.group->report_empty_start;
+      report && files_->marks() == storage::file_marks{})
+    s_.setup.tools->readers->run(report);
   leader_.emplace(s_, leader_parts{member_, *files_, *log_, *commits_, *follower_, pulls_});
   report_.on_lead();
 }

@@ -57,6 +57,8 @@ struct group_setup {
   std::vector<raft::node_id> peers; // the first one is to lead at first
   bool is_sound = false;            // this node has never had a replica of it
   storage::stored_group stored{};
+  /// Set if the group was to begin with the files of a single replica. Waits for the disk.
+  std::function<void()> report_empty_start{};
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
 };
 
