@@ -83,6 +83,15 @@ class AtTheStart(RepairCase):
         self.check(*self.nodes)
         self.assertNotIn("[ERR] Stream", self.cluster.log())
 
+    def test_a_removal_that_was_cut_off_holds_without_a_new_copy(self) -> None:
+        damaged = self.fill()
+        damaged.stop()
+        segment = files(damaged, "streams/*/1.seg")[0]
+        os.truncate(segment, segment.read_bytes().index(body(9)))
+        self.cluster.start(damaged)
+        self.check(damaged)
+        self.assertNotIn("differs from its group", self.cluster.log())
+
     def test_different_holes_heal_each_other(self) -> None:
         self.fill()
         self.cluster.stop()

@@ -4,7 +4,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -277,7 +276,7 @@ void replica_repair::sweep(replica_follower& follower, storage::replica_files& f
 bool replica_repair::apply_removals(storage::replica_files& files) {
   using outcome = storage::search_result::outcome;
   // An empty stream asks too, and must not take the sequence that it asks for.
-  if (s_.core.store().totals().messages == 0 || !rules_in_force.sweeps_removals) removals_.clear();
+  if (s_.core.store().totals().messages == 0) removals_.clear();
   if (removals_.empty()) return true;
   const auto step = files.apply_slice(removals_, removals_done_, {});
   if (!step) {

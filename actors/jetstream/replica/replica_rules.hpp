@@ -9,7 +9,6 @@ struct replica_rules {
   bool holds_units = true;         // until their entries are writable
   bool reopens_files = true;       // after a deposal with changes that are not committed
   bool doubts_new_replicas = true; // of streams from before the node's last doubt or start
-  bool sweeps_removals = true;     // after a repair
   bool relays_messages = true;     // in a handover
   bool confirms_absence = true;    // "stream not found" needs a barrier at the meta leader
 };

@@ -206,11 +206,6 @@ TEST_CASE("simulated JetStream: a seed fails without any one rule of the replica
   SECTION("doubts_new_replicas") {
     CHECK(violation_without(&rules::doubts_new_replicas, three_in_memory) != "");
   }
-  SECTION("sweeps_removals") {
-    jetstream_shape shape = three_replicas;
-    shape.faults = {rare_path::flipped_stream, rare_path::cut_stream};
-    CHECK(violation_without(&rules::sweeps_removals, shape) != "");
-  }
   SECTION("confirms_absence") {
     CHECK(violation_without(&rules::confirms_absence, three_replicas) != "");
   }
@@ -252,7 +247,7 @@ TEST_CASE("simulated JetStream: a seed fails if the only disk is replaced", "[je
   INFO(violation);
   // A client or the look at the nodes may notice it first.
   CHECK((violation.starts_with("a stream or consumer was lost")
-         || violation.ends_with("has removed a stream without an order")));
+         || violation.starts_with("node0 has removed a stream without an order")));
 }
 
 } // namespace troupe::test
