@@ -8,6 +8,7 @@ from typing import Any
 from harness import hpub, pub, server_binary, wait_until
 from harness.jetstream import Asker, StreamCase, header
 from harness.server import is_troupe
+from harness.three_nodes import is_replicated
 
 IMPORTS = """accounts {
   A { jetstream: enabled, users: [{user: a, password: pw-of-a}], exports: [{service: "s.>", response_type: stream}] }
@@ -117,6 +118,8 @@ class Features(PublishCase):
         a.publish("s.a", "value")
         for allowed in (False, True, False):
             a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "storage": "file", "allow_direct": allowed})
+            if is_replicated() and not allowed:
+                self.node.await_no_interest("$JS.API.DIRECT.GET.S")
             self.assertIn(b"value" if allowed else b"NATS/1.0 503", last(a, "s.a"))
 
     @only_troupe

@@ -57,6 +57,14 @@ class ThreeNodes(JetStreamCluster):
             while not probe.read_op().endswith(mark + b"\r\n"):
                 pass
 
+    def await_no_interest(self, subject: str) -> None:
+        """Followers apply an update after its answer, and a message is lost if it crosses their unsubscribing."""
+        for node in self.nodes:
+            wait_until(lambda n=node: not any(sub["subject"].startswith(subject) for sub in n.server.json("/subsz?subs=1").get("subscriptions_list", [])),
+                       f"no subscription on {subject}")
+        for origin in range(len(self.nodes)):
+            self.settle(origin, {})
+
     def _open_probes(self, login: dict[str, Any]) -> list[RawClient]:
         probes = self._probes[repr(login)] = [RawClient(node.server.port).connect(**login) for node in self.nodes]
         for probe in probes:
