@@ -39,6 +39,11 @@ def free_port() -> int:
     raise AssertionError(f"no port of {choice} is free")
 
 
+def port_claims() -> list[int]:
+    """For pass_fds: a process that outlives this one then keeps its ports claimed, also those of a node that is down."""
+    return [claim.fileno() for claim in _held_ports]
+
+
 def die_with_parent() -> None:
     """For preexec_fn: the kernel kills the process when the thread that started it ends."""
     _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

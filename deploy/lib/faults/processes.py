@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from local_process import die_with_parent
+from local_process import die_with_parent, port_claims
 from waiting import Timeout, wait_until
 
 from .text import Problem, plain
@@ -91,7 +91,7 @@ def start(argv: list[str], log: str, own_session: bool, before_exec: Callable[[]
 
     with open(log, "ab") as out:
         try:
-            child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
+            child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, pass_fds=port_claims() if own_session else (),
                                      start_new_session=True, preexec_fn=None if own_session and not before_exec else prepare)
         except OSError as e:
             raise Problem(f"{argv[0]} cannot be started: {e.strerror}") from None
