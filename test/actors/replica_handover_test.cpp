@@ -2,8 +2,8 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/handover/handover_core.hpp"
 #include "actors/jetstream/handover/relay_core.hpp"
-#include "actors/jetstream/handover/succession.hpp"
 #include "actors/jetstream/replica/read_gate.hpp"
 #include "test/catch.hpp"
 
@@ -108,6 +108,38 @@ TEST_CASE("handover: the lead goes to a fitter voter only") {
   CHECK_FALSE(lacks_room_for_quorum(peers));
   peers[1].reluctant = full_disk;
   CHECK(lacks_room_for_quorum(peers));
+}
+
+TEST_CASE("handover: a reluctant leader serves between its attempts") {
+  using enum raft::reluctance;
+  const std::vector peers{voter_with(2, none), voter_with(3, slow_disk)};
+  handover_core core(0);
+  CHECK_FALSE(core.choose({peers, none}, 0s));
+  CHECK(core.choose({peers, full_disk}, 1s));
+  CHECK(core.end() == raft::node_id{2});
+  CHECK_FALSE(core.choose({peers, full_disk}, 3999ms));
+  SECTION("then it tries again") { CHECK(core.choose({peers, full_disk}, 4s)); }
+  SECTION("a stop does not wait") {
+    core.choose({.peers = peers, .own = leaving, .is_finishing = true}, 3999ms);
+    CHECK(core.successor() == raft::node_id{2});
+  }
+}
+
+TEST_CASE("handover: a move waits for a wanted peer that is current, and briefly for a pause") {
+  using enum raft::reluctance;
+  std::vector peers{voter_with(2, none), voter_with(3, slow_disk)};
+  const std::vector wanted{raft::node_id{3}};
+  handover_core core(0);
+  for (const bool is_current : {false, true}) {
+    peers[1].is_current = is_current;
+    core.request_among(peers, wanted, 0s);
+    CHECK(core.successor().has_value() == is_current);
+  }
+  CHECK_FALSE(core.begin_drain(true, 1s));
+  CHECK_FALSE(core.begin_drain(true, 1299ms));
+  CHECK(core.begin_drain(true, 1300ms));
+  CHECK(core.drained_by() == 3800ms);
+  CHECK(core.end() == wanted[0]);
 }
 
 TEST_CASE("read gate: a follower first applies what its leader had committed") {

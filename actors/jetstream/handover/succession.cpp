@@ -7,7 +7,8 @@
 namespace troupe::jetstream {
 namespace {
 
-/// Writes that are so late, one after the other for so long, make a disk count as slow for a while.
+/// A disk counts as slow for `slow_for` once its consecutive late writes add up to
+/// `late_for_too_long`.
 constexpr std::chrono::milliseconds late_write{100};
 constexpr std::chrono::seconds late_for_too_long{2}, slow_for{60};
 

@@ -15,7 +15,7 @@ wish_follower::wish_follower(stream_setup& stream, raft::group_member& member,
   advance(0);
 }
 
-std::optional<raft::node_id> wish_follower::advance(std::uint64_t version) {
+bool wish_follower::advance(std::uint64_t version) {
   const catalog_place& place = stream_.place;
   if (std::exchange(holders_version_, place.version) != place.version)
     member_.trust_only(place.holders);
@@ -25,13 +25,12 @@ std::optional<raft::node_id> wish_follower::advance(std::uint64_t version) {
   member_.want_voters(step ? step->voters : std::vector<raft::node_id>{});
   if (place.wish) show(*place.wish, step);
   else stream_.facts.cluster->desired.reset();
-  if (!step) return std::nullopt;
-  if (step->what == wish_step::phase::handing_over) return choose_heir(*place.wish);
+  if (!step) return false;
   if (step->what == wish_step::phase::reached && reported_.lock() != place.wish) {
     reported_ = place.wish;
     place.wish->on_reached();
   }
-  return std::nullopt;
+  return step->what == wish_step::phase::handing_over;
 }
 
 wish_step wish_follower::next_step(const peer_wish& wish) {
@@ -40,19 +39,6 @@ wish_step wish_follower::next_step(const peer_wish& wish) {
   in.are_files_checked = next_wish_step(in).what == wish_step::phase::checking
                          && repair_.verify(wish.shown.created.unix_ns());
   return next_wish_step(in);
-}
-
-std::optional<raft::node_id> wish_follower::choose_heir(const peer_wish& wish) {
-  constexpr std::chrono::seconds serve_between_attempts{3};
-  if (port_.home().now() < step_down_at_) return std::nullopt;
-  std::vector<raft::node_id> able;
-  for (const raft::peer_status& peer : member_.peers())
-    if (peer.may_lead && peer.is_current && peer.reluctant < raft::reluctance::hole
-        && std::ranges::binary_search(wish.wanted, peer.node))
-      able.push_back(peer.node);
-  if (able.empty()) return std::nullopt;
-  step_down_at_ = port_.home().now() + serve_between_attempts;
-  return able[value(stream_.group->id) % able.size()]; // spreads the streams of one server
 }
 
 desired_status wish_follower::status_of(const std::optional<wish_step>& step) const {

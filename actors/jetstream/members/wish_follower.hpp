@@ -24,12 +24,11 @@ public:
                 replica_repair& repair);
 
   /// In each turn. `version`: of the committed configuration while this replica serves, else 0.
-  /// Returns the peer that it is to step down for.
-  std::optional<raft::node_id> advance(std::uint64_t version);
+  /// True: it is to step down for one of the wanted peers.
+  bool advance(std::uint64_t version);
 
 private:
   wish_step next_step(const peer_wish& wish);
-  std::optional<raft::node_id> choose_heir(const peer_wish& wish);
   desired_status status_of(const std::optional<wish_step>& step) const;
   void show(const peer_wish& wish, const std::optional<wish_step>& step);
   void post_standing();
@@ -41,7 +40,6 @@ private:
   std::weak_ptr<const peer_wish> reported_;
   stranded_board::standing posted_;
   std::uint64_t holders_version_ = 0;
-  nanos step_down_at_{}; // the earliest
 };
 
 } // namespace troupe::jetstream

@@ -14,9 +14,6 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::milliseconds longest_drain{500}, longest_drain_for_successor{2500};
-/// For a moment without an open atomic batch.
-constexpr std::chrono::milliseconds longest_wait_for_pause{300};
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
@@ -318,8 +315,8 @@ void stream_replica::lead() {
 void stream_replica::check_leader() {
   if (!leader_) return;
   if (!leader_->still_leads()) return stop_leading();
-  if (leader_->is_drained() || now() >= drained_by_) {
-    const std::optional<raft::node_id> successor = successor_;
+  if (leader_->is_drained() || now() >= handover_.drained_by()) {
+    const std::optional<raft::node_id> successor = handover_.successor();
     if (leader_->is_drained()) relay_.keep_batches();
     stop_leading();
     if (successor) hand_over(*successor);
@@ -333,23 +330,22 @@ void stream_replica::check_leader() {
       std::min(later(stalled, longest_stall),
                later(std::max(stalled, std::min(sender_.held_since(), patches_.held_since())),
                      longest_stall_of_transfer));
-  if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, drained_by_));
+  if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, handover_.drained_by()));
   log::warn("{}: no quorum confirms its entries; it takes no messages until one does",
             label_of(s_.setup));
   stop_leading();
 }
 
 void stream_replica::follow_wish() {
-  const bool serves = leader_ && !leader_->is_draining() && !successor_ && !relay_.is_busy();
-  if (const auto heir = wish_.advance(serves ? leader_->committed_version() : 0)) {
-    successor_ = heir;
-    s_.turns.soon();
-  }
+  const bool serves =
+      leader_ && !leader_->is_draining() && !handover_.successor() && !relay_.is_busy();
+  if (!wish_.advance(serves ? leader_->committed_version() : 0)) return;
+  handover_.request_among(member_.peers(), s_.setup.place.wish->wanted, now());
+  if (handover_.successor()) s_.turns.soon();
 }
 
 void stream_replica::end_leadership() {
-  successor_.reset();
-  drains_by_ = drained_by_ = nanos::max();
+  handover_.end();
   leader_.reset();
 }
 
@@ -368,7 +364,7 @@ void stream_replica::stop_leading() {
 std::optional<api_error> stream_replica::step_down(const stream_placement& wanted) {
   raft::node_id to{};
   if (auto why = choose_successor({member_, port_, tools_}, wanted, to)) return why;
-  successor_ = to;
+  handover_.request(to);
   return std::nullopt;
 }
 
@@ -391,21 +387,12 @@ void stream_replica::consider_handover() {
   is_quorum_full_ = lacks_room_for_quorum(peers);
   if (is_finishing_ && !leader_ && !may_be_succeeded()) relay_.give_up();
   if (!member_.is_leader() || (leader_ && leader_->is_draining())) return;
-  const std::uint64_t spread = value(s_.setup.group->id);
-  if (leader_ && (is_finishing_ || successor_ == raft::node_id{})) {
-    if (const auto heir = fittest_peer(
-            peers, is_finishing_ ? raft::reluctance::leaving : raft::reluctance::hole, spread))
-      successor_ = heir;
-  } else if (!successor_ && now() >= hand_over_at_ && (leader_ || !is_whole())) {
-    successor_ = fittest_peer(peers, reluctance(), spread);
-    if (successor_) {
-      hand_over_at_ = now() + hand_over_again_after;
-      log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
-                tools_.name_of(*successor_), reason_for(reluctance()));
-    }
-  }
-  if (leader_ && (successor_ || is_finishing_)) begin_drain();
-  else if (successor_) hand_over(*std::exchange(successor_, std::nullopt));
+  const raft::reluctance own = reluctance();
+  if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
+    log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
+              tools_.name_of(*handover_.successor()), reason_for(own));
+  if (leader_ && (handover_.successor() || is_finishing_)) begin_drain();
+  else if (handover_.successor()) hand_over(*handover_.end());
 }
 
 bool stream_replica::may_be_succeeded() const {
@@ -418,11 +405,10 @@ bool stream_replica::may_be_succeeded() const {
 }
 
 void stream_replica::begin_drain() {
-  drains_by_ = std::min(drains_by_, now() + longest_wait_for_pause);
-  if (now() < drains_by_ && (relay_.is_busy() || s_.service.is_in_mid_work()))
-    return s_.alarm.not_after(drains_by_);
-  drained_by_ = now() + (successor_ ? longest_drain_for_successor : longest_drain);
-  if (successor_ && rules_in_force.relays_messages) relay_.begin([this] { leader_->drain(); });
+  if (!handover_.begin_drain(relay_.is_busy() || s_.service.is_in_mid_work(), now()))
+    return s_.alarm.not_after(handover_.drains_by());
+  if (handover_.successor() && rules_in_force.relays_messages)
+    relay_.begin([this] { leader_->drain(); });
   else leader_->drain();
 }
 

@@ -12,8 +12,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "actors/jetstream/handover/handover_core.hpp"
 #include "actors/jetstream/handover/message_relay.hpp"
-#include "actors/jetstream/handover/succession.hpp"
 #include "actors/jetstream/members/wish_follower.hpp"
 #include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
@@ -114,9 +114,7 @@ private:
   replica_report report_;
   replica_repair repair_;
   wish_follower wish_{s_.setup, member_, port_, repair_};
-  std::optional<raft::node_id> successor_; // of a step-down; none of the ids: any
-  nanos drains_by_ = nanos::max(), drained_by_ = nanos::max();
-  nanos hand_over_at_{}; // the earliest that nobody has asked for
+  handover_core handover_{value(s_.setup.group->id)};
   bool is_finishing_ = false, is_log_full_ = false, is_quorum_full_ = false;
   bool has_been_current_ = false;                     // with these files
   raft::reluctance failure_ = raft::reluctance::none; // of a write
