@@ -24,9 +24,9 @@ result<bool> segment_check::is_intact() const {
 }
 
 void segment_check::run() {
-  if (durable_ == 0) return;
-  const result<bool> found = is_intact();
-  is_damaged_ = found ? !*found : found.error().code != errc::unavailable;
+  const result<bool> found = durable_ == 0 ? result<bool>(true) : is_intact();
+  has_verdict_ = found || found.error().code != errc::unavailable;
+  is_damaged_ = has_verdict_ && !(found && *found);
 }
 
 } // namespace troupe::storage

@@ -19,6 +19,8 @@ public:
 
   uint64_t number() const { return number_; }
   uint64_t bytes() const { return durable_; }
+  /// False before `run`, and if that has lacked a descriptor.
+  bool has_verdict() const { return has_verdict_; }
   /// On the store's thread. False also if the store has changed the file meanwhile.
   bool has_found_damage() const { return is_damaged_ && in_->file && in_->erasures == erasures_; }
 
@@ -29,7 +31,7 @@ private:
   std::shared_ptr<const segment> in_;
   uint64_t number_, durable_;
   size_t erasures_;
-  bool is_damaged_ = false;
+  bool has_verdict_ = false, is_damaged_ = false;
 };
 
 } // namespace troupe::storage

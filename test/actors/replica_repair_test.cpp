@@ -1,6 +1,9 @@
-// Which peer a replica with a hole asks, and when it gives a message up.
+// Which peer a replica with a hole asks, when it gives a message up, and which segment it checks.
 #include "actors/jetstream/repair/patch_search.hpp"
+#include "actors/jetstream/repair/scrubber.hpp"
+#include "storage/files/memory_file_system.hpp"
 #include "test/catch.hpp"
+#include "test/storage/replica_fixture.hpp"
 
 using namespace std::chrono_literals;
 using namespace troupe;
@@ -76,4 +79,25 @@ TEST_CASE("repair: a checkpoint is read with and without its digest") {
   CHECK_FALSE(decode_checkpoint(encode_checkpoint(state)).digest);
   state.digest = {stream_seq{2}, stream_seq{9}, 5, 300, -1};
   CHECK(decode_checkpoint(encode_checkpoint(state)).digest == state.digest);
+}
+
+TEST_CASE("scrubber: a round does not end before each segment has a verdict") {
+  storage::memory_file_system disk;
+  storage::test::test_replica own(disk, 1024);
+  REQUIRE(own.open());
+  while (own.store->index().segments.size() < 3) {
+    own.store->append("s", {}, std::string(600, 'x'), 1);
+    REQUIRE(own.write());
+  }
+  scrubber rounds(0s, 0, 0s);
+  rounds.begin_round(*own.store);
+  std::vector<std::uint64_t> checked;
+  for (auto now = 0s; rounds.is_in_round(); ++now) {
+    const auto check = rounds.take(*own.store, now);
+    REQUIRE(check);
+    checked.push_back(check->number());
+    if (checked.size() % 2 == 0) check->run();
+    rounds.on_checked(check->has_verdict(), now);
+  }
+  CHECK(checked == std::vector<std::uint64_t>{1, 1, 2, 2, 3, 3});
 }

@@ -123,13 +123,13 @@ void replica_repair::scrub(bool is_serving) {
   }
   if (const auto check = scrubber_.take(s_.core.store(), now())) {
     const auto then = [this, check, opening = opening_] {
-      scrubber_.on_checked(now());
-      report_.on_scrubbed(check->bytes());
+      scrubber_.on_checked(check->has_verdict(), now());
+      if (check->has_verdict()) report_.on_scrubbed(check->bytes());
       if (opening == opening_ && check->has_found_damage())
         scrubbed_damage_ = {check->number(), now() + time_for_handover};
     };
     const auto run = [check, files = s_.setup.files] { check->run(); };
-    if (!s_.turns.elsewhere(*s_.setup.tools->compactors, run, then)) scrubber_.on_checked(now());
+    if (!s_.turns.elsewhere(*s_.setup.tools->compactors, run, then)) then();
   }
   s_.alarm.not_after(scrubber_.next_due(s_.core.store()));
 }

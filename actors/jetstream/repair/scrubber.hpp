@@ -9,6 +9,8 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <tuple>
+#include <utility>
 
 #include "storage/segment/segment_check.hpp"
 #include "storage/stream_store.hpp"
@@ -42,16 +44,19 @@ public:
     const auto behind = std::ranges::upper_bound(all, last_, {}, &storage::segment::number);
     const auto place = last_ == 0 ? random_ : static_cast<std::uint64_t>(behind - all.begin());
     const auto& in = all[place % all.size()];
+    before_ = {last_, round_end_};
     last_ = in->number;
     if (last_ >= round_end_ || in == all.back()) round_end_ = 0;
     is_checking_ = true;
     return std::make_shared<storage::segment_check>(store.files(), in);
   }
 
-  void on_checked(nanos now) {
+  /// Without a verdict the segment comes again, after a pause.
+  void on_checked(bool has_verdict, nanos now) {
     is_checking_ = false;
-    checked_at_ = now;
-    if (hurried_ > 0) --hurried_;
+    checked_at_ = has_verdict ? now : now + shortest_pause;
+    if (!has_verdict) std::tie(last_, round_end_) = before_;
+    else if (hurried_ > 0) --hurried_;
   }
 
   /// Damage seldom comes alone: the next round takes no more pauses than it has to.
@@ -60,6 +65,7 @@ public:
   void begin_round(const storage::stream_store& store) {
     last_ = UINT64_MAX; // the first one follows
     round_end_ = store.index().segments.back()->number;
+    before_ = {last_, round_end_};
   }
   bool is_in_round() const { return round_end_ != 0 || is_checking_; }
 
@@ -69,8 +75,9 @@ private:
   nanos interval_;
   std::uint64_t random_;
   nanos checked_at_;
-  std::uint64_t last_ = 0;      // the number of the segment
-  std::uint64_t round_end_ = 0; // likewise; 0: no round is under way
+  std::uint64_t last_ = 0;                         // the number of the segment
+  std::uint64_t round_end_ = 0;                    // likewise; 0: no round is under way
+  std::pair<std::uint64_t, std::uint64_t> before_; // these two, before the check
   std::size_t hurried_ = 0;
   bool is_checking_ = false;
 };
