@@ -12,7 +12,9 @@
 
 #include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
+#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
+#include "actors/jetstream/report/stream_directory.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 
 using namespace troupe;
@@ -110,12 +112,29 @@ void read_step_down(std::string_view bytes) {
     require(!is_refused && strict.placement == lenient.placement);
 }
 
+/// Whatever sizes a peer reports, they go with their stream.
+void count_figures(std::string_view bytes) {
+  using figures = std::vector<stream_figures>;
+  const auto all = read_twice(bytes, decode_fields<figures>, encode_fields<figures>);
+  if (!all) return;
+  const raft::node_id peer{2};
+  stream_directory directory(raft::node_id{1});
+  directory.put({10, "A", "S", "", "c", storage_type::file, 5, {peer}});
+  for (const stream_figures& one : *all)
+    directory.on_figures(peer, one);
+  require(bytes_of_others(1, false, {}, directory.elsewhere("A", storage_type::file)) >= 0);
+  directory.erase({"A", "S"});
+  require(directory.elsewhere("A", storage_type::file).empty()
+          && directory.bytes_on(peer, storage_type::file) == 0);
+}
+
 void run(char kind, std::string_view bytes) {
   if (kind == 'n') read_twice(bytes, decode_note, encode_note);
   if (kind == 'f') read_twice(bytes, decode_forwarded, encode_forwarded);
   if (kind == 's') read_twice(bytes, decode_snapshot, encode_snapshot);
   if (kind == 'e') apply_command(bytes);
   if (kind == 'd') read_step_down(bytes);
+  if (kind == 'z') count_figures(bytes);
   if (kind == 'p') {
     const std::string written = encode_checkpoint(decode_checkpoint(bytes));
     require(encode_checkpoint(decode_checkpoint(written)) == written);

@@ -119,6 +119,7 @@ void member_core::mend_all() {
 // Servers.
 
 void member_core::on_view() {
+  planner_.on_view();
   std::vector<raft::node_id> up;
   for (const heard_node& node : view_.nodes)
     if (node.is_up) up.push_back(node.id);

@@ -4,6 +4,7 @@
 // Pure. Part of `meta_core`.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <random>
 
@@ -19,6 +20,9 @@ public:
   /// `seed`: for the ids of new groups.
   peer_planner(const meta_catalog& catalog, const domain_view& view, std::uint64_t seed)
       : catalog_(catalog), view_(view), random_(seed) {}
+
+  /// The new view counts the replicas that were planned so far.
+  void on_view() { planned_.clear(); }
 
   /// Scales or moves it, if `next` asks for that. With fewer replicas it keeps `leader`.
   outcome update(stream_assignment& stream, const stream_config& next, raft::node_id leader);
@@ -36,12 +40,15 @@ public:
 
 private:
   placement_request request_for(const stream_assignment& stream, const stream_config& config) const;
+  std::vector<raft::node_id> too_small_for(std::uint64_t bytes, storage_type kind) const;
   const stream_config& config_of(const stream_assignment& stream) const;
-  bool wish(stream_assignment& stream, std::vector<raft::node_id> wanted, change_kind kind);
+  bool wish(stream_assignment& stream, storage_type storage, std::vector<raft::node_id> wanted,
+            change_kind kind);
 
   const meta_catalog& catalog_;
   const domain_view& view_;
   std::mt19937_64 random_;
+  std::map<std::pair<raft::node_id, storage_type>, std::uint64_t> planned_; // bytes, since the view
 };
 
 } // namespace troupe::jetstream

@@ -68,7 +68,9 @@ bool takes_replica(const meta_catalog& catalog, const placement_request& request
   if (has_tag(one.node->tags, "!jetstream")) why.is_excluded = true;
   else if (request.adds_only_up && !one.is_up && !one.is_kept) why.is_offline = true;
   else if (is_new
-           && !has_room(catalog, request.heard, one.node->id, config.storage, config.max_bytes))
+           && (has_node(request.too_small, one.node->id)
+               || !has_room(catalog, request.heard, one.node->id, config.storage,
+                            config.max_bytes)))
     why.lacks_room = true;
   else if (is_new && config.num_replicas > 1 && request.max_ha_assets > 0
            && one.load.groups >= request.max_ha_assets)

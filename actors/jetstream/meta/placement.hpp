@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +22,7 @@ struct heard_node {
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
   std::uint32_t level = 1;                       // the highest of the protocol that it speaks
+  std::uint64_t memory_used = 0, disk_used = 0;  // by the messages of its replicas
 };
 
 /// The domain as this node sees it now.
@@ -31,6 +33,8 @@ struct domain_view {
   std::chrono::nanoseconds now{}; // steady
   std::int64_t wall = 0;
   std::int64_t max_ha_assets = 0; // of each node; 0: any number
+  /// The bytes of the stream with that id, as last reported.
+  std::function<std::uint64_t(std::uint64_t)> size_of = [](std::uint64_t) { return 0U; };
 };
 
 struct placement_request {
@@ -43,7 +47,8 @@ struct placement_request {
   std::vector<raft::node_id> holders{}; // need no room
   raft::node_id barred{};
   bool is_move = true; // false: it stays in `client_cluster`, and `kept` need not fit the tags
-  bool adds_only_up = false; // false: a majority has to be up
+  bool adds_only_up = false;              // false: a majority has to be up
+  std::vector<raft::node_id> too_small{}; // for the messages that the stream has
 };
 
 /// Sets `peers`, with the one that is to lead first.
