@@ -16,11 +16,20 @@ std::optional<api_error> check_body_as(const routed_request& r) {
   return read_request(r.request->body, r.strictness, asked);
 }
 
+std::optional<api_error> check_move(const routed_request& r) {
+  move_request asked;
+  if (auto why = read_request(r.request->body, r.strictness, asked)) return why;
+  // The domain only qualifies the name of the server.
+  if (asked.server.empty() || asked.domain.empty() || asked.domain == r.front.identity().domain)
+    return std::nullopt;
+  return make_api_error(api_errc::cluster_server_not_member);
+}
+
 std::optional<api_error> check_member_body(const routed_request& r) {
   using enum api_call;
   const api_call call = r.what.call;
   if (call == stream_cancel_move || call == account_stream_cancel_move) return std::nullopt;
-  if (call == account_stream_move) return check_body_as<move_request>(r);
+  if (call == account_stream_move) return check_move(r);
   return is_system_call(call) ? check_body_as<server_request>(r) : check_body_as<peer_request>(r);
 }
 

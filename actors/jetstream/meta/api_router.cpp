@@ -84,9 +84,11 @@ void api_router::refuse_all() {
     one.request->refuse(api_errc::cluster_not_avail);
 }
 
-api_error api_router::lacking(api_errc code, std::span<const raft::node_id> nodes) const {
+api_error api_router::lacking(const routed_request& r, api_errc code,
+                              std::span<const raft::node_id> nodes) const {
   api_error why = make_api_error(code);
   why.description += missing_text(nodes, context_.port, context_.tools);
+  if (r.route.purpose == request_purpose::updated) why.description += "; the change is recorded";
   return why;
 }
 
@@ -94,7 +96,7 @@ api_error api_router::lacking(api_errc code, std::span<const raft::node_id> node
 
 void api_router::refuse_without_meta(const routed_ptr& r) const {
   if (!meta_) return r->refuse(api_errc::cluster_not_avail);
-  r->refuse(lacking(api_errc::cluster_not_avail, meta_->member().members().voters));
+  r->refuse(lacking(*r, api_errc::cluster_not_avail, meta_->member().members().voters));
 }
 
 bool api_router::is_any_server_departing() const {
@@ -179,7 +181,7 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
   if (search->current_at && meta_->applied() >= *search->current_at) {
     if (stream && replica_of(*stream) != raft::node_id{}) return false;
     const auto why = check_request_body(r->what, r->request->body, r->strictness, true);
-    r->refuse(why.value_or(stream ? lacking(api_errc::stream_offline, stream->peers)
+    r->refuse(why.value_or(stream ? lacking(*r, api_errc::stream_offline, stream->peers)
                                   : make_api_error(api_errc::stream_not_found)));
     return true;
   }
@@ -200,7 +202,7 @@ void api_router::give_up_stream(const routed_ptr& r) {
   const bool are_all_up = std::ranges::all_of(
       stream->peers, [this](raft::node_id peer) { return context_.port.is_up(peer); });
   if (replica == raft::node_id{} || (!are_all_up && r->what.call != api_call::stream_info))
-    return r->refuse(lacking(api_errc::cluster_not_avail, stream->peers));
+    return r->refuse(lacking(*r, api_errc::cluster_not_avail, stream->peers));
   pass(r, replica, request_purpose::last_resort);
 }
 

@@ -88,7 +88,8 @@ private:
   };
 
   /// The error, with the names of those nodes that are down.
-  api_error lacking(api_errc code, std::span<const raft::node_id> nodes) const;
+  api_error lacking(const routed_request& r, api_errc code,
+                    std::span<const raft::node_id> nodes) const;
   void refuse_without_meta(const routed_ptr& r) const;
   void later(waiting what);
   /// Those that other nodes have not answered by then.
