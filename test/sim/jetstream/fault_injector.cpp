@@ -17,8 +17,8 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
                              clean_restart, pause,     clock_step,         slow_disk};
   if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
-  const bool has_bad_disks =
-      !shape.faults.empty() || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
+  const bool has_bad_disks = shape.has_bad_disks || !shape.faults.empty()
+                             || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
   if (has_bad_disks) {
     all.insert(all.end(), {flipped_stream, flipped_stream, cut_stream, cut_stream, rotten_segment,
                            rotten_segment, damaged_catalog, full_disk});

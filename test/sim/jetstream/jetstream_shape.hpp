@@ -19,7 +19,8 @@ struct jetstream_shape {
   size_t nodes = 1;
   size_t jetstream_nodes = 1; // the first ones
   unsigned replicas = 1;
-  bool is_in_memory = false; // needs three replicas or more
+  bool is_in_memory = false;  // needs three replicas or more
+  bool has_bad_disks = false; // in each seed, instead of in half of them
   member_changes changes = member_changes::none;
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error

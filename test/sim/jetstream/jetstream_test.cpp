@@ -23,6 +23,9 @@ const jetstream_shape three_in_memory{
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
   if (!shape.faults.empty()) return shape.faults;
+  if (shape.has_bad_disks)
+    return {replaced_peer,  cancelled_change, deleted_replica, empty_disk, damaged_log,
+            flipped_stream, cut_stream,       rotten_segment,  full_disk,  repair};
   if (shape.changes == member_changes::server_removal) return {removed_server, transfer};
   if (shape.changes == member_changes::through_one)
     return {replaced_peer, cancelled_change, deleted_replica, new_group, ended_group};
@@ -133,6 +136,15 @@ TEST_CASE("simulated JetStream: streams move and scale from three to five",
   search_seeds(
       {.nodes = 5, .jetstream_nodes = 5, .replicas = 3, .changes = member_changes::three_or_more},
       TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: streams move and scale on bad disks", "[jetstream][members]") {
+  search_seeds({.nodes = 4,
+                .jetstream_nodes = 4,
+                .replicas = 3,
+                .has_bad_disks = true,
+                .changes = member_changes::three_or_more},
+               TROUPE_SIM_SEEDS / 4);
 }
 
 TEST_CASE("simulated JetStream: streams in memory move and scale up", "[jetstream][members]") {
