@@ -85,6 +85,7 @@ public:
   virtual std::map<std::string, std::string> ask_peers(const std::vector<std::string>&) { return {}; }
   /// Also servers behind gateways and leaf nodes, and those that have just gone.
   virtual std::vector<observe::jetstream_peer> jetstream_peers() { return {}; }
+  virtual bool is_removed_from_jetstream() { return false; }
   /// Logins refused because their accounts are not pinned.
   virtual uint64_t pinned_account_fails() { return 0; }
   virtual result<observe::node_snapshot> node(const accounts_request& accounts = {}) = 0;

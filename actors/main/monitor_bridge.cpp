@@ -269,6 +269,8 @@ http::process_facts monitor_bridge::process() {
   return facts;
 }
 
+bool monitor_bridge::is_removed_from_jetstream() { return node_.is_removed_from_jetstream(); }
+
 std::vector<observe::jetstream_peer> monitor_bridge::jetstream_peers() {
   const auto service = std::dynamic_pointer_cast<system_service>(node_.context().events);
   return service ? service->peers().jetstream_peers() : std::vector<observe::jetstream_peer>{};

@@ -36,6 +36,7 @@ public:
     return peers_.ask(node_.context(), ids);
   }
   std::vector<observe::jetstream_peer> jetstream_peers() override;
+  bool is_removed_from_jetstream() override;
   /// When these options take effect. Any thread.
   void note_certificates(const config::server_options& options);
   void set_monitor_port(int port) { monitor_port_ = port; }

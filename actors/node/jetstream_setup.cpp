@@ -12,6 +12,7 @@
 #include "actors/auth/operator_accounts.hpp"
 #include "actors/jetstream/manager/manager.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/remote_streams.hpp"
@@ -249,7 +250,7 @@ struct jetstream_service::engine {
   std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
   std::string directory; // of the files, one level below store_dir
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
-  std::atomic<bool> finishing{false}, is_removed{false};
+  std::atomic<bool> finishing{false};
   std::shared_ptr<std::atomic<bool>> finished = std::make_shared<std::atomic<bool>>(false);
 };
 
@@ -278,6 +279,11 @@ void jetstream_service::start(environment env) {
 }
 
 void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_phase phase) {
+  *is_removed_ = storage->was_removed;
+  if (storage->was_removed) {
+    storage->close();
+    return jetstream::log_dismissal();
+  }
   log::info("Starting JetStream");
   const bool is_real_disk = !storage->setup.disk;
   if (is_real_disk) warn_of_unimported_streams(*storage, *env_.context->policy()->options);
@@ -294,11 +300,9 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->parts = make_manager_parts(env_, std::move(storage));
   if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
-  const auto disable = [weak = std::weak_ptr(made)] {
-    const auto now = weak.lock();
-    if (!now) return;
-    now->is_removed = true;
-    now->finish();
+  const auto disable = [weak = std::weak_ptr(made), is_removed = is_removed_] {
+    *is_removed = true;
+    if (const auto now = weak.lock()) now->finish();
   };
   if (made->meta)
     caf::anon_send(made->meta, jetstream::start_meta{weak_sender(made->manager), disable});
@@ -322,6 +326,7 @@ result<std::function<void()>> jetstream_service::prepare(const config::server_op
 
 void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
   if (storage) switch_on(std::move(storage), node_phase::running);
+  if (!env_.context->policy()->options->jetstream) *is_removed_ = false;
   const auto now = running();
   if (!now) return;
   apply_feature_flags(*now->parts.tools->formats, *env_.context->policy()->options);
@@ -387,7 +392,7 @@ void jetstream_service::close() {
 result<observe::jetstream_snapshot_ptr>
 jetstream_service::report(const observe::jetstream_query& query) const {
   const auto now = running();
-  if (!now || now->is_removed) return observe::jetstream_snapshot_ptr{};
+  if (!now || is_removed()) return observe::jetstream_snapshot_ptr{};
   auto all = now->parts.catalog->report(*now->parts.system, query);
   if (!all) return all.error();
   jetstream::api_front& front = *now->parts.front;

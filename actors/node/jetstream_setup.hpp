@@ -6,6 +6,7 @@
 
 #include <caf/actor_system.hpp>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -58,6 +59,8 @@ public:
   bool found_cluster() const;
   /// False: the node is in no JetStream cluster.
   bool order_cluster(jetstream::operator_order order) const;
+  /// From its JetStream cluster. JetStream is off then, although the options have it.
+  bool is_removed() const { return *is_removed_; }
 
   /// Has all streams write what they have, and end. May be called repeatedly.
   void finish() const;
@@ -79,6 +82,7 @@ private:
   std::shared_ptr<jetstream::node_storage> opened_; // between open and start
   mutable std::mutex mutex_;                        // of engine_
   std::shared_ptr<engine> engine_;                  // nullptr: JetStream is off
+  std::shared_ptr<std::atomic<bool>> is_removed_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 } // namespace troupe

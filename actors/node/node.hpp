@@ -91,6 +91,7 @@ public:
   result<observe::cluster_snapshot> cluster(observe::routed_interest what);
   result<observe::gateway_snapshot> gateways(observe::routed_interest what);
   result<observe::leaf_snapshot> leafs(observe::routed_interest what);
+  bool is_removed_from_jetstream() const;
   /// nullptr without JetStream.
   result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.

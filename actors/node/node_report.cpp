@@ -70,9 +70,16 @@ result<std::string> node::order_cluster(jetstream::operator_order::verb what,
   };
   if (!p_->jetstream->order_cluster({what, stream, std::move(done)}))
     return error{errc::unavailable, "the server is in no JetStream cluster"};
-  if (outcome.wait_for(patience) == std::future_status::ready) return outcome.get();
-  return error{errc::io_failed, "the command has not ended in time: see the server's log"};
+  if (outcome.wait_for(patience) != std::future_status::ready)
+    return error{errc::io_failed, "the command has not ended in time: see the server's log"};
+  try {
+    return outcome.get();
+  } catch (const std::future_error&) {
+    return error{errc::io_failed, "JetStream has stopped before the command ended"};
+  }
 }
+
+bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(); }
 
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
   return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();

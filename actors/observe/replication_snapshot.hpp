@@ -34,7 +34,8 @@ struct replication_counters {
   std::uint64_t repairs = 0, repaired_messages = 0, scrubbed_bytes = 0;
 };
 
-struct recent_repair {
+/// The recent repairs of a replica, or the messages that its handovers have dropped.
+struct stream_incident {
   std::string account, stream;
   std::uint64_t messages = 0;
   std::chrono::nanoseconds time{}; // of the last one, steady
@@ -54,7 +55,7 @@ struct cluster_stream {
 struct replication_snapshot {
   std::string system_account;
   replication_counters counters;
-  std::vector<recent_repair> repairs;
+  std::vector<stream_incident> repairs, drops;
   std::vector<cluster_stream> streams; // if the query asks for them; by account and name
 };
 

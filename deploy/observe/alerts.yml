@@ -192,6 +192,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A replica is not current"
           runbook_url: docs/troubleshooting.md#replica_behind
+      - alert: TroupeHandoverFailed
+        expr: troupe_problems{kind="handover_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has dropped unconfirmed messages while its leader changed"
+          runbook_url: docs/troubleshooting.md#handover_failed
+      - alert: TroupeServerRemoved
+        expr: troupe_problems{kind="server_removed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The server was removed from its JetStream cluster"
+          runbook_url: docs/troubleshooting.md#server_removed
       - alert: TroupeLogDamaged
         expr: troupe_problems{kind="log_damaged"} > 0
         for: 0m

@@ -104,6 +104,10 @@ void add_stream_health(observe::health_snapshot& health, const health_request& r
   else health.error = errors.front().error;
 }
 
+void add_removal_health(observe::health_snapshot& health, const health_request& request) {
+  add_stream_health(health, request, error{errc::unavailable, "JetStream not enabled (10076)"});
+}
+
 observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {
   observe::actor_snapshot manager;
   manager.kind = "jetstream";

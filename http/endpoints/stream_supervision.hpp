@@ -10,6 +10,8 @@ namespace troupe::http {
 /// request names it. `found` holds only the account and the stream that the request names.
 void add_stream_health(observe::health_snapshot& health, const health_request& request,
                        const result<observe::jetstream_snapshot_ptr>& found);
+/// The server was removed from its JetStream cluster.
+void add_removal_health(observe::health_snapshot& health, const health_request& request);
 
 /// The manager, with the streams as its children and their consumers below them.
 observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all);

@@ -75,6 +75,12 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"replica_behind", "warning", "",
      "Stop no other server until it has caught up. If it makes no progress, check this server's "
      "disk and its routes."},
+    {"handover_failed", "warning", "",
+     "None of them was confirmed, so clients that await an answer send them again. Check the "
+     "stream's other servers and the routes to them."},
+    {"server_removed", "warning", "",
+     "To join again, start the server with an empty `store_dir`. To keep it for core NATS, remove "
+     "`jetstream` from its configuration."},
     {"log_damaged", "warning", "",
      "Check the disk, and stop no other server until this one is healthy. Deleting the files "
      "`log-*` in the quarantine clears this problem."},

@@ -39,6 +39,8 @@ enum class problem_kind : uint8_t {
   replica_damaged,
   replica_repaired,
   replica_behind,
+  handover_failed,
+  server_removed,
   log_damaged,
   replication_refused,
   link_lost,

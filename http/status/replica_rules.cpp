@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "actors/observe/replication_snapshot.hpp"
+#include "actors/observe/units.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::http {
@@ -100,7 +101,7 @@ void check_replica(const observe::jetstream_account_snapshot& account,
         s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
 }
 
-void add_repair(const observe::recent_repair& repair, std::vector<finding>& found) {
+void add_repair(const observe::stream_incident& repair, std::vector<finding>& found) {
   finding& f = add_cluster_finding(
       found, problem_kind::replica_repaired,
       "Stream " + go_quote(repair.stream) + " was repaired on this server",
@@ -110,17 +111,32 @@ void add_repair(const observe::recent_repair& repair, std::vector<finding>& foun
   f.stream = repair.stream;
 }
 
+void add_drop(const observe::stream_incident& drop, std::vector<finding>& found) {
+  finding& f = add_cluster_finding(found, problem_kind::handover_failed,
+                                   "Stream " + go_quote(drop.stream) + " has dropped "
+                                       + observe::format_count(drop.messages, "message"),
+                                   "publishes, acks or pull requests came during a change of its "
+                                   "leader, and no leader took them");
+  f.account = drop.account;
+  f.stream = drop.stream;
+}
+
 } // namespace
 
 void find_replica_problems(const survey& node, std::vector<finding>& found) {
+  if (node.is_removed)
+    add_cluster_finding(found, problem_kind::server_removed, "JetStream is disabled on this server",
+                        "the server was removed from its JetStream cluster");
   if (!node.jetstream || !node.jetstream->is_clustered()) return;
   check_meta_group(*node.jetstream->meta, found);
   for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts)
     for (const observe::stream_status& stream : account.statuses)
       check_replica(account, stream, found);
-  if (node.jetstream->replication)
-    for (const observe::recent_repair& repair : node.jetstream->replication->repairs)
-      add_repair(repair, found);
+  if (!node.jetstream->replication) return;
+  for (const observe::stream_incident& repair : node.jetstream->replication->repairs)
+    add_repair(repair, found);
+  for (const observe::stream_incident& drop : node.jetstream->replication->drops)
+    add_drop(drop, found);
 }
 
 } // namespace troupe::http

@@ -129,14 +129,14 @@ TEST_CASE("cluster report: messages of figures are bounded, and leave none out",
 TEST_CASE("cluster report: repairs are shown for a day, and counted for good", "[jetstream]") {
   cluster_board board(reporting_node, nullptr);
   const cluster_tools tools;
-  for (std::size_t n = 0; n < cluster_board::most_repairs_shown; ++n)
+  for (std::size_t n = 0; n < cluster_board::most_incidents_shown; ++n)
     board.on_repaired({"A", std::to_string(n), 0, 0h});
   board.on_repaired({"A", "S", 2, 0h});
   board.on_repaired({"A", "S", 3, 1h});
-  CHECK(board.snapshot(tools, false)->repairs.size() == cluster_board::most_repairs_shown);
-  board.forget_old_repairs(24h);
+  CHECK(board.snapshot(tools, false)->repairs.size() == cluster_board::most_incidents_shown);
+  board.forget_old_incidents(24h);
   CHECK(board.snapshot(tools, false)->repairs.at(0).messages == 5);
-  board.forget_old_repairs(25h);
+  board.forget_old_incidents(25h);
   CHECK(board.snapshot(tools, false)->repairs.empty());
   CHECK(board.snapshot(tools, false)->counters.repaired_messages == 5);
 }

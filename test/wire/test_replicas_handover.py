@@ -110,6 +110,17 @@ class Handover(ReplicaCase):
 
         self.under_load([leader, *self.others(leader, stalled)], step_down_in_vain)
 
+    def test_messages_that_no_leader_takes_are_a_problem(self) -> None:
+        self.form()
+        leader = self.stream()
+        self.await_current()
+        a = self.at(leader)
+        for node in self.others(leader):
+            node.server.signal(signal.SIGSTOP)
+        a.c.send(pub("$JS.API.STREAM.LEADER.STEPDOWN.S", ""))
+        wait_until(lambda: a.c.send(pub("s.a", "x")) and "handover_failed" in leader.problems(), "the problem")
+        leader.server.wait_log("during a change of its leader")
+
     def test_a_fast_batch_goes_on(self) -> None:
         nodes = self.form()
         a = Caller(self, self.stream(allow_batched=True).server)

@@ -8,8 +8,9 @@ import unittest
 from harness import wait_until
 from harness.consumers import Reader
 from harness.jetstream_accounts import code
-from harness.member_case import MemberCase
+from harness.member_case import CONFIG, MemberCase
 from harness.reload_case import troupe_only
+from harness.replica_case import Caller
 from harness.server import run_binary
 
 PINNED = "server_tags: [pinned]"
@@ -89,7 +90,8 @@ class Removal(ServersCase):
         self.pinned_stream("S", 1)
         self.fill(3)
         self.kill(nodes[2])
-        self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3})
+        answer = self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3})
+        self.assertIn("(down: n2); the change is recorded", answer["error"]["description"])
         shutil.rmtree(nodes[2].store)
         self.cluster.start(nodes[2])
         self.settled(3)
@@ -110,6 +112,19 @@ class Removal(ServersCase):
         self.cluster.start(nodes[2])
         heir = self.named(self.settled(1).pop()).server
         wait_until(lambda: "stream_started_empty" in [one["kind"] for one in heir.json("/statusz")["problems"]], "the problem")
+
+    def test_an_evacuation_overfills_no_server(self) -> None:
+        nodes = self.begin("server_tags: ['!jetstream']", "jetstream { max_file: 1MB }", PINNED)
+        for name in "ST":
+            self.pinned_stream(name, 1)
+            self.a.store(name.lower() + ".a", "x" * 600_000)
+        for node in nodes:
+            wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1, 1], "the sizes")
+        self.assertEqual(code(self.system.api("ACCOUNT.STREAM.MOVE.A.S", {"server": "n2", "domain": "other"})), 10044)
+        refusal = self.system.api("SERVER.EVACUATE", {"peer": "n2"})["error"]["description"]
+        self.assertRegex(refusal, "1 of its streams stay.*'A > T'.*insufficient storage")
+        wait_until(lambda: self.settled(1) == {"n1"}, "the move")
+        self.assertIn("insufficient storage", self.update("T", num_replicas=2)["error"]["description"])
 
     def test_an_evacuation_moves_what_it_can_and_names_the_rest(self) -> None:
         nodes = self.begin("", "", PINNED)
@@ -156,6 +171,29 @@ class Rescue(ServersCase):
             self.settled(3, "M")
         self.assertEqual(self.content(nodes[2]), self.content(nodes[0]))
         self.assertEqual(self.content(nodes[2], "M")[1], {1: b"kept"})
+
+    def test_a_server_that_was_left_out_confirms_nothing_after_a_start_alone(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        lost = nodes[2]
+        self.pinned_stream("S", 1)
+        self.fill(3)
+        self.kill(*nodes[1:])
+        self.assertEqual(code(self.a.api("STREAM.NAMES")), 10008)
+        self.assertEqual(self.command("rescue", "--all")[0], 0)
+        for _ in range(2):
+            lost.start()
+            lost.server.wait_log("JetStream being DISABLED")
+            wait_until(lambda: lost.problems().count("server_removed"), "the problem")
+            self.assertEqual(self.at(lost).insist("$JS.API.STREAM.INFO.S")["cluster"]["leader"], "n0")
+            self.assertEqual(lost.trouble(), "JetStream not enabled (10076)")
+            lost.stop()
+        nodes[0].stop()
+        lost.start()
+        self.assertTrue(self.at(lost).has_no_responders("s.a"))
+        lost.reload(lost.config + "\nmax_connections: 100")
+        self.assertTrue(self.at(lost).has_no_responders("s.a"))
+        lost.stop()
+        self.assertEqual(Caller(self, self.start(CONFIG, store=lost.store), **self.login).bodies(), self.acked)
 
     def test_the_replicas_that_a_rescue_leaves_out_move_to_the_quarantine(self) -> None:
         nodes = self.begin("", "", PINNED, PINNED, PINNED)

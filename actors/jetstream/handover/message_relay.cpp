@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 
@@ -114,9 +115,15 @@ void message_relay::advance(role now_is) {
   batches_.clear();
   s_.service.divert(nullptr);
   s_.turns.once_published([this] { held_.release(); });
-  if (refused_ > 0)
-    log::warn("{} has dropped {} during a change of its leader", label_of(s_.setup),
-              observe::format_count(std::exchange(refused_, 0), "message"));
+  report_drops();
+}
+
+void message_relay::report_drops() {
+  if (refused_ == 0) return;
+  log::warn("{} has dropped {} during a change of its leader", label_of(s_.setup),
+            observe::format_count(refused_, "message"));
+  s_.setup.tools->cluster->board->on_dropped(
+      {s_.setup.account->name(), s_.setup.config.name, std::exchange(refused_, 0), now()});
 }
 
 void message_relay::replay() {
@@ -148,8 +155,8 @@ void message_relay::pass_on(raft::node_id successor) {
 
 void message_relay::refuse(const relayed_message& m) {
   ++refused_;
-  // A replica that has lost touch cannot know that: the stream may have gone on with one replica,
-  // which subscribes outside of the group.
+  // Only a leader knows that nobody else has stored the message: the stream may have gone on with
+  // one replica, which subscribes outside of the queue group.
   if (!m.reply.empty() && member_.is_leader()) s_.bus.post_no_responders(m.reply);
 }
 
@@ -159,6 +166,7 @@ void message_relay::give_up() {
   unsubscribe();
   while (const std::optional<relayed_message> next = core_.take_message())
     refuse(*next);
+  report_drops();
 }
 
 } // namespace troupe::jetstream

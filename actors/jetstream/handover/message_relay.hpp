@@ -46,6 +46,7 @@ private:
   void replay();
   void pass_on(raft::node_id successor);
   void refuse(const relayed_message& m);
+  void report_drops();
   void unsubscribe();
   nanos now() const { return s_.turns.home().now(); }
 

@@ -39,13 +39,6 @@ std::string_view reason_to_put_aside(const stream_entry& local, const stream_ass
   return fits && has_node(stream.peers, self) ? "" : "the stream has gone on without this replica";
 }
 
-std::vector<std::uint64_t> stored_peers_of(const stream_assignment& stream) {
-  std::vector<std::uint64_t> out;
-  for (const raft::node_id peer : stream.peers)
-    if (stream.group() != 0) out.push_back(value(peer));
-  return out;
-}
-
 std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const apply_plan& plan) {
   if (!stream.is_changing()) return nullptr;
   const peer_change& change = stream.moves.change;
@@ -84,6 +77,9 @@ void assigned_streams::carry_out(const local_order& order) {
     return finish_order(plan->done, plan_outcome{{}, {}, true}, [&] { return apply(*plan); });
   if (const auto* asked = std::get_if<report_node>(&order))
     return finish_order(asked->done, node_report{}, [&] { return report(asked->wanted); });
+  if (const auto* dismissal = std::get_if<save_dismissal>(&order))
+    return finish_order(dismissal->done, result<void>(thrown),
+                        [&] { return parts_.storage->mark_removed(); });
   const auto& save = std::get<save_catalog>(order);
   finish_order(save.done, result<void>(thrown), [&] {
     node_storage& store = *parts_.storage;

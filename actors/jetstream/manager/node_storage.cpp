@@ -17,6 +17,7 @@ constexpr std::size_t reader_threads = 2;
 /// A stream in a group commit has up to three files open; the rest is for permits.
 constexpr std::size_t descriptors_per_lane = 8;
 constexpr std::size_t most_reads_waiting = std::size_t{64} * 1024;
+constexpr const char* removed_file = "/removed";
 
 std::string store_path_of(const config::server_options& o) {
   if (!o.store_dir.empty()) return o.store_dir;
@@ -39,6 +40,9 @@ result<void> check_directories(const std::string& store_dir) {
 result<void> open_log(node_storage& node, std::int64_t max_storage) {
   constexpr std::int64_t smallest_part = 1 << 20, parts_in_limit = 32;
   const std::string& path = node.directory->path();
+  const auto mark = node.disk->open(path + removed_file);
+  if (!mark && mark.error().code != errc::not_found) return mark.error();
+  node.was_removed = static_cast<bool>(mark);
   storage::log_options options{path + "/log", path + "/quarantine", node.keys,
                                node.directory->identity().domain != 0};
   if (max_storage >= 0)
@@ -106,6 +110,10 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   out->compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
   out->memory_compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
   return out;
+}
+
+result<void> node_storage::mark_removed() const {
+  return storage::replace_file(*disk, directory->path() + removed_file, {});
 }
 
 void node_storage::close() {

@@ -29,6 +29,8 @@ struct node_storage {
                                                     const storage_setup& setup);
   /// After the last stream has ended: stops the threads and unlocks the directory.
   void close();
+  /// Sets `was_removed` for later starts. Waits for the disk.
+  result<void> mark_removed() const;
 
   storage_setup setup;
   std::string path; // store_dir
@@ -43,6 +45,7 @@ struct node_storage {
   std::unique_ptr<commit_thread> commits;
   std::unique_ptr<wait_pool> readers, compactors, memory_compactors;
   std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
+  bool was_removed = false;              // from that cluster, before this start
 };
 
 } // namespace troupe::jetstream

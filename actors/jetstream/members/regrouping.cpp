@@ -9,12 +9,10 @@ namespace troupe::jetstream {
 namespace {
 
 result<void> store_group(const manager_parts& parts, stream_entry& local, std::uint64_t group,
-                         const std::vector<raft::node_id>& peers) {
+                         std::vector<std::uint64_t> peers) {
   storage::stream_meta meta = local.meta;
   meta.group = group;
-  meta.peers.clear();
-  for (const raft::node_id peer : peers)
-    meta.peers.push_back(value(peer));
+  meta.peers = std::move(peers);
   if (meta.id != 0)
     if (auto ok = parts.storage->directory->update(meta); !ok) return ok;
   const std::lock_guard lock(parts.catalog->mutex);
@@ -23,6 +21,13 @@ result<void> store_group(const manager_parts& parts, stream_entry& local, std::u
 }
 
 } // namespace
+
+std::vector<std::uint64_t> stored_peers_of(const stream_assignment& stream) {
+  std::vector<std::uint64_t> out;
+  for (const raft::node_id peer : stream.peers)
+    if (stream.group() != 0) out.push_back(value(peer));
+  return out;
+}
 
 result<void> reset_group(raft::log_writer& log, raft::group_id group, raft::node_id sole_voter) {
   const bool begins = sole_voter != raft::node_id{};
@@ -71,7 +76,7 @@ result<void> regroup_stream(const manager_parts& parts, stream_supervisor& super
   if (local.meta.id != 0)
     if (auto ok = reset_group(*cluster.log, raft::group_id{stream.group()}, cluster.self); !ok)
       return ok;
-  if (auto ok = store_group(parts, local, stream.group(), stream.peers); !ok) return ok;
+  if (auto ok = store_group(parts, local, stream.group(), stored_peers_of(stream)); !ok) return ok;
   local.successor.founds = true;
   log::info("Stream {} begins a group from this replica", stream.label());
   return {};

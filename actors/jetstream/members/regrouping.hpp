@@ -9,6 +9,9 @@
 
 namespace troupe::jetstream {
 
+/// As its `meta` has them: none without a group.
+std::vector<std::uint64_t> stored_peers_of(const stream_assignment& stream);
+
 /// Leaves the stream closed, also after an error; its entry then says how far it has come.
 result<void> regroup_stream(const manager_parts& parts, stream_supervisor& supervisor,
                             stream_entry& local, const stream_assignment& stream);

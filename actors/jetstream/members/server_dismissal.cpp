@@ -13,6 +13,11 @@ void write_server_members(json_writer& w, const api_identity& server) {
   w.member("cluster", server.cluster);
 }
 
+void log_dismissal() {
+  log::error("JetStream being DISABLED, our server was removed from the cluster. To join again, "
+             "start it with an empty store_dir");
+}
+
 void server_dismissal::call_removed() {
   constexpr std::chrono::seconds patience{1};
   if (!meta_ || !meta_->member().may_serve()) return;
@@ -41,13 +46,19 @@ call_reply server_dismissal::on_call(const dismissal_call& call) {
   out.has_empty_store =
       meta_->index_at_start() == raft::log_index{} && meta_->member().is_in_doubt();
   if (out.has_empty_store || !call.is_final || !disable_) return out;
-  log::error("JetStream being DISABLED, our server was removed from the cluster. To join again, "
-             "start it with an empty store_dir");
   const api_identity& server = front_.identity();
   front_.advise(server.system_account,
                 {advisory_subject("SERVER.REMOVED"), "server_removed",
                  [server](json_writer& w) { write_server_members(w, server); }});
-  std::exchange(disable_, nullptr)();
+  context_.order(
+      save_dismissal{[disable = std::exchange(disable_, nullptr)](const result<void>& how) {
+        if (!how)
+          log::error("JetStream cannot store that this server was removed; empty its store_dir "
+                     "before it starts again: {}",
+                     how.error().context);
+        disable();
+        log_dismissal();
+      }});
   return out;
 }
 

@@ -14,7 +14,7 @@ namespace troupe::jetstream {
 
 class server_dismissal {
 public:
-  /// `disable` ends this node's JetStream.
+  /// `disable` ends this node's JetStream, from any thread.
   server_dismissal(const meta_context& context, std::optional<meta_replica>& meta, call_port& calls,
                    const api_front& front, std::function<void()> disable)
       : context_(context), meta_(meta), calls_(calls), front_(front), disable_(std::move(disable)) {
@@ -32,6 +32,7 @@ private:
   std::function<void()> disable_; // empty once it was called
 };
 
+void log_dismissal();
 /// The members that all advisories about this server have.
 void write_server_members(json_writer& w, const api_identity& server);
 

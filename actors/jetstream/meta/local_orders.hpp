@@ -59,7 +59,13 @@ struct report_node {
   std::function<void(node_report)> done;
 };
 
-using local_order = std::variant<open_domain, save_catalog, apply_plan, report_node>;
+/// This node was removed from its cluster; no later start may serve its streams.
+struct save_dismissal {
+  std::function<void(result<void>)> done;
+};
+
+using local_order =
+    std::variant<open_domain, save_dismissal, save_catalog, apply_plan, report_node>;
 using local_order_ptr = std::shared_ptr<const local_order>;
 
 } // namespace troupe::jetstream

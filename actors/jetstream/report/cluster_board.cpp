@@ -43,6 +43,18 @@ observe::cluster_stream shown_listing(const stream_directory::entry& one,
   return out;
 }
 
+void add_incident(std::vector<observe::stream_incident>& all, observe::stream_incident added) {
+  const auto earlier = std::ranges::find_if(all, [&](const observe::stream_incident& one) {
+    return one.account == added.account && one.stream == added.stream;
+  });
+  if (earlier != all.end()) {
+    added.messages += earlier->messages;
+    all.erase(earlier);
+  }
+  if (all.size() == cluster_board::most_incidents_shown) all.erase(all.begin());
+  all.push_back(std::move(added));
+}
+
 } // namespace
 
 void cluster_board::count(std::uint64_t observe::replication_counters::*counter,
@@ -51,24 +63,22 @@ void cluster_board::count(std::uint64_t observe::replication_counters::*counter,
   counters_.*counter += more;
 }
 
-void cluster_board::on_repaired(observe::recent_repair repair) {
+void cluster_board::on_repaired(observe::stream_incident repair) {
   const std::lock_guard lock(mutex_);
   ++counters_.repairs;
   counters_.repaired_messages += repair.messages;
-  const auto earlier = std::ranges::find_if(repairs_, [&](const observe::recent_repair& one) {
-    return one.account == repair.account && one.stream == repair.stream;
-  });
-  if (earlier != repairs_.end()) {
-    repair.messages += earlier->messages;
-    repairs_.erase(earlier);
-  }
-  if (repairs_.size() == most_repairs_shown) repairs_.erase(repairs_.begin());
-  repairs_.push_back(std::move(repair));
+  add_incident(repairs_, std::move(repair));
 }
 
-void cluster_board::forget_old_repairs(std::chrono::nanoseconds now) {
+void cluster_board::on_dropped(observe::stream_incident drop) {
+  const std::lock_guard lock(mutex_);
+  add_incident(drops_, std::move(drop));
+}
+
+void cluster_board::forget_old_incidents(std::chrono::nanoseconds now) {
   const std::lock_guard lock(mutex_);
   std::erase_if(repairs_, [now](const auto& one) { return now - one.time >= repairs_shown_for; });
+  std::erase_if(drops_, [now](const auto& one) { return now - one.time >= drops_shown_for; });
 }
 
 void cluster_board::post(const std::shared_ptr<figure_slot>& slot, const stream_figures& figures) {
@@ -124,6 +134,7 @@ cluster_board::snapshot(const cluster_tools& tools, bool with_streams) {
   const std::lock_guard lock(mutex_);
   out->counters = counters_;
   out->repairs = repairs_;
+  out->drops = drops_;
   return out;
 }
 

@@ -31,7 +31,8 @@ struct figure_slot {
 class cluster_board {
 public:
   static constexpr std::chrono::hours repairs_shown_for{24};
-  static constexpr std::size_t most_repairs_shown = 100;
+  static constexpr std::chrono::minutes drops_shown_for{10};
+  static constexpr std::size_t most_incidents_shown = 100; // of each kind
 
   cluster_board(raft::node_id self, const routing::account_ptr& system)
       : system_account_(system), directory_(self) {}
@@ -39,8 +40,10 @@ public:
   routing::account_ptr system_account() const { return system_account_.lock(); }
 
   void count(std::uint64_t observe::replication_counters::*counter, std::uint64_t more);
-  void on_repaired(observe::recent_repair repair);
-  void forget_old_repairs(std::chrono::nanoseconds now);
+  void on_repaired(observe::stream_incident repair);
+  /// A handover has found no leader for these messages.
+  void on_dropped(observe::stream_incident drop);
+  void forget_old_incidents(std::chrono::nanoseconds now);
 
   void post(const std::shared_ptr<figure_slot>& slot, const stream_figures& figures);
   std::vector<stream_figures> take_posted();
@@ -58,9 +61,9 @@ public:
 
 private:
   const std::weak_ptr<routing::account> system_account_;
-  std::mutex mutex_; // of the next three
+  std::mutex mutex_; // of the next four
   observe::replication_counters counters_;
-  std::vector<observe::recent_repair> repairs_; // the oldest first
+  std::vector<observe::stream_incident> repairs_, drops_; // the oldest first
   std::vector<std::shared_ptr<figure_slot>> posted_;
   std::mutex directory_mutex_;
   stream_directory directory_;

@@ -61,7 +61,7 @@ void domain_report::exchange_figures() {
   if (const nanos now = port_.home().now(); now >= repeat_at_) {
     repeat_at_ = now + repeat_figures_after;
     note_figures(board, port_.self(), outbox_.repeat_some());
-    board.forget_old_repairs(now);
+    board.forget_old_incidents(now);
   }
   for (const auto& [peer, start] : up) {
     const std::vector<stream_figures> due = outbox_.take(peer);

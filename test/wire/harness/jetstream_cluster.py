@@ -18,6 +18,7 @@ class Node:
         self.routes: list[Node] = []
         self.is_up = False
         self.binary: str | None = None
+        self.env: dict[str, str] = {}
         self.server: Server
 
     def __repr__(self) -> str:
@@ -29,7 +30,7 @@ class Node:
 
     def start(self) -> None:
         assert not self.is_up, f"{self} runs already"
-        self.server = Server("-n", self.name, "-sd", self.store, config=self._file(), monitor=True, binary=self.binary)
+        self.server = Server("-n", self.name, "-sd", self.store, config=self._file(), monitor=True, binary=self.binary, env=self.env)
         self.is_up = True
 
     def reload(self, config: str) -> None:
@@ -51,6 +52,9 @@ class Node:
     def trouble(self) -> str:
         """The error of /healthz."""
         return str(json.loads(self.server.http("/healthz")[2]).get("error", ""))
+
+    def problems(self) -> list[str]:
+        return [one["kind"] for one in self.server.json("/statusz")["problems"]]
 
     def meta(self) -> Any:
         return self.server.json("/jsz").get("meta_cluster", {})
