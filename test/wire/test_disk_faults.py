@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from harness.client import pub
 from harness.consumers import LONG, ConsumerCase, seqs
 from harness.jetstream import Asker, header
+from harness.replica_case import ON, ReplicaCase
 from harness.server import Server, server_binary, wait_until
 
 LIBRARY = pathlib.Path(server_binary()).parent / "test" / "disk_faults.so"
@@ -172,3 +173,36 @@ class DiskFaults(ConsumerCase):
         self.restart(kill=True)
         stored = {d.seq: d.body for d in self.reader().drain()}
         self.assertEqual([seq for seq, body in confirmed.items() if stored.get(seq) != body], [])
+
+
+@unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
+class Replicas(ReplicaCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.faults = {node: pathlib.Path(self.folder()) for node in self.plan([ON] * 3)}
+        for node, folder in self.faults.items():
+            node.env = {"LD_PRELOAD": str(LIBRARY), "TROUPE_DISK_FAULTS": str(folder)}
+        self.cluster.start()
+
+    def test_a_full_majority_refuses_messages_until_it_has_room(self) -> None:
+        leader = self.stream()
+        a = self.at(leader)
+        for node in self.others(leader):
+            (self.faults[node] / "fallocate").write_text(str(errno.ENOSPC))
+        answers = (a.publish("s.a", "x" * 500_000) for _ in range(200))
+        self.assertEqual(next(one["error"]["err_code"] for one in answers if "error" in one), NO_SPACE)
+        for node in self.others(leader):
+            (self.faults[node] / "fallocate").unlink()
+        wait_until(lambda: "error" not in a.insist("s.a"), "the stream to take messages again")
+        self.cluster.await_health()
+
+    def test_the_others_go_on_when_the_leaders_syncs_fail(self) -> None:
+        leader = self.stream()
+        self.addCleanup(leader.kill)
+        a = self.at(self.others(leader)[0])
+        first = a.store("s.a", "before")
+        (self.faults[leader] / "fdatasync").write_text(str(errno.EIO))
+        a.c.send(pub("s.a", "unconfirmed"))
+        wait_until(lambda: self.leader(via=self.others(leader)[0]) is not leader and leader.trouble(), "another leader")
+        last = a.store("s.a", "after")
+        self.assertEqual([a.bodies()[seq] for seq in (first, last)], [b"before", b"after"])

@@ -1,31 +1,52 @@
-"""The stores of three nodes in format 2. The archive is never written again: a failure here is a broken promise."""
+"""The stores of clusters in format 2. The archives are never written again: a failure here is a broken promise."""
 
 import json
 import pathlib
 import subprocess
 import unittest
+from typing import Any
 
 from harness.jetstream import header
+from harness.jetstream_cluster import Node
 from harness.replica_case import ON, ReplicaCase
-from harness.server import is_troupe, server_binary
+from harness.server import is_troupe, server_binary, wait_until
 from harness.stored import streams_of
 
-ARCHIVE = pathlib.Path(__file__).parent / "golden/stores/format-2.tar.gz"
+STORES = pathlib.Path(__file__).parent / "golden/stores"
 CONFIGS = [ON, ON, "jetstream { key: first-store-key }\n"]
 
 
 @unittest.skipUnless(is_troupe(server_binary()), "the files of Troupe")
 class Released(ReplicaCase):
-    def test_each_replica_has_all(self) -> None:
-        nodes = self.plan(CONFIGS)
-        folder = pathlib.Path(nodes[0].store).parent
-        subprocess.run(["tar", "-xzf", ARCHIVE, "-C", folder], check=True)
-        expected = json.loads((folder / "expected.json").read_text())
-        self.cluster.start()
+    def unpack(self, archive: str) -> Any:
+        folder = pathlib.Path(self.cluster.nodes[0].store).parent
+        subprocess.run(["tar", "-xzf", STORES / archive, "-C", folder], check=True)
+        return json.loads((folder / "expected.json").read_text())
+
+    def test_a_repair_a_scaling_and_a_removal_go_on(self) -> None:
+        """n0 has a hole in S, JOBS waits for its third replica on n2, and n3 was removed."""
+        *nodes, removed = self.plan([*CONFIGS, ON])
+        expected = self.unpack("format-2-changing.tar.gz")
+        removed.start()
+        removed.server.wait_log("JetStream being DISABLED")
+        removed.stop()
+        self.cluster.start(*nodes)
+        nodes[0].server.wait_log("this replica is repaired")
+        wait_until(lambda: "desired" not in self.group("JOBS"), "the end of the scaling")
+        self.assertEqual(nodes[0].meta()["cluster_size"], 3)
+        self.compare(nodes, expected)
+
+    def compare(self, nodes: list[Node], expected: Any) -> None:
         for node in nodes:
             for stream in ("S", "JOBS"):
                 self.lead(node, stream)
             self.assertEqual(streams_of(self.at(node)), expected, node)
+
+    def test_each_replica_has_all(self) -> None:
+        nodes = self.plan(CONFIGS)
+        expected = self.unpack("format-2.tar.gz")
+        self.cluster.start()
+        self.compare(nodes, expected)
         self.assertNotRegex(self.cluster.log(), r"\[ERR\] (?!Error trying to connect)|copies what it lacks")
         a = self.at(nodes[0])
         self.assertEqual(a.publish("s.new")["seq"], expected["S"]["state"][3] + 1)
