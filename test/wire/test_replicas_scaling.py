@@ -45,6 +45,21 @@ class Scaling(MemberCase):
     def test_a_memory_stream_scales_with_its_consumers(self) -> None:
         self.scale_up_and_down("memory")
 
+    def test_added_replicas_start_in_doubt_on_each_server(self) -> None:
+        """Also on the founder of the cluster, which has never been in doubt itself."""
+        nodes = self.begin("", OLD, NEW)
+        for name, away, tag in ("S", nodes[1], "old"), ("T", nodes[2], "new"):
+            self.stream(name, 1, placement={"tags": [tag]})
+            config = self.update(name, placement=None)["config"]
+            away.stop()
+            self.a.api(f"STREAM.UPDATE.{name}", {**config, "num_replicas": 3})
+            for node in self.others():
+                (group,) = wait_until(lambda n=node, s=name: [one for one in n.server.json("/actorz")["raft"]["groups"] if one.get("stream") == s],
+                                      "the replica")
+                self.assertTrue(group.get("in_doubt"), node)
+            self.cluster.start(away)
+            self.settled(3, name)
+
     def test_waiting_pulls_and_the_ids_of_removed_messages_go_along(self) -> None:
         nodes = self.begin("", "", "")
         self.stream("S", 1)

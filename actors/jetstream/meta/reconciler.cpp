@@ -47,8 +47,9 @@ void reconciler::plan() {
         next.streams.push_back(std::move(stream));
   }
   const raft::group_member& member = meta_.member();
-  next.files_sound_after =
-      member.is_in_doubt() ? raft::log_index{UINT64_MAX} : member.sound_since();
+  // The founder has been sound from before the first entry.
+  next.files_sound_after = member.is_in_doubt() ? raft::log_index{UINT64_MAX}
+                                                : std::max(member.sound_since(), assigned_long_ago);
   next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
   if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
   next.wants_unlisted =

@@ -57,11 +57,7 @@ void stream_directory::on_figures(raft::node_id from, const stream_figures& figu
 
 void stream_directory::replace_bytes(const listed_stream& stream, std::uint64_t before,
                                      std::uint64_t now) {
-  if (before == now) return;
-  for (const raft::node_id peer : stream.peers)
-    if ((by_node_[{peer, stream.storage}] += now - before) == 0)
-      by_node_.erase({peer, stream.storage});
-  if (std::ranges::count(stream.peers, self_) > 0) return;
+  if (before == now || std::ranges::count(stream.peers, self_) > 0) return;
   const auto at = elsewhere_.try_emplace({stream.account, stream.storage}).first;
   std::uint64_t& sum = at->second[stream.replicas];
   sum += now - before;
@@ -72,11 +68,6 @@ void stream_directory::replace_bytes(const listed_stream& stream, std::uint64_t 
 stream_figures stream_directory::figures_of(std::uint64_t id) const {
   const auto at = by_id_.find(id);
   return at == by_id_.end() ? stream_figures{} : at->second->figures;
-}
-
-std::uint64_t stream_directory::bytes_on(raft::node_id node, storage_type kind) const {
-  const auto at = by_node_.find({node, kind});
-  return at == by_node_.end() ? 0 : at->second;
 }
 
 std::vector<stream_directory::entry> stream_directory::entries() const {

@@ -59,8 +59,6 @@ public:
 
   /// Zeros if there are none.
   stream_figures figures_of(std::uint64_t id) const;
-  /// Of the streams that have a replica there, or are to get one.
-  std::uint64_t bytes_on(raft::node_id node, storage_type kind) const;
   /// By account and name.
   std::vector<entry> entries() const;
   /// Of the account's streams without a replica on this node.
@@ -79,7 +77,6 @@ private:
   std::map<std::uint64_t, entry> unlisted_;
   std::set<std::array<std::string, 3>> mirrors_; // account, origin, mirror
   std::map<std::pair<std::string, storage_type>, bytes_by_tier> elsewhere_;
-  std::map<std::pair<raft::node_id, storage_type>, std::uint64_t> by_node_;
 };
 
 } // namespace troupe::jetstream

@@ -51,7 +51,9 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
     if (is_in_text("is behind the log") || is_in_text("is being repaired"))
       faults.on_transfer(node);
     if (faults.explains(node, text)) return;
-    if (is_in_text("differs from its group")) level = config::log_level::error;
+    // Replicas that have committed different entries refuse each other's appends as malformed.
+    if (is_in_text("differs from its group") || is_in_text("malformed"))
+      level = config::log_level::error;
     // A removed server that comes back finds that its streams have gone on.
     if (removes && (is_in_text("being DISABLED") || is_in_text("/quarantine/"))) return;
     if (level >= config::log_level::error && std::ranges::none_of(expected_errors, is_in_text))
