@@ -131,6 +131,11 @@ void election::on_hello(node_id from) {
     context_.send(from, vote_request{context_.log.last(), true, false});
 }
 
+bool election::names(const ballots& granted, node_id holder) {
+  return std::ranges::any_of(
+      granted, [holder](const ballot& one) { return std::ranges::count(one.holders, holder) > 0; });
+}
+
 bool election::is_quorum(const ballots& granted) const {
   if (granted.empty()) return false;
   const auto standing = [&](node_id node) {
@@ -140,6 +145,8 @@ bool election::is_quorum(const ballots& granted) const {
   };
   const membership& members = context_.log.members();
   if (reached_by_majority(members.voters, standing) != 0) return true;
+  for (const ballot& one : granted)
+    if (!one.holders.empty() && reached_by_all(one.holders, standing) == 0) return false;
   // A learner may be a voter by entries that only it and the doubtful voters had.
   return reached_by_all(members.voters, standing) != 0
          && (members.learners.empty() || !context_.rules.asks_learners
@@ -181,6 +188,7 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
     if (due_ != never) due_ = std::max(due_, now + campaign_step + stagger(from));
   }
   answer.is_granted = true;
+  if (context_.log.is_in_doubt()) answer.holders = context_.holders;
   return answer;
 }
 
@@ -193,7 +201,16 @@ void election::on_answer(node_id from, const raft_message& message, core_time no
     return;
   if (message.is_in_doubt && std::ranges::all_of(granted, &ballot::is_sound))
     ask_learners(answer.is_pre);
-  granted.push_back({from, !message.is_in_doubt});
+  ballot cast{from, !message.is_in_doubt};
+  const membership& members = context_.log.members();
+  for (const node_id holder : answer.holders) {
+    if (!context_.rules.asks_holders || !members.is_voter(from) || members.contains(holder)
+        || holder == context_.self || names(granted, holder))
+      continue;
+    cast.holders.push_back(holder);
+    context_.send(holder, vote_request{context_.log.last(), answer.is_pre, false});
+  }
+  granted.push_back(std::move(cast));
   if (answer.is_pre && is_quorum(granted) && !has_won()) stand(false, now);
 }
 

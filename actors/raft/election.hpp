@@ -19,6 +19,9 @@ public:
 
   core_time deadline() const { return voted_at_ == never ? due_ : never; }
   bool has_won() const { return is_quorum(votes_); }
+  bool has_asked_holder(node_id node) const {
+    return names(pre_votes_, node) || names(votes_, node);
+  }
 
   /// While a leader is alive.
   void rest();
@@ -41,9 +44,11 @@ private:
   struct ballot {
     node_id node{};
     bool is_sound = false;
+    std::vector<node_id> holders{}; // that it has named, and that are no members
   };
   using ballots = std::vector<ballot>; // empty, or with this member's own
 
+  static bool names(const ballots& granted, node_id holder);
   bool is_quorum(const ballots& granted) const;
   bool may_campaign() const;
   bool campaigns_earlier(node_id other) const;

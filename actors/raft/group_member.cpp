@@ -123,7 +123,7 @@ void group_member::fail(const std::string& reason) {
 bool group_member::on_message(node_id from, std::string_view body) {
   auto message = decode_message(body);
   if (!message) return false;
-  if (is_in_doubt() && !trusted_.empty() && std::ranges::count(trusted_, from) == 0) return true;
+  if (core_.ignores(from)) return true;
   if (const auto* note = std::get_if<owner_note>(&message->body)) keep_note(from, note->body);
   else if (!core_.on_message(from, std::move(*message), now())) return false;
   wake_();

@@ -138,9 +138,10 @@ public:
   /// Before `advance`. It campaigns later than the others, and tells its leader.
   void set_reluctance(reluctance now) { core_.set_reluctance(now); }
 
-  /// While it is in doubt it ignores all other nodes; empty: none. A removed replica that still
-  /// runs could otherwise win "all voters" among nodes that have left and joined again, empty.
-  void trust_only(std::vector<node_id> nodes) { trusted_ = std::move(nodes); }
+  /// The nodes that may have a replica; empty: any. While it is in doubt it ignores all others, and
+  /// its vote counts only beside theirs. A replica that goes by former members could otherwise win
+  /// "all voters" among nodes that have left and joined again, empty.
+  void set_holders(std::vector<node_id> nodes) { core_.set_holders(std::move(nodes)); }
   /// An operator's rescue: it becomes the only voter. Entries that its log lacks are lost.
   void seize();
 
@@ -194,7 +195,6 @@ private:
   const std::shared_ptr<return_path> return_path_;
   raft_core core_;
   timer timer_;
-  std::vector<node_id> trusted_;
   node_id known_leader_{};
   incarnation leader_process_{};
   std::vector<group_note> notes_;

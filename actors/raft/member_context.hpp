@@ -89,6 +89,7 @@ struct member_context {
   member_log log;
   core_effects effects;
   reluctance reluctant = reluctance::none;
+  std::vector<node_id> holders; // see `group_member::set_holders`
 };
 
 } // namespace troupe::raft

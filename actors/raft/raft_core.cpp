@@ -57,6 +57,11 @@ bool raft_core::on_message(node_id from, raft_message message, core_time now) {
   return true;
 }
 
+bool raft_core::ignores(node_id node) const {
+  return log().is_in_doubt() && !context_.holders.empty()
+         && std::ranges::count(context_.holders, node) == 0;
+}
+
 bool raft_core::is_from_leader(node_id from, const raft_message& message) const {
   return follower_ && follower_->leader() == from && follower_->leader_start() == message.sender
          && message.term == log().term();
@@ -118,7 +123,8 @@ void raft_core::on_vote_request(node_id from, const raft_message& message, core_
 }
 
 void raft_core::on_vote_answer(node_id from, const raft_message& message, core_time now) {
-  if (has_leader() || !log().members().contains(from)) return;
+  if (has_leader() || (!log().members().contains(from) && !election_.has_asked_holder(from)))
+    return;
   adopt_term(message.term);
   const term_number before = log().term();
   election_.on_answer(from, message, now);

@@ -91,6 +91,8 @@ public:
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
 
   void set_reluctance(reluctance now) { context_.reluctant = now; }
+  void set_holders(std::vector<node_id> nodes) { context_.holders = std::move(nodes); }
+  bool ignores(node_id node) const;
 
   // Transfers and notes.
 

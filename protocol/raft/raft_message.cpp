@@ -21,7 +21,8 @@ void message_fields(Io& io, T& x) {
   if constexpr (field_of<T, log_position>) io(x.index, x.term);
   else if constexpr (field_of<T, membership>) io(x.voters, x.learners);
   else if constexpr (field_of<T, vote_request>) io(x.last, x.is_pre, x.is_forced);
-  else if constexpr (field_of<T, vote_answer>) io(x.asker, x.asked_in, x.is_pre, x.is_granted);
+  else if constexpr (field_of<T, vote_answer>)
+    io(x.asker, x.asked_in, x.is_pre, x.is_granted, x.holders);
   else if constexpr (field_of<T, doubt_notice>) io(x.of, x.ends_at, x.members_since, x.members);
   else if constexpr (field_of<T, append_refusal>) io(x.previous, x.hint);
   else if constexpr (field_of<T, append_request>)

@@ -37,6 +37,7 @@ struct vote_answer {
   incarnation asker{};
   term_number asked_in{}; // the term of the request's message
   bool is_pre = false, is_granted = false;
+  std::vector<node_id> holders{}; // of a member in doubt: the nodes that may have a replica
 };
 
 /// Part of each append to a member in doubt.

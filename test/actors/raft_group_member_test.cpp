@@ -186,14 +186,14 @@ TEST_CASE("group_member: in doubt it follows no leader that its owner distrusts"
     node->member = nullptr;
     bench.open(*node, false);
   }
-  second.member->trust_only({second.id, third.id});
+  second.member->set_holders({second.id, third.id});
   const log_position at = first.member->propose("a");
   REQUIRE(bench.reaches([&] {
     return bench.nodes[2].member->last().index >= at.index
            || bench.nodes[2].member->needs_transfer();
   }));
   CHECK(second.member->leader() == node_id{});
-  second.member->trust_only({first.id, second.id, third.id});
+  second.member->set_holders({first.id, second.id, third.id});
   CHECK(bench.all_apply("a"));
 }
 

@@ -227,6 +227,22 @@ void one_of_two_hears_of_its_demotion(const safety_rules& rules) {
   invariant(p.one.log().committed() == p.end());
 }
 
+// Node 1 has missed that the group moved to node 4, and that 2 and 3 have joined again, empty.
+void former_voters_need_the_present_ones(const safety_rules& rules) {
+  puppets p{rules};
+  p.await_campaign();
+  for (const bool is_pre : {true, false}) {
+    const std::uint64_t term = p.term();
+    for (const unsigned from : {2U, 3U})
+      p.tell(from, term, vote_answer{p.start(), term_number{term}, is_pre, true, ids({1, 2, 3, 4})},
+             true);
+    demand(p.term() == term && !p.one.core->is_leader(),
+           "empty replicas have elected a member that lags");
+    p.tell(4, term, vote_answer{p.start(), term_number{term}, is_pre, true});
+  }
+  invariant(p.one.core->is_leader());
+}
+
 void doubtful_candidate_needs_a_longer_log(const safety_rules& rules) {
   const auto is_granted = [&](log_index last, bool is_in_doubt) {
     puppets p{rules};
@@ -267,7 +283,7 @@ void stand_in_ends_with_the_next_entry(const safety_rules& rules) {
 
 using rule_switch = bool safety_rules::*;
 
-constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 13> rule_scripts{{
+constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 14> rule_scripts{{
     {&safety_rules::syncs_before_vote, vote_waits_for_its_write},
     {&safety_rules::cuts_pending_writes, old_write_vouches_for_no_new_entry},
     {&safety_rules::commits_own_term, figure_8},
@@ -278,6 +294,7 @@ constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 13> 
     {&safety_rules::doubt_needs_entry, stale_leader_ends_no_doubt},
     {&safety_rules::votes_name_incarnation, forgetful_candidate_gets_no_second_vote},
     {&safety_rules::asks_learners, pair_needs_its_learner},
+    {&safety_rules::asks_holders, former_voters_need_the_present_ones},
     {&safety_rules::demotes_pair_by_ack, one_of_two_hears_of_its_demotion},
     {&safety_rules::prefers_sound_log, doubtful_candidate_needs_a_longer_log},
     {&safety_rules::replaces_stand_in, stand_in_ends_with_the_next_entry},

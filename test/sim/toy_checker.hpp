@@ -88,6 +88,7 @@ public:
     }
     if (log.committed() <= highest_commit || log.is_in_doubt()) return;
     highest_commit = log.committed();
+    committers = log.members();
     const membership& now = log.history().at(highest_commit);
     if (now.voters.empty()) return;
     if (now.voters.size() > members.voters.size()) count(toy_path::promotion);
@@ -108,7 +109,8 @@ public:
 
   std::array<std::size_t, toy_path_names.size()> paths{};
   log_index highest_commit{};
-  membership members; // as of then
+  membership members;    // as of then
+  membership committers; // of that commit; their own entry may never be committed
 
 private:
   struct committed_entry {

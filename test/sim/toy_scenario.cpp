@@ -102,8 +102,8 @@ private:
         group_[n].turn();
   }
 
-  /// The fault model: a minority of each set of voters that a node goes by, or one of two that
-  /// are both still members.
+  /// The fault model: a minority of each set of voters that a node goes by or that has made the
+  /// last commit, or one of two that are both still members.
   bool may_lose_data(unsigned victim) {
     const auto survives = [&](const membership& members) {
       const auto lost = std::ranges::count_if(members.voters, [&](node_id n) {
@@ -119,7 +119,7 @@ private:
       if (group_[n].core && !survives(group_[n].log().members())) return false;
       if (!survives(group_[n].disk.newest_members.value_or(membership{}))) return false;
     }
-    return survives(group_.checker.members);
+    return survives(group_.checker.members) && survives(group_.checker.committers);
   }
 
   static bool is_receiving(const toy_replica& replica) {

@@ -18,7 +18,7 @@ wish_follower::wish_follower(stream_setup& stream, raft::group_member& member,
 bool wish_follower::advance(std::uint64_t version) {
   const catalog_place& place = stream_.place;
   if (std::exchange(holders_version_, place.version) != place.version)
-    member_.trust_only(place.holders);
+    member_.set_holders(place.holders);
   post_standing();
   std::optional<wish_step> step;
   if (place.wish && version == place.version && member_.is_leader()) step = next_step(*place.wish);
