@@ -199,10 +199,9 @@ observe::health_snapshot pages::healthz(const health_request& request) {
     add_leaf_health(health, request, source_.node(), source_.leafs(routed_interest::nothing));
   if (health.status_code == 200 && request.operators_valid)
     add_operator_health(health, request, source_.process().operators, now_());
-  if (health.status_code == 200 && !request.js_server_only && source_.is_removed_from_jetstream())
-    add_removal_health(health, request);
   if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
+  if (source_.is_removed_from_jetstream()) add_removal_health(health, request);
   const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
   add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));
   return health;

@@ -70,6 +70,23 @@ TEST_CASE("members: a replica is deleted only after a report on the present vers
   }
 }
 
+TEST_CASE("members: a move needs room beside the sizes and reservations of other streams") {
+  changing_cluster f(2);
+  f.view.nodes.at(1).disk_room = 1000;
+  f.set_tags({"old", "new"});
+  const int reserved = GENERATE(400, 401);
+  const bool is_reservation = GENERATE(true, false);
+  REQUIRE(f.create("S", with_replicas(1, "old")) == 0);
+  REQUIRE(f.create("T", with_replicas(1, "new") + R"(,"max_bytes":)"
+                            + std::to_string(is_reservation ? reserved : -1))
+          == 0);
+  f.view.size_of = [&](std::uint64_t id) {
+    return id == f.stream("S").id ? 600 : is_reservation ? 0 : reserved;
+  };
+  f.core.on_view(f.view);
+  CHECK(f.update("S", with_replicas(1, "new")) == (reserved == 400 ? 0 : 10005));
+}
+
 TEST_CASE("members: a move excludes other changes, and a cancellation returns to its origin") {
   changing_cluster f(3);
   f.set_tags({"old", "new", "new"});

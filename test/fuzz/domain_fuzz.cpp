@@ -124,8 +124,7 @@ void count_figures(std::string_view bytes) {
     directory.on_figures(peer, one);
   require(bytes_of_others(1, false, {}, directory.elsewhere("A", storage_type::file)) >= 0);
   directory.erase({"A", "S"});
-  require(directory.elsewhere("A", storage_type::file).empty()
-          && directory.bytes_on(peer, storage_type::file) == 0);
+  require(directory.elsewhere("A", storage_type::file).empty());
 }
 
 void run(char kind, std::string_view bytes) {

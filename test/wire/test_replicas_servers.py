@@ -186,6 +186,7 @@ class Rescue(ServersCase):
             wait_until(lambda: lost.problems().count("server_removed"), "the problem")
             self.assertEqual(self.at(lost).insist("$JS.API.STREAM.INFO.S")["cluster"]["leader"], "n0")
             self.assertEqual(lost.trouble(), "JetStream not enabled (10076)")
+            self.assertEqual(lost.server.http("/healthz?js-enabled-only=1")[0], 200)
             lost.stop()
         nodes[0].stop()
         lost.start()

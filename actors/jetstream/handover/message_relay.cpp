@@ -137,7 +137,7 @@ void message_relay::replay() {
     if (!next) return;
     const routing::message m = message_of(*next, s_.bus.reactor());
     if (!next->is_for_consumer) s_.service.take_diverted(m);
-    else if (!s_.bus.deliver_to_consumer(m)) refuse(*next);
+    else if (!s_.bus.deliver_to_consumer(m) && !m.reply.empty()) s_.bus.post_no_responders(m.reply);
   }
 }
 
@@ -160,12 +160,13 @@ void message_relay::refuse(const relayed_message& m) {
   if (!m.reply.empty() && member_.is_leader()) s_.bus.post_no_responders(m.reply);
 }
 
-void message_relay::give_up() {
+void message_relay::give_up(bool is_deleted) {
   core_.end_catching();
   core_.stop_awaiting();
   unsubscribe();
   while (const std::optional<relayed_message> next = core_.take_message())
     refuse(*next);
+  if (is_deleted) refused_ = 0;
   report_drops();
 }
 

@@ -22,38 +22,54 @@ const stream_config& peer_planner::config_of(const stream_assignment& stream) co
   return *catalog_.account(stream.account).registry.find(stream.name);
 }
 
-std::vector<raft::node_id> peer_planner::too_small_for(std::uint64_t bytes,
-                                                       storage_type kind) const {
-  const bool is_memory = kind == storage_type::memory;
+std::uint64_t peer_planner::need_of(const stream_assignment& stream,
+                                    const stream_config& config) const {
+  return std::max(view_.size_of(stream.id),
+                  static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0)));
+}
+
+peer_planner::bytes_by_node& peer_planner::needs() {
+  if (needs_) return *needs_;
+  bytes_by_node& all = needs_.emplace();
+  for (const auto& [account, in] : catalog_.accounts())
+    for (const auto& [name, stream] : in.streams) {
+      const stream_config& config = *in.registry.find(name);
+      const std::uint64_t bytes = need_of(*stream, config);
+      for (const raft::node_id peer : stream->peers)
+        all[{peer, config.storage}] += bytes;
+    }
+  return all;
+}
+
+std::vector<raft::node_id> peer_planner::too_small_for(std::uint64_t bytes, storage_type kind) {
   std::vector<raft::node_id> out;
   for (const heard_node& node : view_.nodes) {
-    const std::int64_t room = is_memory ? node.memory_room : node.disk_room;
-    std::uint64_t used = is_memory ? node.memory_used : node.disk_used;
-    if (const auto more = planned_.find({node.id, kind}); more != planned_.end())
-      used += more->second;
-    if (bytes > 0 && room >= 0 && used + bytes > static_cast<std::uint64_t>(room))
+    const std::int64_t room = kind == storage_type::memory ? node.memory_room : node.disk_room;
+    if (bytes > 0 && room >= 0
+        && needs()[{node.id, kind}] + bytes > static_cast<std::uint64_t>(room))
       out.push_back(node.id);
   }
   return out;
 }
 
 placement_request peer_planner::request_for(const stream_assignment& stream,
-                                            const stream_config& config) const {
+                                            const stream_config& config) {
   placement_request out{config, {}, view_.unique_tag, view_.nodes, view_.max_ha_assets};
   out.kept = stream.goal();
   out.holders = stream.peers;
   out.is_move = false;
-  out.too_small = too_small_for(view_.size_of(stream.id), config.storage);
+  out.too_small = too_small_for(need_of(stream, config), config.storage);
   if (const auto node = catalog_.nodes().find(out.kept.front()); node != catalog_.nodes().end())
     out.client_cluster = node->second.cluster;
   return out;
 }
 
-bool peer_planner::wish(stream_assignment& stream, storage_type storage,
+bool peer_planner::wish(stream_assignment& stream, const stream_config& config,
                         std::vector<raft::node_id> wanted, change_kind kind) {
   if (std::ranges::is_permutation(wanted, stream.goal())) return false;
   for (const raft::node_id node : wanted)
-    if (!has_node(stream.peers, node)) planned_[{node, storage}] += view_.size_of(stream.id);
+    if (needs_ && !has_node(stream.peers, node))
+      (*needs_)[{node, config.storage}] += need_of(stream, config);
   wish_peers(stream, std::move(wanted), kind, view_.wall,
              std::max<std::uint64_t>(random_(), value(raft::calls_group) + 1));
   return true;
@@ -74,7 +90,7 @@ peer_planner::outcome peer_planner::update(stream_assignment& stream, const stre
   });
   std::vector<raft::node_id> wanted;
   if (auto why = place_stream(catalog_, request, wanted)) return why;
-  wish(stream, next.storage, std::move(wanted), moves ? change_kind::move : change_kind::scaling);
+  wish(stream, next, std::move(wanted), moves ? change_kind::move : change_kind::scaling);
   return std::nullopt;
 }
 
@@ -94,8 +110,7 @@ peer_planner::outcome peer_planner::replace(stream_assignment& stream, raft::nod
   // An operator's move may take the whole stream to another cluster.
   request.is_move = true;
   if (why && (kind != change_kind::move || place_stream(catalog_, request, wanted))) return why;
-  wish(stream, config.storage, std::move(wanted),
-       stream.is_changing() ? stream.moves.change.kind : kind);
+  wish(stream, config, std::move(wanted), stream.is_changing() ? stream.moves.change.kind : kind);
   return std::nullopt;
 }
 
@@ -118,7 +133,7 @@ peer_planner::outcome peer_planner::cancel(stream_assignment& stream) {
   stream_config config = config_of(stream);
   config.num_replicas = origin->num_replicas;
   config.placement = origin->placement;
-  wish(stream, config.storage, stream.moves.change.origin, change_kind::scaling);
+  wish(stream, config, stream.moves.change.origin, change_kind::scaling);
   // An adopted stream may lack its storage type. Written so, no node could read the entry.
   if (config.storage == storage_type::unset) config.storage = storage_type::file;
   stream.config = to_json(config);
@@ -146,7 +161,7 @@ bool peer_planner::mend(stream_assignment& stream, stream_config config) {
   const std::int64_t least = std::clamp<std::int64_t>(staying, 1, config.num_replicas);
   for (std::vector<raft::node_id> wanted; config.num_replicas >= least; --config.num_replicas)
     if (!place_stream(catalog_, request, wanted))
-      return wish(stream, config.storage, std::move(wanted), stream.moves.change.kind);
+      return wish(stream, config, std::move(wanted), stream.moves.change.kind);
   return false;
 }
 

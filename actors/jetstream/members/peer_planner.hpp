@@ -21,8 +21,8 @@ public:
   peer_planner(const meta_catalog& catalog, const domain_view& view, std::uint64_t seed)
       : catalog_(catalog), view_(view), random_(seed) {}
 
-  /// The new view counts the replicas that were planned so far.
-  void on_view() { planned_.clear(); }
+  /// The streams may have other sizes now.
+  void on_view() { needs_.reset(); }
 
   /// Scales or moves it, if `next` asks for that. With fewer replicas it keeps `leader`.
   outcome update(stream_assignment& stream, const stream_config& next, raft::node_id leader);
@@ -39,16 +39,22 @@ public:
   bool mend(stream_assignment& stream, stream_config config);
 
 private:
-  placement_request request_for(const stream_assignment& stream, const stream_config& config) const;
-  std::vector<raft::node_id> too_small_for(std::uint64_t bytes, storage_type kind) const;
+  using bytes_by_node = std::map<std::pair<raft::node_id, storage_type>, std::uint64_t>;
+
+  placement_request request_for(const stream_assignment& stream, const stream_config& config);
+  /// Its size or its reservation, whichever is more.
+  std::uint64_t need_of(const stream_assignment& stream, const stream_config& config) const;
+  /// Visits all streams, at most once for a view.
+  bytes_by_node& needs();
+  std::vector<raft::node_id> too_small_for(std::uint64_t bytes, storage_type kind);
   const stream_config& config_of(const stream_assignment& stream) const;
-  bool wish(stream_assignment& stream, storage_type storage, std::vector<raft::node_id> wanted,
-            change_kind kind);
+  bool wish(stream_assignment& stream, const stream_config& config,
+            std::vector<raft::node_id> wanted, change_kind kind);
 
   const meta_catalog& catalog_;
   const domain_view& view_;
   std::mt19937_64 random_;
-  std::map<std::pair<raft::node_id, storage_type>, std::uint64_t> planned_; // bytes, since the view
+  std::optional<bytes_by_node> needs_;
 };
 
 } // namespace troupe::jetstream

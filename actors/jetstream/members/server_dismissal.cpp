@@ -1,8 +1,11 @@
 #include "actors/jetstream/members/server_dismissal.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
+#include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/advisory.hpp"
 
 namespace troupe::jetstream {
@@ -18,9 +21,27 @@ void log_dismissal() {
              "start it with an empty store_dir");
 }
 
+void server_dismissal::warn_of_draining() {
+  constexpr std::chrono::seconds first_after{10}, again_after{60};
+  const meta_catalog& catalog = meta_->catalog();
+  const auto& all = catalog.domain().departures;
+  if (std::ranges::count(all, node_role::draining, &node_departure::role) == 0)
+    warn_at_ = context_.now() + first_after;
+  if (context_.now() < warn_at_) return;
+  warn_at_ = context_.now() + again_after;
+  for (const node_departure& one : all)
+    if (const auto left = catalog.load_of(one.node).streams;
+        one.role == node_role::draining && left > 0)
+      log::warn("JetStream: the removal of {} waits for {}. If no other server fits, "
+                "SERVER.EVACUATE answers with the reason",
+                go_quote(context_.tools.name_of(one.node)),
+                observe::format_count(static_cast<std::uint64_t>(left), "stream"));
+}
+
 void server_dismissal::call_removed() {
   constexpr std::chrono::seconds patience{1};
   if (!meta_ || !meta_->member().may_serve()) return;
+  warn_of_draining();
   const raft::group_member& member = meta_->member();
   const meta_catalog& catalog = meta_->catalog();
   for (const node_departure& one : catalog.domain().departures) {

@@ -25,11 +25,14 @@ public:
   call_reply on_call(const dismissal_call& call);
 
 private:
+  void warn_of_draining();
+
   const meta_context& context_;
   std::optional<meta_replica>& meta_;
   call_port& calls_;
   const api_front& front_;
   std::function<void()> disable_; // empty once it was called
+  nanos warn_at_{};
 };
 
 void log_dismissal();

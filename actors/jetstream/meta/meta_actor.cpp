@@ -31,19 +31,6 @@ constexpr std::chrono::milliseconds survey_interval{250}, survey_interval_while_
 constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5};
 constexpr std::size_t meta_restarts = 5;
 
-void add_sizes(domain_view& view, const std::shared_ptr<cluster_board>& board) {
-  board->with_directory([&view](const stream_directory& all) {
-    for (heard_node& node : view.nodes) {
-      node.memory_used = all.bytes_on(node.id, storage_type::memory);
-      node.disk_used = all.bytes_on(node.id, storage_type::file);
-    }
-  });
-  view.size_of = [board](std::uint64_t id) {
-    return board->with_directory(
-        [id](const stream_directory& all) { return all.figures_of(id).bytes; });
-  };
-}
-
 class meta_actor final : public pinned<meta_handle::base> {
 public:
   meta_actor(caf::actor_config& cfg, meta_setup setup);
@@ -304,7 +291,10 @@ domain_view meta_actor::view_of(const raft::node_facts& own) {
     if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up, peer.level);
     else if (peer.is_up && peer.facts.domain == raft::domain_id{}) view.joining.push_back(peer.id);
   }
-  add_sizes(view, context_.tools.board);
+  view.size_of = [board = context_.tools.board](std::uint64_t id) {
+    return board->with_directory(
+        [id](const stream_directory& all) { return all.figures_of(id).bytes; });
+  };
   const std::lock_guard lock(setup_.local->mutex);
   view.unique_tag = setup_.local->options.unique_tag;
   view.max_ha_assets = setup_.local->options.max_ha_assets;

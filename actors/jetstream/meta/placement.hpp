@@ -22,7 +22,6 @@ struct heard_node {
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
   std::uint32_t level = 1;                       // the highest of the protocol that it speaks
-  std::uint64_t memory_used = 0, disk_used = 0;  // by the messages of its replicas
 };
 
 /// The domain as this node sees it now.

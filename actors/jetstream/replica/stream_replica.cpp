@@ -422,7 +422,7 @@ void stream_replica::finish(bool is_deleted) {
   if (is_deleted) {
     if (leader_) leader_->end_requests();
     drop_files();
-    relay_.give_up();
+    relay_.give_up(true);
   }
   if (leader_) return;
   s_.service.take_gets_as_follower(nullptr);
