@@ -103,22 +103,17 @@ public:
   }
   result<void> rename(const std::string& from, const std::string& to) override {
     if (!works()) return stopped();
-    std::vector<std::string> moved;
-    for (const auto& [path, in] : names_)
-      if (path == from || path.starts_with(from + "/")) moved.push_back(path);
-    if (moved.empty() && !folders_.contains(from)) return missing(from);
-    for (const std::string& path : moved)
-      change({to + path.substr(from.size()), path, names_[path]});
-    std::set<std::string> folders;
-    for (const std::string& path : folders_)
-      folders.insert(path == from || path.starts_with(from + "/") ? to + path.substr(from.size())
-                                                                  : path);
-    folders_ = std::move(folders);
+    if (folders_.contains(from)) move_folder(from, to);
+    else if (names_.contains(from)) change({to, from, names_[from]});
+    else return missing(from);
     return {};
   }
   result<void> remove(const std::string& path) override {
     if (!works()) return stopped();
-    if (folders_.erase(path) != 0) return {};
+    if (folders_.erase(path) != 0) {
+      sync_names_in(path);
+      return {};
+    }
     if (!names_.contains(path)) return missing(path);
     change({"", path, nullptr});
     return {};
@@ -148,11 +143,7 @@ public:
   result<void> sync_directory(const std::string& path) override {
     if (!works()) return stopped();
     if (calls_ > fail_sync_after) return error{errc::io_failed, path + ": input/output error"};
-    std::erase_if(names_pending_, [&](const name_change& c) {
-      if (parent(c.to) != path && parent(c.from) != path) return false;
-      apply(durable_names_, c);
-      return true;
-    });
+    sync_names_in(path);
     return {};
   }
   result<std::shared_ptr<void>> lock(const std::string& path) override {
@@ -279,6 +270,27 @@ private:
   void change(const name_change& c) {
     apply(names_, c);
     names_pending_.push_back(c);
+  }
+
+  /// Changes of folders are durable at once. Their files go along, each as durable as it was.
+  void move_folder(const std::string& from, const std::string& to) {
+    const auto moved = [&](const std::string& path) {
+      return path == from || path.starts_with(from + "/") ? to + path.substr(from.size()) : path;
+    };
+    for (names* all : {&names_, &durable_names_})
+      for (const auto& [path, in] : std::exchange(*all, {}))
+        (*all)[moved(path)] = in;
+    for (name_change& c : names_pending_)
+      c = {moved(c.to), moved(c.from), c.what};
+    for (const std::string& path : std::exchange(folders_, {}))
+      folders_.insert(moved(path));
+  }
+  void sync_names_in(const std::string& folder) {
+    std::erase_if(names_pending_, [&](const name_change& c) {
+      if (parent(c.to) != folder && parent(c.from) != folder) return false;
+      apply(durable_names_, c);
+      return true;
+    });
   }
 
   /// Each write since the last sync is lost, kept, or kept in some sectors.

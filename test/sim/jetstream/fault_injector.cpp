@@ -46,7 +46,8 @@ void fault_injector::end() {
     world_.run_until(std::max(world_.time, calm_from_ + aftermath));
   while (world_.time < calm_from_);
   has_ended_ = true;
-  if (!damaged_.empty()) world_.run_until(world_.time + 5s); // a round of the scrubbers
+  // A round of the scrubbers, or the next attempt to store a configuration.
+  if (!damaged_.empty() || !filled_.empty()) world_.run_until(world_.time + 5s);
 }
 
 void fault_injector::strike(size_t node) {
