@@ -71,6 +71,8 @@ public:
     for (size_t i = 0; i < count; ++i) {
       const segment& in = *segments[i];
       const stream_seq first = in.index.first();
+      // Without any frame the recovery cannot tell where the stream has begun.
+      if (number < in.number && i == 0 && report_.live == stream_seq{}) add_lost(next, first);
       if (number < in.number && std::max(next, live_) < first)
         add({number, in.number - 1, false, next, first});
       // Without its header nothing says where the segments before it have ended.

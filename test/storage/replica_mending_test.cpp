@@ -130,6 +130,21 @@ TEST_CASE("mending: the summary of a segment with a damaged header hides no othe
   CHECK(find_flaws(*one.store, {}).at(0).missing.at(0).first == stream_seq{2});
 }
 
+TEST_CASE("mending: a lost first segment is missing also if the others have no frame left") {
+  faulty_file_system disk(1);
+  test_replica one(disk, 1024);
+  REQUIRE(one.open());
+  while (one.store->index().segments.size() < 2) {
+    one.store->append("s", {}, std::string(600, 'x'), 1);
+    REQUIRE(one.write());
+  }
+  const stream_seq second = one.store->index().segments[1]->index.first();
+  REQUIRE((disk.remove("s/1.seg") && (*disk.open("s/2.seg"))->truncate(140) && one.open()));
+  const std::vector<sequence_range> missing = find_flaws(*one.store, {}).at(0).missing;
+  REQUIRE(missing.size() == 1);
+  CHECK((missing[0].first == stream_seq{1} && end_of(missing[0]) == second));
+}
+
 TEST_CASE("mending: a record that a flip has given an erased sequence is missing") {
   faulty_file_system disk(1);
   test_replica one(disk, 4096);
