@@ -74,6 +74,17 @@ TEST_CASE("founding: empty nodes wait for the one that may have the data, or for
   CHECK(f.joins() == 3); // also when forced
 }
 
+TEST_CASE("founding: a node that was paused waits anew") {
+  forming_node f;
+  f.hears(1);
+  CHECK_FALSE(f.founds_at(1s));
+  f.in.delay = 3s;
+  CHECK_FALSE(f.founds_at(4s));
+  f.in.delay = 0s;
+  CHECK_FALSE(f.founds_at(6049ms));
+  CHECK(f.founds_at(6050ms));
+}
+
 TEST_CASE("founding: a node without routes waits 10 s for those that dial it") {
   forming_node f;
   f.links.has_routes_to_dial = false;

@@ -12,6 +12,8 @@ constexpr std::chrono::seconds wait_without_routes{10};
 /// It is more than six beats: a node that has founded unheard, or is paused and will found when it
 /// wakes, counts as down by then and is awaited.
 constexpr std::chrono::milliseconds settle_time{50}, time_per_rank{2000};
+/// After a longer pause this node has not read yet whether the others have founded meanwhile.
+constexpr std::chrono::milliseconds longest_step_delay{500};
 
 std::string comma_list(const std::vector<std::string>& names) {
   std::string out;
@@ -68,7 +70,8 @@ founding_step founding_core::step(const founding_input& in, nanos now) {
     ready_since_.reset();
     return out;
   }
-  if (!ready_since_ || ready_peers_ != in.peers.size()) ready_since_ = now;
+  if (!ready_since_ || ready_peers_ != in.peers.size() || in.delay > longest_step_delay)
+    ready_since_ = now;
   ready_peers_ = in.peers.size();
   const auto rank =
       std::ranges::count_if(in.peers, [this](const beating_node& peer) { return peer.id < self_; });

@@ -31,7 +31,8 @@ struct founding_input {
   bool has_streams = false; // in that domain; without one, in its store
   const link_census& links;
   std::vector<beating_node> peers;
-  bool is_forced = false; // by the operator
+  bool is_forced = false;           // by the operator
+  std::chrono::nanoseconds delay{}; // of this step, against the time for which it was planned
 };
 
 struct founding_step {

@@ -269,7 +269,7 @@ raft::node_facts meta_actor::own_facts() const {
 
 founding_input meta_actor::founding_of(const link_census& links,
                                        const raft::node_facts& own) const {
-  founding_input in{domain_, own.has_streams, links, {}, is_forced_};
+  founding_input in{domain_, own.has_streams, links, {}, is_forced_, home().now() - survey_at_};
   for (const raft::peer_state& peer : context_.port.peers())
     if (peer.is_up)
       in.peers.push_back({peer.id, peer.facts.name, peer.facts.domain, peer.facts.has_streams});
