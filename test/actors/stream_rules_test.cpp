@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/consumer/wait_start.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
@@ -81,6 +82,14 @@ struct copy_bench final : stream_port {
 };
 
 } // namespace
+
+TEST_CASE("stream clock: the time of a delivery looks like no delayed NAK after a step") {
+  troupe::jetstream::stream_clock clock;
+  clock.observe(0, {});
+  const std::int64_t delivered = clock.steady(troupe::jetstream::undelayed_start(1));
+  clock.observe(60'000'012'345, {});
+  CHECK(troupe::jetstream::is_undelayed_start(clock.wall(delivered)));
+}
 
 TEST_CASE("stream clock: follows steps, and not the jitter of two readings", "[jetstream]") {
   stream_clock clock;

@@ -30,8 +30,11 @@ public:
   void observe(std::int64_t wall, nanos monotonic) {
     if (agrees(wall, monotonic)) return;
     const nanos distance = nanos(wall) - monotonic;
-    steps_ += distance - distance_.value_or(distance);
-    distance_ = distance;
+    const nanos before = distance_.value_or(distance);
+    // The lowest digits of a time may have a meaning: see `wait_start.hpp`.
+    const nanos step = std::chrono::round<std::chrono::milliseconds>(distance - before);
+    steps_ += step;
+    distance_ = before + step;
   }
 
   /// Both leave `never` as it is.
