@@ -164,8 +164,8 @@ void message_relay::give_up(bool is_deleted) {
   core_.end_catching();
   core_.stop_awaiting();
   unsubscribe();
-  while (const std::optional<relayed_message> next = core_.take_message())
-    refuse(*next);
+  while (core_.take_message())
+    ++refused_;
   if (is_deleted) refused_ = 0;
   report_drops();
 }

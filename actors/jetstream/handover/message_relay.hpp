@@ -34,8 +34,8 @@ public:
   void on_note(raft::node_id from, relay_note note);
   /// In each turn, before the service works.
   void advance(role now);
-  /// Drops the waiting messages. If it still leads, their senders hear "no responders". Those
-  /// of a deleted stream are no problem.
+  /// Drops the waiting messages without an answer: this replica may have lost touch, and another
+  /// one may have stored them. Those of a deleted stream are no problem.
   void give_up(bool is_deleted = false);
 
   bool is_busy() const { return core_.is_busy(); }
