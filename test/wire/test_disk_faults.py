@@ -189,8 +189,9 @@ class Replicas(ReplicaCase):
         a = self.at(leader)
         for node in self.others(leader):
             (self.faults[node] / "fallocate").write_text(str(errno.ENOSPC))
-        answers = (a.publish("s.a", "x" * 500_000) for _ in range(200))
-        self.assertEqual(next(one["error"]["err_code"] for one in answers if "error" in one), NO_SPACE)
+        self.assertEqual(a.publish("s.a", "x" * 200_000)["seq"], 1)  # their logs have room for it, their segments have not
+        leader.server.wait_log("a majority of its replicas")
+        self.assertEqual(a.publish("s.a")["error"]["err_code"], NO_SPACE)
         for node in self.others(leader):
             (self.faults[node] / "fallocate").unlink()
         wait_until(lambda: "error" not in a.insist("s.a"), "the stream to take messages again")

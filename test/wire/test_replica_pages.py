@@ -132,9 +132,15 @@ class ThreeNodes(PagesCase):
     @unittest.skipUnless(nats_tool(), "no nats tool")
     def test_the_nats_tool_reports_and_moves_the_meta_leader(self) -> None:
         def nats(*args: str) -> str:
-            return subprocess.run([str(nats_tool()), "-s", f"sys:p@127.0.0.1:{self.nodes['a'].port}", "server", *args], check=True,
-                                  capture_output=True, text=True, timeout=60, env={"HOME": self.stores}).stdout
+            done = subprocess.run([str(nats_tool()), "-s", f"sys:p@127.0.0.1:{self.nodes['a'].port}", "server", *args], check=False,
+                                  capture_output=True, text=True, timeout=60, env={"HOME": self.stores})
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr + "".join(node.log()[-1500:] for node in self.nodes.values()))
+            return done.stdout
 
+        # The tool awaits as many answers as the first server to answer has heard servers.
+        system = Asker(self, self.nodes["a"], user="sys", **{"pass": "p"})
+        subjects = [f"$SYS.REQ.SERVER.{node.json('/varz')['server_id']}.STATSZ" for node in self.nodes.values()]
+        wait_until(lambda: all(system.publish(one)["statsz"]["active_servers"] == 3 for one in subjects), "the heartbeats of all")
         before = self.nodes["a"].json("/jsz")["meta_cluster"]["leader"]
         self.assertRegex(nats("report", "jetstream", "3"), rf"(?s)│ {before}\* .*RAFT Meta Group")
         nats("cluster", "step-down")
