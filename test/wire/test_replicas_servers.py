@@ -212,6 +212,23 @@ class Rescue(ServersCase):
             self.settled(3)
         self.assertEqual([len(os.listdir(node.store + "/troupe/quarantine")) for node in nodes[2:]], [0, 1, 1])
 
+    def test_an_election_that_awaits_a_dead_newcomer_names_it_and_can_be_rescued(self) -> None:
+        nodes = self.begin(PINNED, PINNED, "", *["server_tags: ['!jetstream']"] * 2)
+        self.stream("S", 2, storage="memory", placement={"tags": ["pinned"]})
+        config = self.update(placement=None)["config"]
+        self.fill(3)
+        self.kill(nodes[1])
+        self.a.insist("$JS.API.STREAM.NAMES")
+        self.assertIn("the change is recorded", self.a.api("STREAM.UPDATE.S", {**config, "num_replicas": 3})["error"]["description"])
+        self.kill(nodes[2])
+        nodes[1].start()
+        wait_until(lambda: self.holders() == {"n0", "n1"}, "the empty replica")
+        self.assertEqual(self.group()["desired"]["status"]["description"], "waiting for a leader (down: n2)")
+        status, text = self.command("rescue", "S")
+        self.assertEqual(status, 0, text)
+        self.settled(2)
+        self.assertEqual(self.a.bodies(), self.acked)
+
     def test_a_damaged_survivor_goes_on_with_the_rest_and_reports_the_loss(self) -> None:
         nodes = self.begin("", "", "")
         self.stream()

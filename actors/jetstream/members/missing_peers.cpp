@@ -25,12 +25,13 @@ std::string missing_text(std::span<const raft::node_id> nodes, const raft::raft_
   return down.empty() ? std::string() : " (down: " + name_list(down, tools) + ")";
 }
 
-stranded_board::standing standing_of(const raft::group_member& member,
-                                     const raft::raft_port& port) {
+stranded_board::standing standing_of(const raft::group_member& member, const raft::raft_port& port,
+                                     std::span<const raft::node_id> holders) {
   const auto is_up = [&](raft::node_id node) { return port.is_up(node); };
   const raft::membership& all = member.members();
   const bool are_all_up = !all.voters.empty() && std::ranges::all_of(all.voters, is_up)
-                          && std::ranges::all_of(all.learners, is_up);
+                          && std::ranges::all_of(all.learners, is_up)
+                          && std::ranges::all_of(holders, is_up);
   return {member.leader() == raft::node_id{} && !are_all_up, !member.is_receiving(), member.last()};
 }
 

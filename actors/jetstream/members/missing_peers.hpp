@@ -15,7 +15,8 @@ std::string name_list(std::span<const raft::node_id> nodes, const cluster_tools&
 /// " (down: n1, n2)", or nothing if all are up.
 std::string missing_text(std::span<const raft::node_id> nodes, const raft::raft_port& port,
                          const cluster_tools& tools);
-/// A member is stranded if it has no leader while another member is down.
-stranded_board::standing standing_of(const raft::group_member& member, const raft::raft_port& port);
+/// A member is stranded if it has no leader while another member, or one of `holders`, is down.
+stranded_board::standing standing_of(const raft::group_member& member, const raft::raft_port& port,
+                                     std::span<const raft::node_id> holders = {});
 
 } // namespace troupe::jetstream

@@ -37,6 +37,8 @@ peer_planner::bytes_by_node& peer_planner::needs() {
       const std::uint64_t bytes = need_of(*stream, config);
       for (const raft::node_id peer : stream->peers)
         all[{peer, config.storage}] += bytes;
+      for (const raft::node_id wanted : stream->moves.change.wanted)
+        if (!has_node(stream->peers, wanted)) all[{wanted, config.storage}] += bytes;
     }
   return all;
 }

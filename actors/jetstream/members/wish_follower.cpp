@@ -44,8 +44,7 @@ wish_step wish_follower::next_step(const peer_wish& wish) {
 desired_status wish_follower::status_of(const std::optional<wish_step>& step) const {
   const cluster_tools& tools = *stream_.tools->cluster;
   if (member_.leader() == raft::node_id{})
-    return {"waiting for a leader" + missing_text(member_.members().voters, port_, tools),
-            "quorum"};
+    return {"waiting for a leader" + missing_text(stream_.place.holders, port_, tools), "quorum"};
   if (!step) return {"waiting for the leader to take up the change", "meta"};
   const std::string names = name_list(step->awaited, tools);
   switch (step->what) {
@@ -75,7 +74,7 @@ void wish_follower::show(const peer_wish& wish, const std::optional<wish_step>& 
 
 void wish_follower::post_standing() {
   stranded_board::standing now;
-  if (member_.leader() == raft::node_id{}) now = standing_of(member_, port_);
+  if (member_.leader() == raft::node_id{}) now = standing_of(member_, port_, stream_.place.holders);
   if (repair_.hole() != storage::hole_kind::none) now.is_whole = false;
   if (std::exchange(posted_, now) != now) stream_.group->standing->write(now);
 }
