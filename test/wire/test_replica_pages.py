@@ -137,7 +137,7 @@ class ThreeNodes(PagesCase):
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr + "".join(node.log()[-1500:] for node in self.nodes.values()))
             return done.stdout
 
-        # The tool awaits as many answers as the first server to answer has heard servers.
+        # The tool takes the number of servers from the first STATSZ answer.
         system = Asker(self, self.nodes["a"], user="sys", **{"pass": "p"})
         subjects = [f"$SYS.REQ.SERVER.{node.json('/varz')['server_id']}.STATSZ" for node in self.nodes.values()]
         wait_until(lambda: all(system.publish(one)["statsz"]["active_servers"] == 3 for one in subjects), "the heartbeats of all")
