@@ -347,6 +347,7 @@ void node::parts::make_system_account(node& owner) {
   account->shard(0);
   p.claims = claims;
   p.jetstream = [&owner] { return owner.streams({}); };
+  p.is_removed_from_jetstream = [&owner] { return owner.is_removed_from_jetstream(); };
   system_account = std::make_shared<system_service>(std::move(p), account);
   context->events = system_account;
 }

@@ -146,7 +146,8 @@ server_card system_service::card() const {
   card.is.cluster = parts_.context->cluster()->name;
   card.is.tags = options.server_tags;
   card.is.domain = options.js.domain;
-  card.jetstream = options.jetstream && !parts_.context->census()->hides_jetstream;
+  card.jetstream = options.jetstream && !parts_.context->census()->hides_jetstream
+                   && !parts_.is_removed_from_jetstream();
   card.id = parts_.server_id;
   card.version = std::string(config::compatible_version);
   card.metadata = options.server_metadata;

@@ -78,6 +78,7 @@ struct system_parts {
   std::function<bool(uint64_t)> kick_leaf;
   /// The totals of JetStream; they are nullptr while it is off.
   std::function<result<observe::jetstream_snapshot_ptr>()> jetstream;
+  std::function<bool()> is_removed_from_jetstream = [] { return false; };
   /// The resolver of operator mode; nullptr without one.
   std::shared_ptr<claims_requests> claims;
 };

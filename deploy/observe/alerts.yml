@@ -192,6 +192,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A replica is not current"
           runbook_url: docs/troubleshooting.md#replica_behind
+      - alert: TroupeTooFewReplicas
+        expr: troupe_problems{kind="too_few_replicas"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has fewer replicas than it asks for"
+          runbook_url: docs/troubleshooting.md#too_few_replicas
       - alert: TroupeHandoverFailed
         expr: troupe_problems{kind="handover_failed"} > 0
         for: 0m

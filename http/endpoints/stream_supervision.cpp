@@ -1,6 +1,7 @@
 #include "http/endpoints/stream_supervision.hpp"
 
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/api_error.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -105,7 +106,8 @@ void add_stream_health(observe::health_snapshot& health, const health_request& r
 }
 
 void add_removal_health(observe::health_snapshot& health, const health_request& request) {
-  add_stream_health(health, request, error{errc::unavailable, "JetStream not enabled (10076)"});
+  add_stream_health(health, request,
+                    error{errc::unavailable, to_text(make_api_error(api_errc::not_enabled))});
 }
 
 observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {

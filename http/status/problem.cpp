@@ -75,6 +75,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"replica_behind", "warning", "",
      "Stop no other server until it has caught up. If it makes no progress, check this server's "
      "disk and its routes."},
+    {"too_few_replicas", "warning", "",
+     "Add a server that fits its placement and has room for it, or lower its replicas with `nats "
+     "stream edit`."},
     {"handover_failed", "warning", "",
      "None of them was confirmed, so clients that await an answer send them again. Check the "
      "stream's other servers and the routes to them."},

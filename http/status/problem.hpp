@@ -39,6 +39,7 @@ enum class problem_kind : uint8_t {
   replica_damaged,
   replica_repaired,
   replica_behind,
+  too_few_replicas,
   handover_failed,
   server_removed,
   log_damaged,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -101,6 +102,24 @@ void check_replica(const observe::jetstream_account_snapshot& account,
         s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
 }
 
+/// Only the leader reports it. A change under way has a status of its own.
+void check_replica_count(const std::string& account, const observe::stream_snapshot& stream,
+                         std::vector<finding>& found) {
+  const stream_info& info = stream.info;
+  if (!info.cluster || !info.cluster->is_in_catalog || info.cluster->desired
+      || stream.is_follower())
+    return;
+  const std::int64_t copies = std::ssize(info.cluster->replicas) + 1;
+  if (copies >= info.config.num_replicas) return;
+  finding& f =
+      add_cluster_finding(found, problem_kind::too_few_replicas,
+                          fmt::format("Stream {} has {} of its {} replicas",
+                                      go_quote(info.config.name), copies, info.config.num_replicas),
+                          "no other server that is up can take one", election_patience);
+  f.account = account;
+  f.stream = info.config.name;
+}
+
 void add_repair(const observe::stream_incident& repair, std::vector<finding>& found) {
   finding& f = add_cluster_finding(
       found, problem_kind::replica_repaired,
@@ -129,9 +148,12 @@ void find_replica_problems(const survey& node, std::vector<finding>& found) {
                         "the server was removed from its JetStream cluster");
   if (!node.jetstream || !node.jetstream->is_clustered()) return;
   check_meta_group(*node.jetstream->meta, found);
-  for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts)
+  for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts) {
     for (const observe::stream_status& stream : account.statuses)
       check_replica(account, stream, found);
+    for (const observe::stream_snapshot& stream : account.streams)
+      check_replica_count(account.name, stream, found);
+  }
   if (!node.jetstream->replication) return;
   for (const observe::stream_incident& repair : node.jetstream->replication->repairs)
     add_repair(repair, found);

@@ -99,6 +99,28 @@ TEST_CASE("replica pages: only the leader judges consumers", "[http]") {
   CHECK(node.problems_after(1h) == "consumer_stalled");
 }
 
+TEST_CASE("replica pages: a leader reports missing replicas unless a change is under way",
+          "[http]") {
+  following_node node;
+  cluster_info& group = *node.stream.info.cluster;
+  group.is_in_catalog = true;
+  group.replicas.resize(1);
+  node.stream.info.config.num_replicas = 3;
+  const auto lasting = [&node] {
+    node.problems_after(0s);
+    return node.problems_after(3s);
+  };
+  CHECK(lasting().empty());
+  group.leader_since.emplace();
+  CHECK(lasting() == "too_few_replicas");
+  CHECK(find_problems(node.evidence).at(0).title == R"(Stream "S" has 2 of its 3 replicas)");
+  group.desired.emplace();
+  CHECK(lasting().empty());
+  group.desired.reset();
+  group.replicas.resize(2);
+  CHECK(lasting().empty());
+}
+
 TEST_CASE("replica pages: damage is a problem at once, and its repair leaves one", "[http]") {
   following_node node;
   node.status.replica_trouble = observe::hole_trouble;
