@@ -5,8 +5,10 @@ import pathlib
 import shutil
 import unittest
 
-from harness import wait_until
+from harness import pub, wait_until
+from harness.backup import snapshot
 from harness.consumers import Reader
+from harness.jetstream import Asker
 from harness.jetstream_accounts import code
 from harness.member_case import CONFIG, MemberCase
 from harness.reload_case import troupe_only
@@ -48,6 +50,10 @@ class Removal(ServersCase):
             self.assertEqual((event["type"], event["server"]), ("io.nats.jetstream.advisory.v1.server_removed", "n2"))
         self.assertEqual((self.settled(2, "T"), nodes[0].meta()["cluster_size"]), ({"n0", "n1"}, 2))
         self.assertEqual(os.listdir(nodes[2].store + "/troupe/streams"), [])
+        wait_until(lambda: "too_few_replicas" in self.leader("T").problems(), "the problem")
+        for node, has_jetstream in ((nodes[1], True), (nodes[2], False)):
+            stats = self.system.insist(f"$SYS.REQ.SERVER.{node.server.json('/varz')['server_id']}.STATSZ")
+            self.assertEqual(stats["server"]["jetstream"], has_jetstream)
         self.assertTrue(self.at(nodes[2]).store("t.a"))
         self.assertEqual(code(self.system.api("SERVER.REMOVE", {"peer": "n2"})), 10044)
         nodes[2].reload(nodes[2].config + "\nmax_connections: 100")
@@ -58,6 +64,47 @@ class Removal(ServersCase):
         shutil.rmtree(nodes[2].store)
         self.cluster.start(nodes[2])
         self.settled(3, "T")
+        wait_until(lambda: "too_few_replicas" not in self.leader("T").problems(), "the end of the problem")
+
+    def begin_restore(self) -> tuple[Caller, str]:
+        """Sends all of a backup of S to n2, but for the empty chunk that ends it; returns the client and its subject."""
+        self.stream("S", 1)
+        self.fill(3)
+        config, archive = snapshot(Asker(self, self.cluster.nodes[0].server, **self.login), "S")
+        self.a.api("STREAM.DELETE.S")
+        wait_until(lambda: not self.holders(), "the deletion")
+        client = self.at(self.cluster.nodes[2])
+        subject = client.api("STREAM.RESTORE.S", {"config": config, "state": {"messages": 0}})["deliver_subject"]
+        self.cluster.nodes[2].server.wait_log("Starting restore")
+        client.ask(subject, archive)
+        return client, subject
+
+    def test_a_restore_is_refused_on_a_server_that_is_being_removed(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        self.stream("P", 1, placement={"tags": ["pinned"]})  # holds the removal up
+        client, subject = self.begin_restore()
+        self.remove("n2")
+        self.assertIn("is being removed; repeat the restore", client.publish(subject)["error"]["description"])
+        self.assertEqual(self.holders(), set())
+        self.assertEqual(len(os.listdir(nodes[2].store + "/troupe/streams")), 1)
+
+    def test_a_removal_breaks_a_restore_off_and_leaves_no_files(self) -> None:
+        nodes = self.begin("", "", "")
+        client, subject = self.begin_restore()
+        self.remove("n2")
+        nodes[2].server.wait_log("Restore failed for stream")
+        self.assertEqual(os.listdir(nodes[2].store + "/troupe/streams"), [])
+        wait_until(lambda: client.has_no_responders(subject), "the end of the transfer")
+
+    def test_a_restore_that_awaits_the_catalog_is_answered_when_its_server_stops(self) -> None:
+        nodes = self.begin("", "", "")
+        client, subject = self.begin_restore()
+        self.kill(*nodes[:2])
+        answers = self.reader(nodes[2], "last")
+        client.c.send(pub(subject, "", reply="last"))
+        wait_until(lambda: self.holders() == {"n2"}, "the stream")
+        nodes[2].stop()
+        self.assertIn("repeat the restore unless the stream exists", answers.document()["error"]["description"])
 
     def test_one_command_replaces_a_dead_server_in_many_streams(self) -> None:
         nodes = self.begin("", PINNED, PINNED, PINNED)

@@ -13,6 +13,14 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::string_view too_many_transfers = "too many snapshots and restores are under way";
+constexpr std::string_view server_departs =
+    "the server that took the backup is being removed; repeat the restore";
+
+/// The cluster may have the stream, or get it when this server starts again.
+api_error uncertain_restore(std::string cause) {
+  return make_api_error(api_errc::stream_restore,
+                        std::move(cause) + "; repeat the restore unless the stream exists");
+}
 
 /// A majority of the wanted servers has the stream, and the others are down.
 bool awaits_only_absent_servers(const stream_info& info) {
@@ -106,7 +114,10 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   };
   const auto place = supervisor_.place_of(job->meta, job->config);
   if (place) job->place = *place;
-  if (place && run(of, receive)) return std::nullopt;
+  if (place && run(of, receive)) {
+    receiving_.push_back(std::move(job));
+    return std::nullopt;
+  }
   job->failure =
       make_api_error(api_errc::stream_restore,
                      place ? too_many_transfers : std::string_view(place.error().context));
@@ -141,26 +152,58 @@ bool backup_service::is_in_domain() const {
 }
 
 void backup_service::complete(const restore_job_ptr& job) {
+  std::erase(receiving_, job);
+  if (is_departing_ && !job->failure)
+    job->failure = make_api_error(api_errc::stream_restore, server_departs);
   stream_info_ptr info = launch(*job);
-  if (info && is_in_domain()) unlisted_.emplace_back(job, std::move(info));
+  if (info && is_in_domain()) unlisted_.push_back({job, std::move(info)});
   else answer(*job, info);
 }
 
 void backup_service::answer_adopted() {
-  for (auto& [job, info] : std::exchange(unlisted_, {})) {
-    const stream_entry* stream = catalog_.accounts.at(job->meta.account).find(job->meta.name);
-    if (stream == nullptr || stream->meta.created != job->meta.created)
-      job->failure = make_api_error(api_errc::stream_name_exist_restore_failed);
-    stream_info_ptr latest = info;
-    if (!job->failure && stream->is_listed && stream->actor)
+  for (restored_stream& one : std::exchange(unlisted_, {}))
+    if (!answer_if_done(one)) unlisted_.push_back(std::move(one));
+}
+
+bool backup_service::answer_if_done(restored_stream& restored) {
+  restore_job& job = *restored.job;
+  account_entry& of = catalog_.accounts.at(job.meta.account);
+  const stream_entry* stream = of.find(job.meta.name);
+  if (stream == nullptr || stream->meta.created != job.meta.created) {
+    job.failure = restored.was_adopted
+                      ? uncertain_restore("the stream was deleted or moved meanwhile")
+                      : make_api_error(api_errc::stream_name_exist_restore_failed);
+  } else if (stream->is_listed) {
+    restored.was_adopted = true;
+    if (stream->actor)
       report_streams(*parts_.system, {&stream->actor, 1}, false,
                      [&](std::size_t, const observe::stream_snapshot& s) {
-                       latest = std::make_shared<const stream_info>(s.info);
+                       restored.info = std::make_shared<const stream_info>(s.info);
                      });
-    if (job->failure
-        || (stream->is_listed && (!stream->wish || awaits_only_absent_servers(*latest))))
-      answer(*job, latest);
-    else unlisted_.emplace_back(std::move(job), std::move(info));
+    if (stream->wish && !awaits_only_absent_servers(*restored.info)) return false;
+  } else if (is_departing_) {
+    job.failure = make_api_error(api_errc::stream_restore, server_departs);
+    // It may have confirmed publishes since its start.
+    if (const auto ok = supervisor_.put_aside(of, job.meta.name, "this server is being removed");
+        !ok)
+      log::error("Stream {}: {}", job.of.label(), ok.error().context);
+  } else {
+    return false;
+  }
+  answer(job, restored.info);
+  return true;
+}
+
+void backup_service::stop() {
+  threads_.stop();
+  for (const restore_job_ptr& job : std::exchange(receiving_, {})) {
+    if (!job->failure)
+      job->failure = make_api_error(api_errc::stream_restore, "JetStream is stopping");
+    complete(job);
+  }
+  for (const restored_stream& one : std::exchange(unlisted_, {})) {
+    one.job->failure = uncertain_restore("JetStream stopped on the server that took the backup");
+    answer(*one.job, nullptr);
   }
 }
 

@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "actors/fetch/wait_pool.hpp"
@@ -36,17 +35,28 @@ public:
   /// Call after streams have changed by the catalog, and now and then while `has_unanswered`.
   void answer_adopted();
   bool has_unanswered() const { return !unlisted_.empty(); }
-  /// Breaks off all transfers and waits for their threads. The next start removes their files.
-  void stop() { threads_.stop(); }
+  /// The catalog adopts no stream from a server that is being removed, so its restores fail.
+  void set_departing(bool is_departing) { is_departing_ = is_departing; }
+  /// Breaks off all transfers and waits for their threads. Each open restore ends with an error.
+  void stop();
 
 private:
   static constexpr std::size_t most_transfers = 32, most_transfers_per_account = 8;
+
+  /// It runs here, and its restore is not answered yet.
+  struct restored_stream {
+    restore_job_ptr job;
+    stream_info_ptr info;
+    bool was_adopted = false;
+  };
 
   transfer make_transfer(const api_request_ptr& request, std::string_view stream) const;
   /// False: too many transfers are under way.
   bool run(const account_entry& of, std::function<void()> work);
   bool is_in_domain() const;
   stream_info_ptr launch(restore_job& job);
+  /// False: the restore goes on waiting.
+  bool answer_if_done(restored_stream& restored);
   static void answer(const restore_job& job, const stream_info_ptr& info);
 
   const manager_parts& parts_;
@@ -54,7 +64,9 @@ private:
   stream_supervisor& supervisor_;
   std::function<void(restore_job_ptr)> on_received_;
   std::multimap<std::string, std::weak_ptr<void>> running_; // by account; expired when over
-  std::vector<std::pair<restore_job_ptr, stream_info_ptr>> unlisted_; // one for each such stream
+  std::vector<restore_job_ptr> receiving_;
+  std::vector<restored_stream> unlisted_;
+  bool is_departing_ = false;
   wait_pool threads_{most_transfers, most_transfers};
 };
 

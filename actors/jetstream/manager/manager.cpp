@@ -208,6 +208,8 @@ manager_handle::behavior_type manager_actor(manager_handle::pointer self,
       [state](const local_order_ptr& order) {
         contain_failure([&] {
           state->assigned().carry_out(*order);
+          if (const auto* plan = std::get_if<apply_plan>(&*order))
+            state->backups().set_departing(plan->is_departing);
           state->backups().answer_adopted();
         });
       },

@@ -28,12 +28,15 @@ void reconciler::plan() {
     plan_at_ = nanos::max();
     changes.is_all = wants_unlisted_ = true;
   }
-  if (!changes.is_all && changes.streams.empty() && !wants_unlisted_) return;
   const meta_catalog& catalog = meta_.catalog();
+  const bool is_departing = catalog.role_of(context_.port.self()) != node_role::member;
+  const bool has_new_role = std::exchange(is_departing_, is_departing) != is_departing;
+  if (!changes.is_all && changes.streams.empty() && !wants_unlisted_ && !has_new_role) return;
   context_.tools.board->follow(catalog, changes);
   apply_plan next;
   next.domain = domain_;
   next.has_all_streams = changes.is_all;
+  next.is_departing = is_departing;
   for (const auto& [id, tombstone] : catalog.tombstones())
     if (std::ranges::count(tombstone.nodes, context_.port.self()) > 0 && !removed_.contains(id))
       next.tombstones.push_back(tombstone);

@@ -43,6 +43,7 @@ private:
   std::map<std::pair<std::string, std::string>, raft::log_index> reports_; // until entries change
   nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
   bool is_planning_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
+  bool is_departing_ = false; // as the manager knows it
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
 
