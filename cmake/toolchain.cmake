@@ -7,7 +7,8 @@ endif()
 
 find_program(MOLD mold)
 find_program(LLD ld.lld)
-if(MOLD AND (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1))
+if(MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld="
+   AND (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1))
   add_link_options(-fuse-ld=mold)
 elseif(LLD)
   add_link_options(-fuse-ld=lld)
@@ -54,6 +55,9 @@ endif()
 # Stacks and profiles need only the table of symbols. For lines too: -DCMAKE_CXX_FLAGS=-g1.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
 set(TROUPE_TEST_OPTIONS -O0)
+if(NOT CMAKE_BUILD_TYPE STREQUAL Search)
+  set(TROUPE_SEARCH_OPTIONS -O1)
+endif()
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   # Some compilers define _FORTIFY_SOURCE themselves.
   add_compile_options(-fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)

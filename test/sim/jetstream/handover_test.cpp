@@ -112,7 +112,8 @@ private:
 
 } // namespace
 
-TEST_CASE("simulated JetStream: a handover keeps each publish and its order", "[jetstream]") {
+TEST_CASE("simulated JetStream: a handover keeps each publish and its order",
+          "[jetstream][search]") {
   actor_fixture actors;
   const seed_search search("JETSTREAM", TROUPE_SIM_SEEDS / 4);
   for (uint64_t seed = search.first; seed <= search.last; ++seed) {

@@ -103,42 +103,45 @@ std::string violation_without(bool jetstream::replica_rules::*rule, const jetstr
 
 } // namespace
 
-TEST_CASE("simulated JetStream: one node keeps its promises under any faults", "[jetstream]") {
+TEST_CASE("simulated JetStream: one node keeps its promises under any faults",
+          "[jetstream][search]") {
   search_seeds({}, usual_jetstream_seeds);
 }
 
-TEST_CASE("simulated JetStream: so does the only node with JetStream among three", "[jetstream]") {
+TEST_CASE("simulated JetStream: so does the only node with JetStream among three",
+          "[jetstream][search]") {
   search_seeds({.nodes = 3}, TROUPE_SIM_SEEDS);
 }
 
-TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][replicas]") {
+TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][replicas][search]") {
   search_seeds(three_replicas, TROUPE_SIM_SEEDS * 3 / 2);
 }
 
-TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas]") {
+TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas][search]") {
   search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 3}, TROUPE_SIM_SEEDS / 8);
 }
 
-TEST_CASE("simulated JetStream: five replicas", "[jetstream][replicas]") {
+TEST_CASE("simulated JetStream: five replicas", "[jetstream][replicas][search]") {
   search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 5}, TROUPE_SIM_SEEDS / 8);
 }
 
-TEST_CASE("simulated JetStream: three replicas in memory", "[jetstream][replicas]") {
+TEST_CASE("simulated JetStream: three replicas in memory", "[jetstream][replicas][search]") {
   search_seeds(three_in_memory, TROUPE_SIM_SEEDS * 3 / 4);
 }
 
-TEST_CASE("simulated JetStream: one replica in a cluster", "[jetstream][replicas]") {
+TEST_CASE("simulated JetStream: one replica in a cluster", "[jetstream][replicas][search]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3}, TROUPE_SIM_SEEDS / 2);
 }
 
 TEST_CASE("simulated JetStream: streams move and scale from three to five",
-          "[jetstream][members]") {
+          "[jetstream][members][search]") {
   search_seeds(
       {.nodes = 5, .jetstream_nodes = 5, .replicas = 3, .changes = member_changes::three_or_more},
       TROUPE_SIM_SEEDS / 8);
 }
 
-TEST_CASE("simulated JetStream: streams move and scale on bad disks", "[jetstream][members]") {
+TEST_CASE("simulated JetStream: streams move and scale on bad disks",
+          "[jetstream][members][search]") {
   search_seeds({.nodes = 4,
                 .jetstream_nodes = 4,
                 .replicas = 3,
@@ -147,7 +150,8 @@ TEST_CASE("simulated JetStream: streams move and scale on bad disks", "[jetstrea
                TROUPE_SIM_SEEDS / 4);
 }
 
-TEST_CASE("simulated JetStream: streams in memory move and scale up", "[jetstream][members]") {
+TEST_CASE("simulated JetStream: streams in memory move and scale up",
+          "[jetstream][members][search]") {
   search_seeds({.nodes = 4,
                 .jetstream_nodes = 4,
                 .replicas = 3,
@@ -156,13 +160,15 @@ TEST_CASE("simulated JetStream: streams in memory move and scale up", "[jetstrea
                TROUPE_SIM_SEEDS / 8);
 }
 
-TEST_CASE("simulated JetStream: streams scale through one replica", "[jetstream][members]") {
+TEST_CASE("simulated JetStream: streams scale through one replica",
+          "[jetstream][members][search]") {
   search_seeds(
       {.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .changes = member_changes::through_one},
       TROUPE_SIM_SEEDS / 2);
 }
 
-TEST_CASE("simulated JetStream: streams in memory scale down to one", "[jetstream][members]") {
+TEST_CASE("simulated JetStream: streams in memory scale down to one",
+          "[jetstream][members][search]") {
   search_seeds({.nodes = 3,
                 .jetstream_nodes = 3,
                 .replicas = 3,
@@ -172,34 +178,34 @@ TEST_CASE("simulated JetStream: streams in memory scale down to one", "[jetstrea
 }
 
 TEST_CASE("simulated JetStream: membership change with partition and kill as in Jepsen",
-          "[jetstream][members]") {
+          "[jetstream][members][search]") {
   search_seeds(
       {.nodes = 4, .jetstream_nodes = 4, .replicas = 3, .changes = member_changes::server_removal},
       TROUPE_SIM_SEEDS / 8);
 }
 
-TEST_CASE("simulated JetStream: process crashes as in Jepsen", "[jetstream][jepsen]") {
+TEST_CASE("simulated JetStream: process crashes as in Jepsen", "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::kill});
 }
 
-TEST_CASE("simulated JetStream: flipped bits as in Jepsen", "[jetstream][jepsen]") {
+TEST_CASE("simulated JetStream: flipped bits as in Jepsen", "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::flipped_stream, rare_path::rotten_segment, rare_path::kill});
 }
 
-TEST_CASE("simulated JetStream: cut files as in Jepsen", "[jetstream][jepsen]") {
+TEST_CASE("simulated JetStream: cut files as in Jepsen", "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::cut_stream, rare_path::kill});
 }
 
-TEST_CASE("simulated JetStream: a damaged catalog as in Jepsen", "[jetstream][jepsen]") {
+TEST_CASE("simulated JetStream: a damaged catalog as in Jepsen", "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::damaged_catalog, rare_path::kill});
 }
 
-TEST_CASE("simulated JetStream: power cuts as in Jepsen", "[jetstream][jepsen]") {
+TEST_CASE("simulated JetStream: power cuts as in Jepsen", "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::power_cut});
 }
 
 TEST_CASE("simulated JetStream: a power cut with pauses and partitions as in Jepsen",
-          "[jetstream][jepsen]") {
+          "[jetstream][jepsen][search]") {
   search_jepsen_seeds({rare_path::power_cut, rare_path::pause, rare_path::partition});
 }
 
