@@ -197,8 +197,12 @@ bool backup_service::answer_if_done(restored_stream& restored) {
 void backup_service::stop() {
   threads_.stop();
   for (const restore_job_ptr& job : std::exchange(receiving_, {})) {
+    const bool has_run = job->failure || !job->reply.empty();
     if (!job->failure)
       job->failure = make_api_error(api_errc::stream_restore, "JetStream is stopping");
+    if (!has_run)
+      parts_.front->respond(job->of.request,
+                            error_response(api_call::stream_restore, *job->failure));
     complete(job);
   }
   for (const restored_stream& one : std::exchange(unlisted_, {})) {

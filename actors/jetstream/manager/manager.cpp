@@ -46,6 +46,16 @@ auto sender_to(const caf::actor_addr& address) {
   };
 }
 
+/// The manager outlives an exception: without it nobody would end the streams.
+template <class F>
+void contain_failure(F work) {
+  try {
+    work();
+  } catch (const std::exception& e) {
+    log::error("JetStream manager: {}", e.what());
+  }
+}
+
 class manager {
 public:
   manager(manager_parts parts, std::shared_ptr<node_context> node, const caf::actor_addr& self)
@@ -96,7 +106,7 @@ public:
   }
 
   void finish() {
-    backups_.stop();
+    contain_failure([this] { backups_.stop(); });
     std::vector<account_entry*> all;
     for (auto& [name, entry] : catalog_.accounts)
       all.push_back(&entry);
@@ -167,16 +177,6 @@ private:
   manager_requests requests_;
   assigned_streams assigned_;
 };
-
-/// The manager outlives an exception: without it nobody would end the streams.
-template <class F>
-void contain_failure(F work) {
-  try {
-    work();
-  } catch (const std::exception& e) {
-    log::error("JetStream manager: {}", e.what());
-  }
-}
 
 using manager_future = std::shared_future<std::shared_ptr<manager>>;
 
