@@ -154,6 +154,9 @@ class WithoutMemory(WireCase):
                 pass  # where its own reactor lacks the room first, only this client is closed
             if "[FTL]" in server.log():
                 break
+            if i % 5 == 4:  # under one limit each client may fail at the same allocation, on its own reactor
+                soft = resource.prlimit(server.pid, resource.RLIMIT_AS)[0]
+                resource.prlimit(server.pid, resource.RLIMIT_AS, (soft + (2 << 20), resource.RLIM_INFINITY))
         self.assertEqual(server.wait_exit(30), 1)
         self.assertRegex(server.log(), r"\[FTL\] (Reactor \d failed|Essential actor ended): .*std::bad_alloc.*, stopping")
         self.assertIn("[INF] Server Exiting..", server.log())
