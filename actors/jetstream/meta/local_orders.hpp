@@ -49,8 +49,8 @@ struct apply_plan {
   raft::log_index files_sound_after{};
   raft::log_index memory_sound_after{}; // ... nor, since its start, of one in memory after this
   bool wants_unlisted = false;
-  bool is_departing =
-      false; // this node is being removed, so the catalog adopts none of its streams
+  /// This node is being removed, so the catalog adopts none of its streams.
+  bool is_departing = false;
   std::function<void(stream_version)> on_reached; // see `peer_wish`
   std::map<raft::node_id, std::string> clusters;  // of all nodes
   std::function<void(plan_outcome)> done;
