@@ -82,11 +82,14 @@ class Removal(ServersCase):
     def test_a_restore_is_refused_on_a_server_that_is_being_removed(self) -> None:
         nodes = self.begin("", "", PINNED)
         self.stream("P", 1, placement={"tags": ["pinned"]})  # holds the removal up
+        self.pinned_stream("Q", 1)
         client, subject = self.begin_restore()
-        self.remove("n2")
+        # Its answer would take 3 s, and a transfer ends after 5 s of silence.
+        self.system.c.send(pub("$JS.API.SERVER.REMOVE", '{"peer":"n2"}', reply="unread"))
+        wait_until(lambda: "n2" not in self.holders("Q"), "the removal to begin")
         self.assertIn("is being removed; repeat the restore", client.publish(subject)["error"]["description"])
         self.assertEqual(self.holders(), set())
-        self.assertEqual(len(os.listdir(nodes[2].store + "/troupe/streams")), 1)
+        wait_until(lambda: len(os.listdir(nodes[2].store + "/troupe/streams")) == 1, "the folder of P to be the only one")
 
     def test_a_removal_breaks_a_restore_off_and_leaves_no_files(self) -> None:
         nodes = self.begin("", "", "")
