@@ -10,7 +10,7 @@ from harness.consumers import seqs
 from harness.jetstream import header
 from harness.jetstream_cluster import Node
 from harness.replica_case import ON, ReplicaCase
-from harness.server import wait_until
+from harness.server import DEADLINE, patience, wait_until
 
 REPAIRED = "this replica is repaired"
 
@@ -166,7 +166,8 @@ class AtTheStart(RepairCase):
         damaged.stop()
         for path in files(damaged, "streams/*/[23].seg"):
             path.unlink()
-        self.cluster.start(damaged)
+        with patience(4 * DEADLINE):  # 66 MB are slow under the thread sanitizer
+            self.cluster.start(damaged)
         self.assertIn(f"{REPAIRED}, with 66 messages", damaged.server.log())
         self.lead(damaged).consumer(ack_policy="none")
         reader = self.reader(damaged)
