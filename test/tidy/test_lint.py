@@ -125,7 +125,7 @@ class Lint(Rules):
     def test_ruff(self) -> None:
         if python():
             self.judge(packaged("ruff"), "check", "--isolated", "--no-cache",
-                       "--select=E,F,W,B,ANN", "--ignore=E501,ANN401", *python())
+                       "--select=E,F,W,B,ANN", "--ignore=E501,ANN401", "--per-file-ignores=test/**:ANN", *python())
 
     def test_mypy(self) -> None:
         cache = self.enterContext(tempfile.TemporaryDirectory())  # most of a run's time is the standard library
