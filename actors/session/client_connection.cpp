@@ -1,34 +1,18 @@
-// The life of a connection: its start, its timers, its end.
 #include "actors/session/client_connection.hpp"
 
-#include <sys/epoll.h>
-
-#include <algorithm>
-#include <exception>
-
-#include "actors/observe/logger.hpp"
 #include "actors/session/client_hub.hpp"
+#include "actors/session/protocol_trace.hpp"
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe {
 
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr nanos linger_time = 1s;
-/// A closed connection keeps its list of subscriptions for /connz up to so many.
-constexpr size_t closed_subs_kept = 100;
-
-bool flushes_before_close(closed_reason reason) {
-  switch (reason) {
-    case closed_reason::slow_consumer_pending_bytes:
-    case closed_reason::slow_consumer_write_deadline:
-    case closed_reason::write_error:
-    case closed_reason::read_error: return false;
-    default: return true;
-  }
+bool names_nobody(const connect_options& who) {
+  return who.user.empty() && who.pass.empty() && who.auth_token.empty() && who.nkey.empty()
+         && who.jwt.empty() && who.sig.empty() && who.proxy_sig.empty();
 }
 
 } // namespace
@@ -36,217 +20,167 @@ bool flushes_before_close(closed_reason reason) {
 client_connection::client_connection(caf::actor_config& cfg, client_hub& hub,
                                      accepted_socket& socket, client_id id)
     : pinned(cfg),
-      hub_(hub),
-      hub_ref_(hub.ctrl()),
-      id_(id),
-      io_(make_tcp_transport(socket.take_fd())),
-      account_(hub.global_account()),
-      shard_(&account_->shard(home().index())),
-      core_(*this, &hub.policy().settings_of(socket.kind), home().now()),
-      as_reader_(hub.policy().settings.max_pending),
-      core_timer_(core_timer_fired, this),
-      flow_timer_(flow_timer_fired, this),
-      start_time_(observe::wall_now()),
-      ip_(socket.ip),
-      obeyed_(hub.policy_number()),
-      port_(socket.port),
-      kind_(socket.kind),
-      counted_(kind_ != listener_kind::websocket) {
-  if (counted_) account_->enter();
-  choose_slow_policy();
-  follow_account();
+      client_(hub, *this, socket, id),
+      core_(*this, &hub.policy().settings_of(socket.kind), home().now()) {}
+
+void client_connection::follow_terms() {
+  core_.use(&client_.hub().policy().settings_of(client_.kind()));
+  core_.trace(client_.report.is_traced());
+  core_.restrict(client_.access.is_restricted());
+  core_.map(client_.access.maps_subjects());
+  core_.in_system_account(client_.access.in_system_account());
 }
 
-client_connection::~client_connection() {
-  if (counted_) account_->leave();
+void client_connection::on_deadline(nanos now, bool is_excused) {
+  if (is_excused) core_.excuse_pings();
+  core_.on_deadline(now);
 }
 
-client_connection::behavior_type client_connection::make_behavior() {
-  return {
-    [this](const login_verdict_ptr& verdict) {
-      on_verdict(*verdict);
-    },
-    [this](step_done) {
-      if (state_ == state::closed) return;  // the reactor must not keep what is about to go
-      // It goes on at the end of the turn: a message of ours must not resume others (see
-      // reactor::drain_inbound), and what came behind the handshake is read at once.
-      step_ended_ = true;
-      home().flush_later(*this);
-    },
-    [this](const close_one& what) { close(what.reason); },
-    [this](const describe_query&) {
-      auto answer = std::make_shared<observe::actor_snapshot>();
-      answer->kind = "client";
-      answer->name = label();
-      answer->state = state_ == state::open ? "running" : "stopping";
-      answer->uptime = observe::wall_now() - start_time_;
-      return answer;
-    },
-  };
+uint64_t client_connection::random(uint64_t bound) {
+  // Jitter only: spreads the pings of clients that connected together.
+  uint64_t x = value(id()) * 0x9e3779b97f4a7c15 ^ static_cast<uint64_t>(home().now().count());
+  x = (x ^ (x >> 31)) * 0xbf58476d1ce4e5b9;
+  return (x >> 20) % bound;
 }
 
-bool client_connection::still_through_trusted_proxy(const node_policy& policy) const {
-  if (!profile_ || profile_->proxy_key.empty()) return true;
-  const std::vector<std::string>& keys = policy.options->trusted_proxies;
-  return std::find(keys.begin(), keys.end(), profile_->proxy_key) != keys.end();
+// -- INFO ------------------------------------------------------------------------------------------
+
+server_info client_connection::info() const {
+  const client_hub& hub = client_.hub();
+  server_info told = hub.policy().info_of(client_.kind());
+  told.client_id = value(id());
+  told.cluster = hub.cluster().name;
+  told.connect_urls = urls_of(hub.cluster(), client_.kind()).all();
+  if (!client_.report.is_address_hidden()) told.client_ip = client_.report.ip();
+  told.nonce = client_.login.nonce();
+  // Whoever began with TLS reads INFO inside it, where it is a matter of course.
+  if (client_.report.is_tls_first()) told.tls_required = true;
+  return told;
 }
 
-bool client_connection::obeys() const { return obeyed_ == hub_.policy_number(); }
+void client_connection::send_greeting() { client_.pacing.send(encode_info(info())); }
 
-void client_connection::obey(const node_policy& policy) {
-  obeyed_ = hub_.policy_number();
-  core_.use(&policy.settings_of(kind_));
-  choose_trace();
-  if (state_ != state::open) return;
-  if (!still_pinned(policy)) return close(closed_reason::tls_handshake_failure);
-  if (!still_through_trusted_proxy(policy))
-    return core_.end(err_text::authorization_violation, closed_reason::proxy_not_trusted);
-  renew_rules(policy.auth_of(kind_));
-  apply_bounds();
-  core_.end_if_barred();
-  follow_account();
+void client_connection::send_refusal(std::string_view err) { client_.pacing.send(err_line(err)); }
+
+std::string client_connection::connect_info() {
+  server_info told = info();
+  told.max_payload = static_cast<int32_t>(core_.max_payload());
+  told.connect_info = true;
+  told.remote_account = client_.access.account().name();
+  told.account_is_system = client_.access.account().is_system();
+  return encode_info(told);
 }
 
-// -- timers ----------------------------------------------------------------------------------------
-
-void client_connection::arm_core_timer() {
-  armed_for_ = core_.deadline();
-  if (armed_for_ != nanos::max()) home().timers().arm(core_timer_, armed_for_);
+bool client_connection::announce_lame_duck() {
+  if (!client_.is_open() || !core_.takes_async_info()) return false;
+  server_info told = info();
+  told.lame_duck = true;
+  told.connect_urls = urls_of(client_.hub().cluster(), client_.kind()).others;
+  client_.pacing.send(encode_info(told));
+  return true;
 }
 
-void client_connection::core_timer_fired(void* self, nanos now) {
-  auto& c = *static_cast<client_connection*>(self);
-  c.contained([&] { c.on_core_timer(now); });
+void client_connection::announce_cluster() {
+  if (client_.is_open() && core_.takes_async_info() && client_.hub().has_news_for(client_.kind()))
+    send_greeting();
 }
 
-void client_connection::on_core_timer(nanos now) {
-  if (state_ != state::open) return;
-  if (core_.deadline() <= now) {
-    if (write_deadline_.take_progress() || (as_publisher_.waits() && !io_.is_blocked())) core_.excuse_pings();
-    core_.on_deadline(now);
+// -- login -----------------------------------------------------------------------------------------
+
+void client_connection::complete(connect_options& who) {
+  const websocket_stage* ws = client_.websocket();
+  if (!ws) return;
+  const websocket::upgrade_facts& cookies = ws->facts();
+  if (who.jwt.empty()) who.jwt = cookies.jwt;
+  if (who.user.empty()) who.user = cookies.user;
+  if (who.pass.empty()) who.pass = cookies.pass;
+  if (who.auth_token.empty()) who.auth_token = cookies.token;
+}
+
+auth_outcome client_connection::authenticate(const connect_options& who, bool first) {
+  if (!first && client_.access.rules() && names_nobody(who)) return {.ok = true};
+  return client_.login.authenticate(who);
+}
+
+// -- routing ---------------------------------------------------------------------------------------
+
+bool client_connection::publish(const op& o) {
+  const routing::message m{.subject = o.subject,
+                           .reply = o.reply,
+                           .payload = o.payload,
+                           .header_bytes = o.header_bytes,
+                           .owner = client_.io.reading_from(),
+                           .producer = client_.as_producer(),
+                           .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
+                           .hurry = client_.pacing.hurry(),
+                           .origin = this,
+                           .trace = trace_.get()};
+  const bool delivered =
+    hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
+  home().run_early_flushes();
+  return delivered;
+}
+
+bool client_connection::matches(const routing::subscription& sub, std::string_view literal) {
+  std::string filter;
+  client_.access.shard().core().subject_of(sub, filter);
+  return matches_filter(literal, filter);
+}
+
+bool client_connection::deliver(routing::subscription& sub, const routing::message& m) {
+  if (m.trace) [[unlikely]] return deliver_traced(sub, m);
+  if (!client_.is_open()) return false;
+  if (m.origin == this && !core_.echo()) return false;
+  outbox& box = client_.io.out();
+  if (client_.pacing.drops(box.pending()) || !client_.access.admits_delivery(sub, m)) return false;
+  ++sub.delivered;
+
+  const std::string_view subject = m.shown_subject();
+  std::string_view payload = m.payload;
+  int32_t header_bytes = m.header_bytes;
+  if (header_bytes > 0 && !core_.headers()) {
+    payload.remove_prefix(static_cast<size_t>(header_bytes));
+    header_bytes = -1;
   }
-  if (state_ == state::open) arm_core_timer();
-}
-
-void client_connection::arm_flow_timer() {
-  nanos next = nanos::max();
-  if (io_.is_blocked()) next = write_deadline_.due(hub_.policy().settings.write_deadline);
-  next = std::min({next, as_reader_.deadline(), as_publisher_.deadline()});
-  if (state_ == state::lingering) next = linger_until_;
-  if (opening_) next = opening_->deadline();
-  // What waits in the stages below is read as soon as reading is allowed again.
-  if (reads() && io_.socket().has_input()) next = home().now();
-  if (next != nanos::max()) home().timers().arm(flow_timer_, next);
-}
-
-void client_connection::flow_timer_fired(void* self, nanos now) {
-  auto& c = *static_cast<client_connection*>(self);
-  c.contained([&] { c.on_flow_timer(now); });
-}
-
-void client_connection::on_flow_timer(nanos now) {
-  if (state_ == state::lingering) return teardown();
-  if (state_ == state::opening) return on_opening_deadline(now);
-  if (state_ != state::open) return;
-  if (as_reader_.deadline() <= now) release_producers();
-  if (as_publisher_.deadline() <= now) {
-    as_publisher_.on_deadline(now);
-    update_interest();
+  std::string_view sid = sub.sid();
+  const bool copy = !m.owner || payload.size() < connection_pacing::by_reference_bytes;
+  buffer_pool& pool = home().buffers();
+  size_t room = msg_line_bound(subject.size(), sid.size(), m.reply.size())
+                + (copy ? payload.size() + 2 : 0);
+  char* out = box.reserve(pool, room);
+  char* p = out + (header_bytes > 0
+                     ? write_hmsg_line(out, subject, sid, m.reply,
+                                       static_cast<size_t>(header_bytes), payload.size())
+                     : write_msg_line(out, subject, sid, m.reply, payload.size()));
+  if (core_.traced()) [[unlikely]]
+    trace_delivery({out, static_cast<size_t>(p - out) - crlf.size()}, payload, header_bytes);
+  if (copy) {
+    p = detail::copy_short(p, payload);
+    p = detail::write_crlf(p);
+    box.commit(static_cast<size_t>(p - out));
+  } else {
+    box.commit(static_cast<size_t>(p - out));
+    box.append_ref(m.owner, payload);
+    detail::write_crlf(box.reserve(pool, crlf.size()));
+    box.commit(crlf.size());
+    client_.io.limit_pins(home());
   }
-  if (io_.is_blocked()) on_write_deadline(now);
-  if (state_ != state::open) return;
-  if (reads() && io_.socket().has_input()) on_io(EPOLLIN);
-  if (state_ == state::open) arm_flow_timer();
+  client_.report.count_delivery(payload.size());
+  const size_t bytes = static_cast<size_t>(p - out) + (copy ? 0 : payload.size() + crlf.size());
+  client_.pacing.on_written(m, bytes, payload.size(), box.pending(), client_.queued);
+  return true;
 }
 
-// -- the end ---------------------------------------------------------------------------------------
-
-void client_connection::at_turn_end() {
-  if (state_ == state::closing) return end_turn();
-  contained([this] { end_turn(); });
+bool client_connection::keeps_up(const routing::message& m) const {
+  return client_.is_open() && (m.origin != this || core_.echo()) && client_.pacing.keeps_up(m);
 }
 
-void client_connection::fail(const char* what) {
-  log_error(std::string("internal failure: ") + what);
-  // Its subscriptions have gone already: the rest of the end is not tried again.
-  if (state_ == state::lingering) return teardown();
-  close(closed_reason::protocol_violation);
-}
-
-void client_connection::end_turn() {
-  if (state_ <= state::open) {
-    if (has_verdict_) resume_input();
-    if (std::exchange(step_ended_, false)) {
-      step_elsewhere_ = false;
-      on_io(0);
-    }
-    flush();
-    if (state_ <= state::open) return;
-  }
-  if (state_ == state::closing) {
-    // If this fails the shard may still know it: nobody contains that but the end of the node.
-    const bool few = core_.subscriptions().size() <= closed_subs_kept;
-    last_words_ = std::make_unique<observe::connection_snapshot>(snapshot(few));
-    core_.shut();
-    as_reader_.release_all(terms());
-    opening_.reset();
-    state_ = state::lingering;
-    linger_until_ = home().now() + linger_time;
-    home().timers().arm(flow_timer_, linger_until_);
-    // The interest that ends with it leaves first: whoever sees the end may rely on that.
-    return home().flush_later(*this);
-  }
-  if (state_ == state::lingering) {
-    if (flushes_before_close(reason_)) flush();
-    if (drained() || !flushes_before_close(reason_)) teardown();
-  }
-}
-
-void client_connection::close(closed_reason reason) {
-  if (state_ > state::open) return;
-  state_ = state::closing;
-  reason_ = reason;
-  if (reason == closed_reason::stale_connection) hub_.counters().stale_connections.clients.add(1);
-  home().flush_later(*this);
-}
-
-bool client_connection::drained() {
-  if (!io_.out().empty()) return false;
-  if (stages_up_)
-    if (websocket_stage* ws = io_.socket().websocket())
-      ws->say_goodbye(close_code_of(reason_), to_text(reason_));
-  return io_.socket().wants() == 0;
-}
-
-void client_connection::teardown() {
-  if (state_ == state::closed) return;
-  state_ = state::closed;
-  if (log::debug_enabled()) {
-    const auto fields = log_fields(to_text(reason_));
-    log::debug("{} - Client connection closed: {}", label(), to_text(reason_));
-  }
-  observe::connection_snapshot last = last_words_ ? std::move(*last_words_) : snapshot(false);
-  last.out_msgs = static_cast<int64_t>(out_msgs_);
-  last.out_bytes = static_cast<int64_t>(out_bytes_);
-  last.stop = observe::wall_now();
-  last.reason = std::string(to_text(reason_));
-  record_end(last);
-  if (std::exchange(counted_, false)) {
-    account_->leave();
-    try {
-      if (session_events* events = hub_.node().events.get()) events->account_changed(*account_);
-    } catch (const std::exception& e) { // the rest of the end must come
-      log_error(std::string("internal failure: ") + e.what());
-    }
-  }
-  core_timer_.cancel();
-  flow_timer_.cancel();
-  home().stop_waiting(*this);
-  io_.stop(home());
-  // Counted no more before its socket closes: whoever sees the end may rely on that. As in the Go
-  // server, who asked for no upgrade was no client.
-  hub_.remove(*this, std::move(last), opened_ || kind_ != listener_kind::websocket);
-  io_.socket().close();
+void client_connection::trace_delivery(std::string_view line, std::string_view payload,
+                                       int32_t header_bytes) {
+  trace(traced_op(trace_out, line));
+  std::string shown =
+    traced_payload(trace_out, payload, header_bytes, client_.hub().policy().settings);
+  if (!shown.empty()) trace(shown);
 }
 
 } // namespace troupe

@@ -21,7 +21,7 @@ bool client_connection::begin_trace(const op& pub) {
     return !asked.only;
   }
   if (asked.external) {
-    const routing::account::rules_ptr rules = account_->rules();
+    const routing::account::rules_ptr rules = client_.access.account().rules();
     if (rules->trace_dest.empty()) return true;
     const int sampling = rules->trace_sampling;
     if (sampling > 0 && sampling < 100 && randombytes_uniform(100) >= static_cast<uint32_t>(sampling)) {
@@ -35,16 +35,16 @@ bool client_connection::begin_trace(const op& pub) {
     log_error("Destination " + go_quote(to) + " is not valid, won't be able to trace events");
     return !asked.only;
   }
-  if (routing::is_reserved_destination(to, account_->is_system()) || (profile_ && profile_->permissions && !may_publish(to))) {
+  if (routing::is_reserved_destination(to, client_.access.account().is_system()) || !may_publish(to)) {
     log_violation(to, "Publish Violation - Subject " + go_quote(to));
     send(err_line(err_text::publish_denied(to)));
     return false;
   }
   routing::message_trace::origin from;
-  from.id = value(id_);
-  if (profile_) from.name = profile_->name;
-  from.account = account_->name();
-  from.in = account_;
+  from.id = value(id());
+  from.name = client_.report.name();
+  from.account = client_.access.account().name();
+  from.in = client_.access.shared_account();
   from.subject = pub.subject;
   from.message_bytes = pub.payload.size();
   trace_ = std::make_shared<routing::message_trace>(std::move(from), std::move(asked));
@@ -66,24 +66,14 @@ bool client_connection::publish_untraced(routing::message m) {
   m.payload = payload.append(m.payload.substr(m.headers().size()));
   m.header_bytes = header_bytes;
   m.owner = nullptr;
-  return shard_->publish_parsed(m, this);
+  return client_.access.shard().publish_parsed(m, &client_);
 }
 
 void client_connection::end_trace() {
   hides_trace_ = false;
   if (!trace_) return;
-  shard_->end_trace(*trace_);
+  client_.access.shard().end_trace(*trace_);
   trace_.reset();
-}
-
-void client_connection::trace_egress(const routing::subscription& sub, const routing::message& m,
-                                      std::string_view why) {
-  std::string filter;
-  if (m.traced_filter) filter = *m.traced_filter;
-  else shard_->core().subject_of(sub, filter);
-  routing::trace_target target{value(id_), profile_ ? std::string_view(profile_->name) : std::string_view{},
-                      account_->name(), filter, shard_->core().queue_of(sub)};
-  m.trace->delivered(target, why);
 }
 
 bool client_connection::deliver_traced(routing::subscription& sub, const routing::message& m) {
@@ -91,12 +81,10 @@ bool client_connection::deliver_traced(routing::subscription& sub, const routing
     trace_egress(sub, m, why);
     return false;
   };
-  if (state_ != state::open) return fail(routing::trace_text::closed);
+  if (!client_.is_open()) return fail(routing::trace_text::closed);
   if (m.origin == this && !core_.echo()) return fail(routing::trace_text::no_echo);
-  if (backlog() > gate().quick_limit() && drops_instead(m))
-    return fail(routing::trace_text::slow);
-  if (guard_ && filters_ && !guard_->may_deliver(m.subject, shard_->core().queue_of(sub)))
-    return fail(routing::trace_text::denied);
+  if (client_.pacing.drops(client_.io.out().pending())) return fail(routing::trace_text::slow);
+  if (client_.access.denies(sub, m)) return fail(routing::trace_text::denied);
   if (!m.trace->only()) {
     routing::message untraced = m;
     untraced.trace = nullptr;

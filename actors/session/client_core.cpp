@@ -5,11 +5,10 @@
 
 #include "actors/routing/message_trace.hpp"
 #include "actors/session/protocol_trace.hpp"
+#include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/encoder.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/reader.hpp"
-#include "protocol/peer/handover_group.hpp"
-#include "protocol/subject/private_subject.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -20,16 +19,6 @@ using namespace std::chrono_literals;
 
 constexpr nanos first_ping_delay = 2s;
 constexpr nanos rtt_valid_for = 1h;
-constexpr std::string_view reserved_queue = "_sys_";
-constexpr std::string_view gateway_reply_prefix = "_GR_.";
-constexpr std::string_view old_gateway_reply_prefix = "$GR.";
-constexpr std::string_view raft_prefix = "$NRG.";
-constexpr std::string_view reserved_reply_prefixes[] = {"_R_.", "$JS.", "_GR_.", "$GR.", private_prefix};
-
-bool is_reserved_reply(std::string_view reply) {
-  return std::any_of(std::begin(reserved_reply_prefixes), std::end(reserved_reply_prefixes),
-                     [&](std::string_view p) { return reply.starts_with(p); });
-}
 
 /// A refused SUB, as the log names it.
 std::string described(const op& sub) {
@@ -317,15 +306,7 @@ void client_core::on_mapped_pub(const op& o) {
 }
 
 void client_core::publish(const op& o) {
-  if (o.subject[0] == '_' || o.subject[0] == '$') {
-    if (o.subject.starts_with(gateway_reply_prefix)
-        || o.subject.starts_with(old_gateway_reply_prefix) || is_private_subject(o.subject)
-        || (o.subject.starts_with(raft_prefix) && !in_system_account_)) {
-      port_.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject));
-      return refuse_publish(err_text::publish_denied(o.subject));
-    }
-  }
-  if (restricted_ && !port_.may_publish(o.subject)) {
+  if (is_reserved_subject(o.subject, in_system_account_) || (restricted_ && !port_.may_publish(o.subject))) {
     port_.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject));
     return refuse_publish(err_text::publish_denied(o.subject));
   }
@@ -365,8 +346,7 @@ void client_core::answer_no_responders(std::string_view subject, std::string_vie
 // -- SUB, UNSUB ------------------------------------------------------------------------------------
 
 void client_core::on_sub(const op& o) {
-  if (o.queue == reserved_queue || is_handover_group(o.queue) || is_private_subject(o.subject)
-      || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
+  if (is_reserved_filter(o.subject, o.queue) || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
     port_.log_violation(o.subject, "Subscription Violation - " + described(o));
     return send_err(err_text::subscription_denied(o.subject, o.queue));
   }

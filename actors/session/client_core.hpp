@@ -15,7 +15,7 @@
 #include <string_view>
 
 #include "actors/routing/subscription.hpp"
-#include "actors/session/session_settings.hpp"
+#include "actors/session/session_terms.hpp"
 #include "actors/session/sid_table.hpp"
 #include "protocol/client/connect.hpp"
 #include "protocol/client/error_text.hpp"
@@ -23,22 +23,6 @@
 #include "protocol/ids.hpp"
 
 namespace troupe {
-
-/// How an authentication attempt ended, or that it goes on elsewhere.
-struct auth_outcome {
-  bool ok = false;
-  bool pending = false;  // the answer comes with `login_done`
-  closed_reason reason = closed_reason::authentication_failure;
-  std::string_view err = err_text::authorization_violation;  // not ok: what the client reads
-  /// Not ok: the account whose owner hears `why`; empty: the one where the session stands hears the reason.
-  std::string heard_by{}, why{};
-};
-
-/// Bounds of one session besides the node's; the narrower count.
-struct session_bounds {
-  int64_t max_payload = no_limit;
-  int64_t max_subscriptions = no_limit;
-};
 
 /// What a client session needs from its surroundings.
 class client_port {
@@ -145,9 +129,7 @@ public:
   /// Where a user or account may have no subscription at all, its sessions end as soon as they are logged in, as in the
   /// NATS server. Done at a login; to be called after other changes.
   void end_if_barred();
-  int64_t max_payload() const {
-    return narrower_limit(bounds_.max_payload, settings_->max_payload);
-  }
+  int64_t max_payload() const { return bounds_.payload(*settings_); }
 
   /// Whether the protocol of this session is logged.
   void trace(bool on) { traced_ = on; }
@@ -190,10 +172,7 @@ private:
   void login_without_connect();
   void await_login(waiting_login login);
   void finish_connect(const connect_options& who, const auth_outcome& outcome);
-  int64_t max_subscriptions() const {
-    const int64_t of_node = settings_->max_subscriptions;
-    return narrower_limit(bounds_.max_subscriptions, of_node > 0 ? of_node : no_limit);
-  }
+  int64_t max_subscriptions() const { return bounds_.subscriptions(*settings_); }
   bool has_all_subscriptions() const {
     const int64_t most = max_subscriptions();
     return most >= 0 && static_cast<int64_t>(subs_.size()) >= most;

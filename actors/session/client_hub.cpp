@@ -56,15 +56,16 @@ client_hub::behavior_type client_hub::make_behavior() {
     [this](const routing::untaken_request& what) {
       if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
         e->give_up_untaken(what.waiting);
-      if (client_connection* c = find(what.producer.id)) c->nobody_took(what.subject, what.reply);
+      if (hub_client* c = find(what.producer.id); c && c->is_open())
+        c->protocol().nobody_took(what.subject, what.reply);
     },
     [this](const cluster_view_ptr& view) { announce_cluster(view); },
     [this](const lame_duck_notice&) {
-      for (auto& [id, c] : clients_) c->announce_lame_duck();
+      for (auto& [id, c] : clients_) c->protocol().announce_lame_duck();
     },
     [this](const close_clients& what) { return close_in_order(what); },
     [this](const close_one& what) -> uint64_t {
-      client_connection* c = find(what.id);
+      hub_client* c = find(what.id);
       if (c) c->close(what.reason);
       return c ? 1 : 0;
     },
@@ -76,13 +77,13 @@ client_hub::behavior_type client_hub::make_behavior() {
       publish_measured(*what);
     },
     [this](const lame_duck_one& what) {
-      client_connection* c = find(what.id);
+      hub_client* c = find(what.id);
       if (!c) return lame_duck_outcome::no_client;
-      return c->announce_lame_duck() ? lame_duck_outcome::told : lame_duck_outcome::not_ready;
+      return c->protocol().announce_lame_duck() ? lame_duck_outcome::told : lame_duck_outcome::not_ready;
     },
     [this](const user_query& q) {
-      client_connection* c = find(q.id);
-      return c ? c->rules() : user_rules_ptr();
+      hub_client* c = find(q.id);
+      return c ? c->access.rules() : user_rules_ptr();
     },
     [this](const connections_slice& q) { return report(q); },
     [this](const subs_slice& q) { return report_subs(q); },
@@ -92,7 +93,7 @@ client_hub::behavior_type client_hub::make_behavior() {
 
 void client_hub::on_exit() {
   for (auto& [id, c] : clients_) c->close(closed_reason::server_shutdown);
-  for (client_connection* c : upgrading_) c->close(closed_reason::server_shutdown);
+  for (hub_client* c : upgrading_) c->close(closed_reason::server_shutdown);
   hubs_.clear();
   leafs_ = {};
   pace_remote_ = nullptr;
@@ -211,13 +212,11 @@ void client_hub::login_question::refuse(const std::string& why) const {
   waiter.tell(std::move(verdict));
 }
 
-void client_hub::ask_service(std::shared_ptr<const service_question> question, client_handle client) {
-  const auto tell = [client](auth_decision verdict) {
-    caf::anon_send(client, std::make_shared<const auth_decision>(std::move(verdict)));
+void client_hub::ask_service(std::shared_ptr<const service_question> question, hub_client& client) {
+  const auto tell = [handle = client.handle()](auth_decision verdict) {
+    caf::anon_send(handle, std::make_shared<const auth_decision>(std::move(verdict)));
   };
-  const auto is_gone = [client = std::move(client)] {
-    return static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(client))->closing();
-  };
+  const auto is_gone = [&client, keeps_it = client.handle()] { return client.closing(); };
   ask_service(std::move(question), login_waiter{tell, is_gone});
 }
 
@@ -273,7 +272,7 @@ void client_hub::unasked_timer_fired(void* self, nanos) { static_cast<client_hub
 void client_hub::obey(const node_policy_ptr& policy) {
   const node_policy_ptr before = std::exchange(policy_, policy);
   ++policy_number_;
-  for (client_connection* c : upgrading_) c->obey(*policy_);
+  for (hub_client* c : upgrading_) c->obey(*policy_);
   if (leafs_.renew) leafs_.renew();
   obeying_.want();
   once_all_obey([before] {});  // until then some use it
@@ -288,7 +287,7 @@ void client_hub::once_all_obey(std::function<void()> then) {
 void client_hub::have_some_obey() {
   const nanos until = steady_now() + obey_time;
   size_t left = obey_slice;
-  const bool over = obeying_.go_on(clients_, [&](client_connection* c) {
+  const bool over = obeying_.go_on(clients_, [&](hub_client* c) {
     if (!c->obeys()) c->obey(*policy_);
     return --left > 0 && steady_now() < until;
   });
@@ -326,8 +325,8 @@ void client_hub::announce_cluster(const cluster_view_ptr& view) {
 
 void client_hub::tell_some() {
   size_t left = obey_slice;
-  telling_.go_on(clients_, [&](client_connection* c) {
-    c->announce_cluster();
+  telling_.go_on(clients_, [&](hub_client* c) {
+    c->protocol().announce_cluster();
     return --left > 0;
   });
   if (telling_.under_way()) home().timers().arm(news_timer_, home().now());
@@ -336,7 +335,7 @@ void client_hub::tell_some() {
 void client_hub::news_timer_fired(void* self, nanos) { static_cast<client_hub*>(self)->tell_some(); }
 
 void client_hub::publish_measured(routing::measured_answer& what) {
-  if (const client_connection* responder = find(what.responder.id)) {
+  if (const hub_client* responder = find(what.responder.id)) {
     routing::requester_text who = responder->describe_requester({true, true, {}});
     what.latency.responder = std::move(who.json);
     what.latency.responder_rtt = who.rtt;
@@ -354,7 +353,7 @@ void client_hub::adopt(accepted_socket& socket) {
   const client_id id{upgrades ? 0 : node_->next_client_id.fetch_add(1)};
   constexpr auto options = caf::lazy_init + caf::hidden;
   auto handle = spawn_pinned<client_connection, options>(home(), *this, socket, id);
-  auto* c = static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(handle));
+  hub_client* c = &static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(handle))->client();
   node_->open_clients.fetch_add(1);
   bool room = true;
   if (upgrades) upgrading_.insert(c);
@@ -368,34 +367,34 @@ void client_hub::adopt(accepted_socket& socket) {
 }
 
 /// False: there are more than allowed.
-bool client_hub::count(client_connection& c) {
-  clients_.emplace_hint(clients_.end(), value(c.id()), &c);
+bool client_hub::count(hub_client& c) {
+  clients_.emplace_hint(clients_.end(), value(c.report.id()), &c);
   counters_->connection_opened();
   const int64_t sessions = node_->sessions.fetch_add(1) + 1;
   return sessions <= policy_->max_connections;
 }
 
-bool client_hub::join(client_connection& c) {
+bool client_hub::join(hub_client& c) {
   upgrading_.erase(&c);
-  c.number(client_id{node_->next_client_id.fetch_add(1)});
+  c.report.number(client_id{node_->next_client_id.fetch_add(1)});
   return count(c);
 }
 
-void client_hub::forget(client_connection& c, bool counted) {
-  logins_.leave(&c);
-  handshakes_.leave(&c);
+void client_hub::forget(hub_client& c, bool counted) {
+  logins_.leave(&c.protocol().actor());
+  handshakes_.leave(&c.protocol().actor());
   node_->open_clients.fetch_sub(1);
   if (!counted) {
     upgrading_.erase(&c);
     return;
   }
-  clients_.erase(value(c.id()));
-  logins_told_.erase(value(c.id()));
+  clients_.erase(value(c.report.id()));
+  logins_told_.erase(value(c.report.id()));
   counters_->connection_closed();
   node_->sessions.fetch_sub(1);
 }
 
-void client_hub::remove(client_connection& c, observe::connection_snapshot last_words,
+void client_hub::remove(hub_client& c, observe::connection_snapshot last_words,
                         bool joined) {
   forget(c, joined);
   if (!joined) return;
@@ -410,7 +409,7 @@ void client_hub::remove(client_connection& c, observe::connection_snapshot last_
   closed_.push_back({number, std::make_shared<const observe::connection_snapshot>(std::move(last_words))});
 }
 
-client_connection* client_hub::find(client_id id) const {
+hub_client* client_hub::find(client_id id) const {
   auto it = clients_.find(value(id));
   return it == clients_.end() ? nullptr : it->second;
 }
@@ -421,7 +420,7 @@ void client_hub::pace(const routing::producer_ref& who, const pace_notice& notic
 }
 
 void client_hub::pace_here(client_id producer, const pace_notice& notice) {
-  if (client_connection* c = find(producer)) return c->pace(notice);
+  if (hub_client* c = find(producer)) return c->pacing.on_notice(notice);
   if (routing::producer_ref{0, producer}.is_remote()) return pace_remote_ ? pace_remote_(producer, notice) : void();
   if (const auto it = internal_producers_.find(value(producer)); it != internal_producers_.end()) it->second(notice);
 }
@@ -438,16 +437,16 @@ caf::result<uint64_t> client_hub::close_in_order(const close_clients& what) {
 }
 
 uint64_t client_hub::close_some(const close_clients& what) {
-  std::vector<client_connection*> order;
+  std::vector<hub_client*> order;
   for (auto& [id, c] : clients_)
     if (!c->closing()) order.push_back(c);
   if (what.at_most == close_clients{}.at_most)
-    for (client_connection* c : upgrading_) c->close(what.reason);
+    for (hub_client* c : upgrading_) c->close(what.reason);
   const bool full = what.reason == closed_reason::max_connections_exceeded;
   if (full) std::reverse(order.begin(), order.end());
   if (order.size() > what.at_most) order.resize(what.at_most);
-  for (client_connection* c : order)
-    full ? c->dismiss(err_text::max_connections, what.reason) : c->close(what.reason);
+  for (hub_client* c : order)
+    full ? c->protocol().end(err_text::max_connections, what.reason) : c->close(what.reason);
   return order.size();
 }
 
@@ -472,7 +471,7 @@ void wait_until_obeyed(const std::vector<hub_handle>& hubs) {
 void client_hub::count_for(account_census& census) {
   std::vector<client_id> members;
   for (auto& [id, c] : clients_)
-    if (c->is_in(*census.account()) && !c->closing()) members.push_back(c->id());
+    if (c->access.shared_account() == census.account() && !c->closing()) members.push_back(c->report.id());
   if (!census.add(members)) return;
   const auto from = census.surplus_from();
   if (!from) return;
@@ -480,11 +479,11 @@ void client_hub::count_for(account_census& census) {
 }
 
 void client_hub::dismiss_all(const dismiss_surplus& what) {
-  std::vector<client_connection*> surplus;
+  std::vector<hub_client*> surplus;
   for (auto& [id, c] : clients_)
-    if (c->is_in(*what.account) && c->id() >= what.from) surplus.push_back(c);
-  for (client_connection* c : surplus)
-    c->dismiss(err_text::max_account_connections, closed_reason::max_account_connections_exceeded);
+    if (c->access.shared_account() == what.account && c->report.id() >= what.from) surplus.push_back(c);
+  for (hub_client* c : surplus)
+    c->protocol().end(err_text::max_account_connections, closed_reason::max_account_connections_exceeded);
 }
 
 } // namespace troupe

@@ -28,7 +28,7 @@
 
 namespace troupe {
 
-class client_connection;
+class hub_client;
 
 /// How a hub reaches the node's leaf connections.
 struct leaf_hooks {
@@ -72,9 +72,9 @@ public:
 
   /// A WebSocket connection has been upgraded: from here on it counts as a client and has a number,
   /// as in the Go server. False: there are too many.
-  bool join(client_connection& c);
+  bool join(hub_client& c);
   /// `joined`: it counted, and shows among the closed ones.
-  void remove(client_connection& c, observe::connection_snapshot last_words, bool joined);
+  void remove(hub_client& c, observe::connection_snapshot last_words, bool joined);
   /// Runs the slow part of a login on a thread of its own, in its turn; `client` hears the verdict.
   void check_elsewhere(const auth_decision& deferred, client_handle client);
   /// Runs a step of a handshake on a thread of its own; `client` hears when it is done.
@@ -87,7 +87,7 @@ public:
   void report_throttled(tls_context_ptr tls);
   /// Asks the service that decides about a login; `client` hears the verdict. While no service listens the login waits,
   /// as long as it would for an answer.
-  void ask_service(std::shared_ptr<const service_question> question, client_handle client);
+  void ask_service(std::shared_ptr<const service_question> question, hub_client& client);
   void ask_service(std::shared_ptr<const service_question> question, login_waiter waiter);
   void pass_to_leafs(std::unique_ptr<transport> socket, const std::string& ip, uint16_t port) const {
     if (leafs_.adopt) leafs_.adopt(std::move(socket), ip, port);
@@ -143,9 +143,9 @@ private:
   void tell_some();
   static void news_timer_fired(void* self, nanos now);
   void adopt(accepted_socket& socket);
-  bool count(client_connection& c);
-  void forget(client_connection& c, bool counted);
-  client_connection* find(client_id id) const;
+  bool count(hub_client& c);
+  void forget(hub_client& c, bool counted);
+  hub_client* find(client_id id) const;
   void pace_here(client_id producer, const pace_notice& notice);
   void publish_measured(routing::measured_answer& what);
   uint64_t close_some(const close_clients& what);
@@ -182,9 +182,9 @@ private:
   leaf_hooks leafs_;
   std::function<void(client_id, const pace_notice&)> pace_remote_;
   std::unordered_map<uint64_t, std::function<void(const pace_notice&)>> internal_producers_;
-  std::map<uint64_t, client_connection*> clients_;  // by number: a report goes on where it stopped
+  std::map<uint64_t, hub_client*> clients_;  // by number: a report goes on where it stopped
   std::unordered_map<uint64_t, told_login> logins_told_;  // by number; of those who named somebody
-  std::unordered_set<client_connection*> upgrading_;  // WebSocket, no clients yet
+  std::unordered_set<hub_client*> upgrading_;  // WebSocket, no clients yet
   struct closed_client {
     uint64_t number;  // counted over the whole node
     std::shared_ptr<const observe::connection_snapshot> last_words;

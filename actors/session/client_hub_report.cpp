@@ -3,8 +3,8 @@
 
 #include "actors/reactor/mailbox_depth.hpp"
 #include "actors/routing/account_actor.hpp"
-#include "actors/session/client_connection.hpp"
 #include "actors/session/client_hub.hpp"
+#include "actors/session/hub_client.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -72,12 +72,12 @@ observe::actor_snapshot describe_shard(routing::shard_actor& shard, reactor_inde
   return one;
 }
 
-observe::actor_snapshot describe_connection(const client_connection& c, observe::wall_time now) {
+observe::actor_snapshot describe_connection(const hub_client& c, observe::wall_time now) {
   observe::actor_snapshot one;
   one.kind = "connection";
-  one.name = c.address() + " - cid:" + std::to_string(value(c.id()));
+  one.name = c.report.address() + " - cid:" + std::to_string(value(c.report.id()));
   one.state = c.closing() ? "stopping" : "running";
-  one.uptime = now - c.started_at();
+  one.uptime = now - c.report.started_at();
   return one;
 }
 
@@ -105,13 +105,13 @@ void client_hub::report_open(const connections_slice& q, hub_report& to) const {
       to.actors.push_back(describe_connection(*c, now));
       continue;
     }
-    if (q.lagging && !c->lags()) continue;
-    if (!q.account.empty() && c->account_name() != q.account) continue;
-    observe::connection_snapshot& shown = to.open.emplace_back(c->snapshot(false));
-    if (q.lagging) c->list_held(shown);
+    if (q.lagging && !c->pacing.lags()) continue;
+    if (!q.account.empty() && c->access.account().name() != q.account) continue;
+    observe::connection_snapshot& shown = to.open.emplace_back(c->report.snapshot(false));
+    if (q.lagging) c->pacing.list_held(shown);
     if (!q.subs) continue;
     const uint64_t told = id == q.from.number ? q.from.within : 0;
-    const uint64_t more = c->list_subscriptions(shown.subs, told, left + 1);
+    const uint64_t more = c->report.list_subscriptions(shown.subs, told, left + 1);
     if (more != 0) {
       to.next = report_place{id, more};
       return;

@@ -159,7 +159,7 @@ TEST_CASE("hub: a client for auth callout that ends is made anew within its budg
   spend_budget(
     f, "client for auth callout",
     [&] {
-      f.on(0, [&] { f.direct->ask_service(question, client_handle{}); });
+      f.on(0, [&] { f.direct->ask_service(question, login_waiter{[](auth_decision) {}, [] { return false; }}); });
       f.turn_all();
       REQUIRE(service.asked == ++asked);
     },

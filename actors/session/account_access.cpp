@@ -1,0 +1,172 @@
+#include "actors/session/account_access.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/session/client_hub.hpp"
+#include "actors/session/hub_client.hpp"
+
+namespace troupe {
+
+account_access::account_access(hub_client& client, routing::account_ptr account)
+    : shard_(&account->shard(client.home().index())), client_(client),
+      account_(std::move(account)) {}
+
+account_access::~account_access() {
+  if (is_counted_) account_->leave();
+}
+
+void account_access::enter() {
+  account_->enter();
+  is_counted_ = true;
+}
+
+void account_access::leave() {
+  if (!std::exchange(is_counted_, false)) return;
+  account_->leave();
+  if (session_events* events = client_.hub().node().events.get())
+    events->account_changed(*account_);
+}
+
+bool account_access::has_room(const routing::account& account) const {
+  if (&account == account_.get()) return true;
+  const std::optional<int64_t> most = account.most_connections();
+  return !most || account.connections() < *most;
+}
+
+bool account_access::bind(routing::account_ptr account) {
+  if (account == account_) return true;
+  if (!has_room(*account)) return false;
+  account->enter();
+  account_->leave();
+  const routing::account_ptr before = std::exchange(account_, std::move(account));
+  shard_ = &account_->shard(client_.home().index());
+  follow_account();
+  if (session_events* events = client_.hub().node().events.get()) {
+    events->account_changed(*before);
+    events->account_changed(*account_);
+  }
+  return true;
+}
+
+void account_access::follow_account() {
+  shard_->use(account_->links()); // the message of the account's actor may still be on its way
+  if (shard_->links() == links_) return;
+  links_ = shard_->links();
+  client_.protocol().follow_terms();
+  shadows_.reset();
+  if (links_->imports.streams().empty()) return;
+  std::string subject;
+  client_.protocol().subscriptions().for_each([&](routing::subscription& sub) {
+    shard_->core().subject_of(sub, subject);
+    shadow(sub, subject, shard_->core().queue_of(sub));
+  });
+}
+
+void account_access::apply_bounds() {
+  const auto own = account_->rules();
+  session_bounds bounds{own->limits.max_payload, own->limits.max_subscriptions};
+  if (rules_) {
+    bounds.max_payload = narrower_limit(bounds.max_payload, rules_->max_payload);
+    bounds.max_subscriptions = narrower_limit(bounds.max_subscriptions, rules_->max_subscriptions);
+  }
+  client_.protocol().bound(bounds);
+  client_.pacing.choose_policy();
+}
+
+void account_access::take_rules(user_rules_ptr rules) {
+  rules_ = std::move(rules);
+  is_guarded_ = filters_deliveries_ = false;
+  permissions_.reset();
+  if (rules_->permissions) {
+    permissions_ = std::make_unique<permission_state>(rules_->permissions);
+    is_guarded_ = permissions_->tracks_replies();
+  }
+  client_.protocol().follow_terms();
+}
+
+void account_access::renew_rules(user_rules_ptr rules) {
+  if (rules->listed == rules_->listed && rules->callout == rules_->callout) {
+    rules_ = std::move(rules);
+    return;
+  }
+  const std::unique_ptr<permission_state> before = std::move(permissions_);
+  take_rules(std::move(rules));
+  if (before && permissions_) permissions_->keep_replies_of(*before);
+  withdraw_denied();
+}
+
+void account_access::withdraw_denied() {
+  if (!permissions_) return;
+  const sid_table& subs = client_.protocol().subscriptions();
+  std::vector<std::pair<std::string, std::string>> denied; // sid and error
+  std::string subject;
+  subs.for_each([&](const routing::subscription& sub) {
+    shard_->core().subject_of(sub, subject);
+    const std::string_view queue = shard_->core().queue_of(sub);
+    if (may_subscribe(subject, queue)) return;
+    denied.emplace_back(sub.sid(), err_text::subscription_withdrawn(subject, queue, sub.sid()));
+    client_.report.log_withdrawn(subject, queue, sub.sid());
+  });
+  for (const auto& [sid, err] : denied)
+    if (routing::subscription* sub = subs.find(sid)) client_.protocol().withdraw(*sub, err);
+}
+
+bool account_access::may_publish(std::string_view subject) {
+  return !permissions_ || permissions_->may_publish(subject, client_.home().now());
+}
+
+bool account_access::may_subscribe(std::string_view subject, std::string_view queue) {
+  if (!permissions_) return true;
+  if (!permissions_->may_subscribe(subject, queue)) return false;
+  if (permissions_->needs_delivery_filter(subject, queue)) is_guarded_ = filters_deliveries_ = true;
+  return true;
+}
+
+bool account_access::denies(const routing::subscription& sub, const routing::message& m) const {
+  if (!filters_deliveries_) return false;
+  const std::string_view queue = shard_->core().queue_of(sub);
+  return !permissions_->may_deliver(m.subject, queue)
+         || (!m.stream_subject.empty() && !permissions_->may_deliver(m.stream_subject, queue));
+}
+
+bool account_access::passes_guard(const routing::subscription& sub, const routing::message& m) {
+  if (denies(sub, m)) return false;
+  if (!m.reply.empty() && permissions_->tracks_replies())
+    permissions_->on_delivered(m.reply, client_.home().now());
+  return true;
+}
+
+routing::subscription* account_access::subscribe(routing::subscriber& owner,
+                                                 std::string_view subject, std::string_view queue,
+                                                 std::string_view sid) {
+  routing::subscription* sub = shard_->subscribe(&owner, subject, queue, sid);
+  try {
+    if (sub && links_ && !links_->imports.streams().empty()) shadow(*sub, subject, queue);
+  } catch (...) {
+    unsubscribe(*sub);
+    throw;
+  }
+  return sub;
+}
+
+void account_access::shadow(routing::subscription& sub, std::string_view subject,
+                            std::string_view queue) {
+  if (!shadows_) shadows_ = std::make_unique<shadow_subscriptions>();
+  shadows_->add({sub.owner, shard_, client_.home().index()}, sub, subject, queue);
+}
+
+void account_access::unsubscribe(routing::subscription& sub) {
+  if (shadows_) shadows_->remove(sub);
+  shard_->unsubscribe(&sub);
+}
+
+void account_access::unsubscribe_all(std::span<routing::subscription* const> subs) {
+  if (shadows_)
+    for (const routing::subscription* sub : subs)
+      shadows_->remove(*sub);
+  shard_->unsubscribe_all(subs);
+}
+
+} // namespace troupe

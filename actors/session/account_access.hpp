@@ -1,0 +1,95 @@
+// A client's place in its account, and what its user may do there: permissions, limits, and the
+// subscriptions that imports add. Every protocol subscribes and checks its deliveries here.
+//
+// Thread: the connection's reactor. A session stands in the global account until its login.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "actors/auth/auth_core.hpp"
+#include "actors/auth/permission_core.hpp"
+#include "actors/routing/account.hpp"
+#include "actors/session/shadow_subscriptions.hpp"
+
+namespace troupe {
+
+class hub_client;
+
+class account_access {
+public:
+  account_access(hub_client& client, routing::account_ptr account);
+  ~account_access();
+  account_access(const account_access&) = delete;
+  account_access& operator=(const account_access&) = delete;
+
+  routing::account& account() const { return *account_; }
+  const routing::account_ptr& shared_account() const { return account_; }
+  routing::shard_actor& shard() const { return *shard_; }
+  /// nullptr before the login.
+  const user_rules_ptr& rules() const { return rules_; }
+  /// Never in the global account, which needs no login.
+  bool in_system_account() const {
+    return account_->is_system() && account_->name() != routing::global_account;
+  }
+  bool is_restricted() const { return permissions_ != nullptr; }
+  bool maps_subjects() const { return links_ && !links_->mappings.empty(); }
+
+  // -- the account
+
+  /// It counts among the account's connections from `enter` to `leave`.
+  void enter();
+  void leave();
+  bool is_counted() const { return is_counted_; }
+  bool has_room(const routing::account& account) const;
+  /// Moves a session without subscriptions to an account. False: that account is full.
+  bool bind(routing::account_ptr account);
+  /// Call it when the account's imports or mappings may have changed.
+  void follow_account();
+  /// Gives the protocol the limits of the account and the user.
+  void apply_bounds();
+
+  // -- the user
+
+  void take_rules(user_rules_ptr rules);
+  /// The same user after a reload: it keeps its right to answer requests, and loses the
+  /// subscriptions that are denied now.
+  void renew_rules(user_rules_ptr rules);
+  void withdraw_denied();
+  bool may_publish(std::string_view subject);
+  bool may_subscribe(std::string_view subject, std::string_view queue);
+  /// By `deny` alone, and without an effect.
+  bool denies(const routing::subscription& sub, const routing::message& m) const;
+  /// True also grants the right to answer `m`.
+  bool admits_delivery(const routing::subscription& sub, const routing::message& m) {
+    if (!is_guarded_) [[likely]]
+      return true;
+    return passes_guard(sub, m);
+  }
+
+  // -- subscriptions
+
+  /// Ask `may_subscribe` first. nullptr: the subject is no valid filter.
+  routing::subscription* subscribe(routing::subscriber& owner, std::string_view subject,
+                                   std::string_view queue, std::string_view sid);
+  void unsubscribe(routing::subscription& sub);
+  void unsubscribe_all(std::span<routing::subscription* const> subs);
+
+private:
+  bool passes_guard(const routing::subscription& sub, const routing::message& m);
+  void shadow(routing::subscription& sub, std::string_view subject, std::string_view queue);
+
+  routing::shard_actor* shard_;     // of account_, on this reactor
+  bool is_guarded_ = false;         // deliveries concern permissions_
+  bool filters_deliveries_ = false; // a subscription overlaps what is denied
+  bool is_counted_ = false;
+  hub_client& client_;
+  routing::account_ptr account_;
+  routing::account_links_ptr links_;              // of shard_, as followed
+  std::unique_ptr<shadow_subscriptions> shadows_; // where the account imports streams
+  user_rules_ptr rules_;
+  std::unique_ptr<permission_state> permissions_; // of a user who may not do everything
+};
+
+} // namespace troupe
