@@ -4,6 +4,7 @@
 #include "http/endpoints/index.hpp"
 #include "http/open_metrics.hpp"
 #include "http/ui_files.hpp"
+#include "protocol/text.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -34,11 +35,6 @@ response not_found() {
   return out;
 }
 
-void append_escaped(std::string& out, unsigned char c) {
-  constexpr char digits[] = "0123456789ABCDEF";
-  (out += '%').append({digits[c >> 4U], digits[c & 15U]});
-}
-
 /// A path as it stands in a URL.
 std::string escaped(std::string_view path) {
   constexpr std::string_view plain = "-_.~/$&+,:=@";
@@ -46,7 +42,7 @@ std::string escaped(std::string_view path) {
   for (unsigned char c : path) {
     const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
     if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos) out += static_cast<char>(c);
-    else append_escaped(out, c);
+    else append_hex_escape(out, '%', static_cast<char>(c));
   }
   return out;
 }
@@ -73,7 +69,7 @@ std::optional<response> clean_path_instead(std::string_view path, std::string_vi
   // The rest as it came, but nothing that would break a header.
   for (unsigned char c : target.substr(std::min(target.find('?'), target.size()))) {
     if (c > ' ' && c < 0x7f) url += static_cast<char>(c);
-    else append_escaped(url, c);
+    else append_hex_escape(url, '%', static_cast<char>(c));
   }
   response out{307, "text/html; charset=utf-8", {}, false, false, {}};
   out.body = "<a href=\"" + html_escaped(url) + "\">Temporary Redirect</a>.\n\n";

@@ -48,6 +48,25 @@ inline std::string percent_decoded(std::string_view text) {
   return out;
 }
 
+inline constexpr std::string_view upper_hex_digits = "0123456789ABCDEF";
+
+/// Appends `mark` and the two hex digits of `c`.
+inline void append_hex_escape(std::string& out, char mark, char c) {
+  const auto byte = static_cast<unsigned char>(c);
+  out += {mark, upper_hex_digits[byte >> 4], upper_hex_digits[byte & 15]};
+}
+
+/// The reverse of `percent_decoded`, for % and the bytes that `needs_escape`.
+template <class Predicate>
+std::string percent_encoded(std::string_view text, Predicate needs_escape) {
+  std::string out;
+  for (const char c : text) {
+    if (c == '%' || needs_escape(c)) append_hex_escape(out, '%', c);
+    else out += c;
+  }
+  return out;
+}
+
 /// Without these characters at both ends.
 constexpr std::string_view trim(std::string_view text, std::string_view what) {
   text.remove_prefix(std::min(text.find_first_not_of(what), text.size()));

@@ -9,14 +9,7 @@ namespace troupe {
 namespace {
 
 std::string escape_login(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (is_letter(c) || is_digit(c)) out += c;
-    else out.append({'%', digits[byte >> 4], digits[byte & 15]});
-  }
-  return out;
+  return percent_encoded(text, [](char c) { return !is_letter(c) && !is_digit(c); });
 }
 
 } // namespace
