@@ -105,6 +105,7 @@ public:
     if (listening && *opened) {
       std::set_terminate(usual_end_);
       log_websocket_listener(options(), node_.websocket_port());
+      log_mqtt_listener(options(), node_.mqtt_port());
       log::info("Listening for client connections on {}", join_host_port(options().host, node_.client_port()));
       if (options().proxy_protocol) log::info("PROXY protocol enabled for client connections");
       log_tls(options());

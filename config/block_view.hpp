@@ -109,6 +109,14 @@ auto read_silently(const load_context& ctx, const value* field, Read read)
   return read(quiet, *field);
 }
 
+/// A notice for each of these options that stands in the tls block of `block`, which `whose` names.
+inline void note_idle_tls_options(load_context& ctx, const block_view& block, const std::string& whose,
+                                  std::initializer_list<std::string_view> names) {
+  for (const std::string_view name : names)
+    if (const value* field = block.block("tls", "tls").at(name))
+      ctx.out.notices.push_back({field->at, go_quote(name) + " has no effect in the tls block of " + whose});
+}
+
 /// The tls block in `block`, of routes or gateways. `whose` names the block in notices.
 std::optional<tls_options> read_peer_tls(load_context& ctx, const block_view& block,
                                          const std::string& whose);

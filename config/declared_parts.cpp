@@ -7,12 +7,6 @@ namespace troupe::config {
 
 namespace {
 
-declared_mqtt read_mqtt(const block_view& block) {
-  const block_view auth = block.block("authorization", "simple_auth");
-  return {block.port(), block.text("no_auth_user"), auth.text("user"), auth.text("token"),
-          block.duration("ack_wait"), block.duration("js_api_timeout")};
-}
-
 declared_jetstream read_jetstream(const block_view& block, const value* accounts) {
   declared_jetstream out;
   out.domain = block.text("domain");
@@ -44,7 +38,6 @@ bool jetstream_enabled(const value& v) {
 declared_parts read_declared(const value& root) {
   const block_view top(&root, "");
   declared_parts out;
-  out.mqtt = read_mqtt(top.block("mqtt", "mqtt"));
   out.jetstream = read_jetstream(top.block("jetstream", "jetstream"), top.at("accounts"));
   return out;
 }

@@ -2,19 +2,10 @@
 // NATS server refuses is refused here too (validate_parts.cpp). It goes when the parts are built.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
 #include <set>
 #include <string>
 
 namespace troupe::config {
-
-struct declared_mqtt {
-  int64_t port = 0;
-  std::string no_auth_user, user, token;
-  std::chrono::nanoseconds ack_wait{}, js_api_timeout{};
-  bool operator==(const declared_mqtt&) const = default;
-};
 
 struct declared_jetstream {
   std::string domain, extension_hint;
@@ -24,7 +15,6 @@ struct declared_jetstream {
 };
 
 struct declared_parts {
-  declared_mqtt mqtt;
   declared_jetstream jetstream;
   bool operator==(const declared_parts&) const = default;
 };

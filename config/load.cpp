@@ -270,6 +270,8 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
     load_proxies(ctx, v);
   } else if (name == "websocket") {
     load_websocket(ctx, v);
+  } else if (name == "mqtt") {
+    load_mqtt(ctx, std::string(name), v);
   } else if (name == "cluster") {
     load_cluster(ctx, std::string(name), v);
   } else if (name == "gateway") {
@@ -329,6 +331,7 @@ void fill_defaults(server_options& o) {
   fill(o.write_deadline, fresh.write_deadline);
   fill(o.lame_duck_grace_period, fresh.lame_duck_grace_period);
   if (o.websocket.port != 0) fill(o.websocket.host, fresh.host);
+  if (o.mqtt.port != 0) fill(o.mqtt.host, fresh.host);
   fill(o.cluster.name, o.gateway.name);
 }
 

@@ -51,10 +51,8 @@ std::vector<std::string> split_routes(std::string_view list) {
 std::optional<tls_options> read_peer_tls(load_context& ctx, const block_view& block,
                                          const std::string& whose) {
   // These are no part of TLS between servers, as in the NATS server.
-  for (const std::string_view name : {"connection_rate_limit", "handshake_first", "ocsp_peer"})
-    if (const value* field = block.block("tls", "tls").at(name))
-      ctx.out.notices.push_back(
-          {field->at, go_quote(name) + " has no effect in the tls block of " + whose});
+  note_idle_tls_options(ctx, block, whose,
+                        {"connection_rate_limit", "handshake_first", "ocsp_peer"});
   return read_silently(ctx, block.at("tls"), [](load_context& quiet, const value& v) {
     return load_tls(quiet, v, tls_user::servers);
   });

@@ -125,6 +125,8 @@ void fill_auth_timeout(server_options& options);
 void load_proxies(load_context& ctx, const value& v);
 /// The websocket block -> options.websocket.
 void load_websocket(load_context& ctx, const value& v);
+/// The mqtt block -> options.mqtt.
+void load_mqtt(load_context& ctx, const std::string& key, const value& v);
 /// The cluster block -> options.cluster.
 void load_cluster(load_context& ctx, const std::string& key, const value& v);
 /// The gateway block -> options.gateway.

@@ -10,6 +10,7 @@
 #include "config/gateway_options.hpp"
 #include "config/jetstream_options.hpp"
 #include "config/leaf_options.hpp"
+#include "config/mqtt_options.hpp"
 #include "config/security_options.hpp"
 #include "protocol/limits.hpp"
 
@@ -137,11 +138,12 @@ struct server_options {
   bool proxy_protocol = false;
   operator_options operators;
 
-  // -- TLS for clients, and their WebSocket listener
+  // -- TLS for clients, and their WebSocket and MQTT listeners
   std::optional<tls_options> tls;
   ocsp_options ocsp;
   ocsp_cache_options ocsp_cache;
   websocket_options websocket;
+  mqtt_options mqtt;
 
   // -- JetStream
   bool jetstream = false;

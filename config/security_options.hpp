@@ -256,4 +256,10 @@ struct websocket_options {
   bool operator==(const websocket_options&) const = default;
 };
 
+/// Whether the block of a listener replaces the server's user, token and no_auth_user.
+template <class Block>
+bool has_own_login(const Block& block) {
+  return !block.user.empty() || !block.token.empty() || !block.no_auth_user.empty();
+}
+
 } // namespace troupe::config

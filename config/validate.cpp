@@ -55,7 +55,7 @@ void validate_values(const server_options& o, problems& out) {
   check(parse_log_format(o.log_format), out);
   check(parse_log_level_override(o.log_level_override), out);
   check(trace_filter::parse(o.trace_connections), out);
-  for (const auto* tls : {&o.tls, &o.websocket.tls})
+  for (const auto* tls : {&o.tls, &o.websocket.tls, &o.mqtt.tls})
     if (*tls && (*tls)->ocsp_peer && (*tls)->ocsp_peer->verify && !(*tls)->verify)
       out.push_back("OCSP peer verification for client connections requires TLS verify (mTLS) to be enabled");
 }
@@ -134,6 +134,8 @@ result<void> validate_protection(const server_options& o) {
   const websocket_options& ws = o.websocket;
   if (ws.port != 0 && !ws.pass.empty() && ws.user.empty() && ws.token.empty())
     return bad("websocket authorization has a password but no user: everybody could connect");
+  if (o.mqtt.port != 0 && !o.mqtt.pass.empty() && !has_own_login(o.mqtt))
+    return bad("mqtt authorization has a password but no user: everybody could connect");
   const resolver_options& resolver = o.operators.resolver;
   if (resolver.kind != resolver_kind::none || !resolver.preload.empty())
     return bad("an account resolver needs an operator or trusted keys: without them nobody can be verified, and "

@@ -187,7 +187,7 @@ result<void> check_cluster(const server_options& o) {
 }
 
 result<void> check_mqtt(const server_options& o) {
-  const declared_mqtt& mqtt = o.declared.mqtt;
+  const mqtt_options& mqtt = o.mqtt;
   if (mqtt.port == 0) return {};
   const bool gateway = o.gateway.port != 0;
   if (o.server_name.empty() && (has_cluster(o) || gateway))
@@ -201,9 +201,6 @@ result<void> check_mqtt(const server_options& o) {
   }
   if (mqtt.ack_wait < 0s) return bad("ack wait must be a positive value");
   if (mqtt.js_api_timeout < 0s) return bad("JS API timeout must be a positive value");
-  if (!o.jetstream && !has_cluster(o) && !gateway && o.leafnodes.port == 0
-      && o.leafnodes.remotes.empty())
-    return bad("mqtt requires JetStream to be enabled if running in standalone mode");
   return {};
 }
 

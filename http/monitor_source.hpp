@@ -59,7 +59,7 @@ struct reload_outcomes {
 };
 
 struct certificate_facts {
-  std::string use; // client, websocket, route, leafnode, gateway
+  std::string use; // client, websocket, mqtt, route, leafnode, gateway
   std::string file;
   std::chrono::sys_seconds not_after; // the earliest of its chain
 };

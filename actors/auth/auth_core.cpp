@@ -59,6 +59,7 @@ public:
         tls_map_(o.tls && o.tls->verify_and_map),
         websocket_tls_map_(o.websocket.port != 0 && o.websocket.tls
                            && o.websocket.tls->verify_and_map),
+        mqtt_tls_map_(o.mqtt.port != 0 && o.mqtt.tls && o.mqtt.tls->verify_and_map),
         leaf_tls_map_(o.leafnodes.tls && o.leafnodes.tls->verify_and_map),
         wants_nonce_(!o.trusted_proxies.empty()),
         required_(o.authorization.required()) {
@@ -214,6 +215,7 @@ private:
   /// Where certificates stand for users nothing else does.
   bool maps_certificates(const login_request& q) const {
     if (q.connection_type.starts_with("LEAFNODE")) return leaf_tls_map_;
+    if (q.connection_type.starts_with("MQTT")) return mqtt_tls_map_;
     return q.connection_type == "WEBSOCKET" ? websocket_tls_map_ : tls_map_;
   }
 
@@ -283,7 +285,8 @@ private:
   user_rules_ptr single_rules_;
   user_rules_ptr anonymous_ = std::make_shared<user_rules>();
   certificate_map certificates_;
-  bool global_is_open_, proxy_required_, tls_map_, websocket_tls_map_, leaf_tls_map_, wants_nonce_, required_;
+  bool global_is_open_, proxy_required_, tls_map_, websocket_tls_map_, mqtt_tls_map_, leaf_tls_map_;
+  bool wants_nonce_, required_;
 };
 
 } // namespace

@@ -32,6 +32,7 @@ struct login_request {
   std::string connection_type = "STANDARD";
   std::string host;   // the client's address, without port
   uint64_t client_id = 0;
+  std::string mqtt_id;
   std::string proxy_key;  // the trusted proxy whose signature was checked; empty: none
   /// What the client's certificate, which was verified, says of it; nullptr: it showed none.
   std::shared_ptr<const certificate_identity> certificate;

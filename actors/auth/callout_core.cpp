@@ -30,7 +30,7 @@ std::string capitalized(std::string text) {
 
 std::string client_type(const std::string& connection_type) {
   if (connection_type == "WEBSOCKET") return "websocket";
-  return connection_type == "MQTT" ? "mqtt" : "nats";
+  return connection_type.starts_with("MQTT") ? "mqtt" : "nats";
 }
 
 /// As the log of the NATS server names a client by what it told: no secret.
@@ -138,6 +138,7 @@ authorization_request_claims describe(const callout_terms& terms, const callout_
   c.client.id = q.client_id;
   c.client.user = raw_user(q, before.shown);
   c.client.name = q.who.name;
+  c.client.mqtt_id = q.mqtt_id;
   if (before.user) {
     c.client.tags = before.user->tags;
     c.client.name_tag = before.user->name_tag;

@@ -51,7 +51,8 @@ bool may_be_named(const config::server_options& options, const config::user_opti
   const bool leafs_are_users = leafs.users.empty() && leafs.user.empty() && leafs.nkey.empty();
   return (maps(options.tls) && may_come_by("STANDARD"))
          || (leafs_are_users && maps(leafs.tls) && may_come_by("LEAFNODE"))
-         || (options.websocket.port != 0 && maps(options.websocket.tls) && may_come_by("WEBSOCKET"));
+         || (options.websocket.port != 0 && maps(options.websocket.tls) && may_come_by("WEBSOCKET"))
+         || (options.mqtt.port != 0 && maps(options.mqtt.tls) && (may_come_by("MQTT") || may_come_by("MQTT_WS")));
 }
 
 } // namespace troupe

@@ -59,6 +59,12 @@ void log_websocket_listener(const config::server_options& o, int port) {
   if (!tls) log::warn("Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
 }
 
+void log_mqtt_listener(const config::server_options& o, int port) {
+  if (port == 0) return;
+  log::info("Listening for MQTT clients on {}://{}:{}", o.mqtt.tls ? "tls" : "mqtt", o.mqtt.host, port);
+  log::warn("MQTT has clean sessions only, and retains no messages");
+}
+
 void log_banner(const config::cli_result& cli, const node& n) {
   const config::server_options& o = cli.options;
   log::info("Starting nats-server");

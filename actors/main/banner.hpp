@@ -11,5 +11,7 @@ void log_banner(const config::cli_result& cli, const node& n);
 
 /// Where WebSocket clients connect, if they can.
 void log_websocket_listener(const config::server_options& options, int port);
+/// The same for MQTT clients.
+void log_mqtt_listener(const config::server_options& options, int port);
 
 } // namespace troupe

@@ -82,6 +82,7 @@ result<observe::node_snapshot> monitor_bridge::node(const http::accounts_request
     {"http", options.http_host.empty() ? options.host : options.http_host, monitor_port_});
   if (node_.websocket_port() != 0)
     s.listeners.push_back({"websocket", options.websocket.host, node_.websocket_port()});
+  if (node_.mqtt_port() != 0) s.listeners.push_back({"mqtt", options.mqtt.host, node_.mqtt_port()});
   const cluster_view_ptr cluster = context.cluster();
   s.connect_urls = cluster->clients.all();
   s.ws_connect_urls = cluster->websocket.all();
@@ -98,6 +99,7 @@ result<observe::node_snapshot> monitor_bridge::node(const http::accounts_request
   if (policy->tls) s.tls_cert_not_after = end_of(*policy->tls);
   if (policy->websocket && policy->websocket->tls)
     s.websocket_cert_not_after = end_of(*policy->websocket->tls);
+  if (policy->mqtt && policy->mqtt->tls) s.mqtt_cert_not_after = end_of(*policy->mqtt->tls);
   // In operator mode there is one when it is named.
   if (!options.operators.enabled() || !options.system_account.empty())
     s.system_account = policy->system_account;

@@ -53,6 +53,7 @@ std::vector<http::certificate_facts> read_certificates(const config::server_opti
   };
   add("client", options.tls);
   add("websocket", options.websocket.tls);
+  add("mqtt", options.mqtt.tls);
   add("route", options.cluster.tls);
   add("leafnode", options.leafnodes.tls);
   for (const auto& remote : options.leafnodes.remotes)

@@ -46,6 +46,8 @@ std::vector<std::string> renewed_certificate_lines(const node_policy& before,
   if (renewed(before.tls, after.tls)) lines.emplace_back("Reloaded: tls = enabled");
   if (before.websocket && after.websocket && renewed(before.websocket->tls, after.websocket->tls))
     lines.emplace_back("Reloaded: websocket");
+  if (before.mqtt && after.mqtt && renewed(before.mqtt->tls, after.mqtt->tls))
+    lines.emplace_back("Reloaded: MQTT");
   return lines;
 }
 

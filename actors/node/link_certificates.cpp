@@ -40,6 +40,7 @@ result<void> add_link_certificates(node_policy& policy) {
 std::vector<stapled_context> stapled_contexts(const node_policy& policy) {
   std::vector<stapled_context> all{{"Client", policy.tls},
                                    {"Client", policy.websocket ? policy.websocket->tls : nullptr},
+                                   {"Client", policy.mqtt ? policy.mqtt->tls : nullptr},
                                    {"Client", policy.monitor_tls},
                                    {"Router", policy.route_tls},
                                    {"Leafnode", policy.leaf_tls},

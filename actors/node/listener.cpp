@@ -106,7 +106,8 @@ listener_actor::behavior_type listener_actor::make_behavior() {
       auto answer = std::make_shared<observe::actor_snapshot>();
       answer->kind = "listener";
       answer->name = join_host_port(socket_.host, socket_.port);
-      if (socket_.kind == listener_kind::websocket) answer->name = "websocket " + answer->name;
+      if (socket_.kind != listener_kind::client)
+        answer->name = names_of(socket_.kind).in_monitoring + (" " + answer->name);
       answer->state = socket_.fd >= 0 ? "running" : "stopped";
       answer->last_error = last_error_;
       answer->uptime = steady_now() - started_;
@@ -167,8 +168,7 @@ bool listener_actor::accept_one() {
 void listener_actor::back_off(int error) {
   auto delay = backoff_.next();
   last_error_ = std::strerror(error);
-  const std::string_view kind =
-      socket_.kind == listener_kind::websocket ? "WebSocket" : "Client";
+  const std::string_view kind = names_of(socket_.kind).in_log;
   log::error("Temporary {} Accept Error(accept tcp {}: accept4: {}), sleeping {}ms", kind,
              join_host_port(socket_.host, socket_.port), as_go_error(last_error_), delay.count());
   home().rewatch(slot_, 0);

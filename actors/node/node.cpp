@@ -20,6 +20,7 @@
 #include "actors/auth/operator_core.hpp"
 #include "actors/auth/zone_files.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
+#include "actors/mqtt/mqtt_connection.hpp"
 #include "actors/node/early_stop.hpp"
 #include "actors/node/link_certificates.hpp"
 #include "actors/node/node_inside.hpp"
@@ -130,11 +131,7 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
   if (options.authorization.callout)
     for (const std::string& text : callout_complaints(options, policy->system_account))
       log::error("{}", text);
-  auto websocket = make_websocket_policy(
-    options, *policy, ports.websocket,
-    [&](const config::server_options& own) { return make_authenticator(own, *policy); });
-  if (!websocket) return websocket.error();
-  policy->websocket = std::move(*websocket);
+  if (auto ok = add_listener_policies(*policy, ports); !ok) return ok.error();
   if (options.tls && options.https_port != 0) {
     // As in the NATS server: browsers show no certificate, unless clients' are checked by OCSP somewhere.
     const auto purpose = policy->judges_peers() ? tls_purpose::clients : tls_purpose::monitoring;
@@ -155,6 +152,17 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
   if (!staples) return staples.error();
   policy->staples = std::move(*staples);
   return node_policy_ptr(std::move(policy));
+}
+
+result<void> node::parts::add_listener_policies(node_policy& policy, client_ports ports) const {
+  const authenticator_of own_login = [&](const config::server_options& own) { return make_authenticator(own, policy); };
+  auto websocket = make_websocket_policy(*policy.options, policy, ports.websocket, own_login);
+  if (!websocket) return websocket.error();
+  policy.websocket = std::move(*websocket);
+  if (policy.options->mqtt.port == 0) return {};
+  auto own = std::make_shared<listener_policy>();
+  policy.mqtt = own;
+  return fill_listener_policy(*own, listener_kind::mqtt, policy, own_login);
 }
 
 std::shared_ptr<const authenticator> node::parts::make_authenticator(
@@ -263,10 +271,10 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
   out->give_up = [this] { stops.request_stop(); };
   out->ports = [this] {
     return bound_ports{port, websocket_port, links.routes ? links.routes->port() : uint16_t{},
-                       links.gateways ? links.gateways->port() : uint16_t{}, links.leafs->port()};
+                       links.gateways ? links.gateways->port() : uint16_t{}, links.leafs->port(), mqtt_port};
   };
   out->move_listener = [this](bound_socket socket) {
-    (socket.kind == listener_kind::websocket ? websocket_port : port) = socket.port;
+    port_of(socket.kind) = socket.port;
     caf::scoped_actor self{*system};
     self->request(root, listener_patience, listener_moved{std::move(socket)})
       .receive([] {}, [](const caf::error&) { log::warn("The listener before may still be open"); });
@@ -363,8 +371,12 @@ void node::parts::spawn_hubs() {
         caf::anon_send(hub, std::move(what));
       });
   // The drivers do not run yet, so this thread may still touch the actors.
-  for (auto& hub : hubs)
-    static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub))->introduce(hubs);
+  const auto mqtt_clients = std::make_shared<mqtt::client_directory>();
+  for (auto& handle : hubs) {
+    auto* const hub = static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(handle));
+    hub->introduce(hubs);
+    hub->serve_mqtt(mqtt::make_connection_factory(mqtt_clients));
+  }
 }
 
 listener_handle node::parts::adopt_listener(bound_socket socket) {
@@ -377,28 +389,31 @@ result<listener_handle> node::parts::spawn_listener() {
   return adopt_listener(std::move(*bound));
 }
 
-result<void> node::parts::bind_websocket() {
-  if (options.websocket.port == 0) return {};
-  auto bound = listen_for_websocket(options, options.websocket.port, listening::later);
-  if (!bound) return bound.error();
-  websocket_port = bound->port;
-  not_open.push_back(*bound);
-  websocket_socket = std::move(*bound);
+result<void> node::parts::bind_further_listeners() {
+  for (const listener_kind kind : further_listener_kinds) {
+    if (configured_port(options, kind) == 0) continue;
+    auto bound = listen_for(kind, options, configured_port(options, kind), listening::later);
+    if (!bound) return bound.error();
+    port_of(kind) = bound->port;
+    not_open.push_back(*bound);
+    further_sockets.push_back(std::move(*bound));
+  }
   return {};
 }
 
-void node::parts::add_websocket_listener(node_parts& parts) {
-  if (!websocket_socket) return;
-  further_listener one;
-  one.what = "WebSocket";
-  one.kind = listener_kind::websocket;
-  one.handle = adopt_listener(*std::exchange(websocket_socket, std::nullopt));
-  one.spawn = [this]() -> result<listener_handle> {
-    auto bound = listen_for_websocket(*context->policy()->options, websocket_port);
-    if (!bound) return bound.error();
-    return adopt_listener(std::move(*bound));
-  };
-  parts.more_listeners.push_back(std::move(one));
+void node::parts::add_further_listeners(node_parts& parts) {
+  for (bound_socket& socket : std::exchange(further_sockets, {})) {
+    further_listener one;
+    one.what = names_of(socket.kind).in_log;
+    one.kind = socket.kind;
+    one.handle = adopt_listener(std::move(socket));
+    one.spawn = [this, kind = one.kind]() -> result<listener_handle> {
+      auto bound = listen_for(kind, *context->policy()->options, port_of(kind));
+      if (!bound) return bound.error();
+      return adopt_listener(std::move(*bound));
+    };
+    parts.more_listeners.push_back(std::move(one));
+  }
 }
 
 node::node(config::server_options options, reload_hooks hooks) : p_(std::make_unique<parts>()) {
@@ -421,7 +436,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   p_->system = std::make_unique<caf::actor_system>(p_->caf_config);
   p_->drivers->attach(*p_->system);
   // As in the Go server, the ports of other kinds come before that of clients.
-  if (auto ok = p_->bind_websocket(); !ok) return ok.error();
+  if (auto ok = p_->bind_further_listeners(); !ok) return ok.error();
   auto bound = listen_on(p_->options.host, p_->options.port, listening::later);
   if (!bound) return bound.error();
   p_->port = bound->port;
@@ -450,7 +465,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   parts.spawn_listener = [p = p_.get()] { return p->spawn_listener(); };
   parts.adopt_listener = [p = p_.get()](bound_socket s) { return p->adopt_listener(std::move(s)); };
   parts.listener = p_->adopt_listener(std::move(*bound));
-  p_->add_websocket_listener(parts);
+  p_->add_further_listeners(parts);
   parts.reload = p_->make_reload_parts();
   parts.system_account = p_->system_account;
   parts.links = p_->links.actors();
@@ -529,6 +544,7 @@ const node_context& node::context() const { return *p_->context; }
 const std::string& node::server_id() const { return p_->id; }
 uint16_t node::client_port() const { return p_->port; }
 uint16_t node::websocket_port() const { return p_->websocket_port; }
+uint16_t node::mqtt_port() const { return p_->mqtt_port; }
 uint16_t node::cluster_port() const { return p_->links.routes ? p_->links.routes->port() : 0; }
 unsigned node::reactors() const { return p_->reactor_count; }
 const reload_record& node::reloads() const { return *p_->reloads; }

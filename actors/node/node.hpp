@@ -77,6 +77,8 @@ public:
   uint16_t client_port() const;
   /// Where WebSocket clients connect; 0: nowhere.
   uint16_t websocket_port() const;
+  /// Where MQTT clients connect; 0: nowhere.
+  uint16_t mqtt_port() const;
   /// Where other servers connect; 0: nowhere.
   uint16_t cluster_port() const;
   unsigned reactors() const;

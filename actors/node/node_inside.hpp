@@ -35,7 +35,8 @@ struct node_system_config : caf::actor_system_config {
 
 struct node::parts {
   ~parts() {
-    if (websocket_socket) ::close(websocket_socket->fd);
+    for (const bound_socket& socket : further_sockets)
+      ::close(socket.fd);
   }
 
   config::server_options options; // as started
@@ -63,8 +64,9 @@ struct node::parts {
   std::promise<int> stopped;
   std::atomic<uint16_t> port{0};
   std::atomic<uint16_t> websocket_port{0};
-  std::optional<bound_socket> websocket_socket; // until its listener has it
-  std::vector<bound_socket> not_open;           // ports that let nobody in before all is there
+  std::atomic<uint16_t> mqtt_port{0};
+  std::vector<bound_socket> further_sockets; // until their listeners have them
+  std::vector<bound_socket> not_open;        // ports that let nobody in before all is there
   bool started = false;
   std::stop_source
       stops; // asked for as soon as the node is to end: nobody waits for web servers any more
@@ -93,8 +95,13 @@ struct node::parts {
   void spawn_hubs();
   listener_handle adopt_listener(bound_socket socket);
   result<listener_handle> spawn_listener();
-  result<void> bind_websocket();
-  void add_websocket_listener(node_parts& parts);
+  result<void> add_listener_policies(node_policy& policy, client_ports ports) const;
+  result<void> bind_further_listeners();
+  void add_further_listeners(node_parts& parts);
+  std::atomic<uint16_t>& port_of(listener_kind kind) {
+    if (kind == listener_kind::client) return port;
+    return kind == listener_kind::mqtt ? mqtt_port : websocket_port;
+  }
 };
 
 } // namespace troupe

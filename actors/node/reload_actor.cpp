@@ -8,7 +8,7 @@
 
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/node/certificate_change.hpp"
-#include "actors/node/websocket_setup.hpp"
+#include "actors/node/listener_setup.hpp"
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/log_fields.hpp"
 #include "actors/observe/logger.hpp"
@@ -80,11 +80,12 @@ private:
       sockets_.push_back(std::make_unique<open_socket>(*bound));
       ports.client = bound->port;
     }
-    if (plan.websocket_listener) {
-      auto bound = listen_for_websocket(plan.options, plan.options.websocket.port);
+    for (const listener_kind kind : further_listener_kinds) {
+      if (!(kind == listener_kind::mqtt ? plan.mqtt_listener : plan.websocket_listener)) continue;
+      auto bound = listen_for(kind, plan.options, configured_port(plan.options, kind));
       if (!bound) return bound.error();
       sockets_.push_back(std::make_unique<open_socket>(*bound));
-      ports.websocket = bound->port;
+      if (kind == listener_kind::websocket) ports.websocket = bound->port;
     }
     auto operators = parts_.prepare_operators(plan.options);
     if (!operators) return operators.error();

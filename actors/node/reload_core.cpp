@@ -201,6 +201,7 @@ void add_lines(const option_row& row, const server_options& before, const server
     {"ocsp", "Reloaded: OCSP"},
     {"ocsp_cache", "Reloaded OCSP peer cache"},
     {"websocket", "Reloaded: websocket"},
+    {"mqtt", "Reloaded: MQTT"},
     {"cluster", "Reloaded: cluster"},
     {"gateway", "Reloaded: gateway"},
     {"leafnodes", "Reloaded: leafnodes"},
@@ -227,6 +228,7 @@ void keep_random_ports(const server_options& current, server_options& next) {
   keep(current.http_port, next.http_port);
   keep(current.https_port, next.https_port);
   keep(current.websocket.port, next.websocket.port);
+  keep(current.mqtt.port, next.mqtt.port);
   keep(current.cluster.port, next.cluster.port);
   keep(current.gateway.port, next.gateway.port);
   keep(current.leafnodes.port, next.leafnodes.port);
@@ -239,6 +241,7 @@ void name_bound_ports(server_options& current, const server_options& next, const
   };
   name(current.port, next.port, bound.client);
   name(current.websocket.port, next.websocket.port, bound.websocket);
+  name(current.mqtt.port, next.mqtt.port, bound.mqtt);
   name(current.cluster.port, next.cluster.port, bound.cluster);
   name(current.gateway.port, next.gateway.port, bound.gateway);
   name(current.leafnodes.port, next.leafnodes.port, bound.leaf);
@@ -310,6 +313,8 @@ result<void> check_special(const option_row& row, const server_options& before,
   // A listener moves, but is neither opened nor closed for good.
   if (name == "websocket" && (before.websocket.port == 0) != (after.websocket.port == 0))
     return refuse_change("Websocket", value_text(row, before), value_text(row, after));
+  if (name == "mqtt" && (before.mqtt.port == 0) != (after.mqtt.port == 0))
+    return refuse_change("MQTT port", std::to_string(before.mqtt.port), std::to_string(after.mqtt.port));
   if (name == "jetstream" || name == "store_dir") return check_jetstream(before, after);
   if (name == "cluster") return check_link_port("cluster", before.cluster, after.cluster);
   if (name == "gateway") return check_link_port("gateway", before.gateway, after.gateway);
@@ -372,6 +377,8 @@ result<reload_plan> plan_reload(server_options current, server_options next, con
     mark(plan, row.name());
     if (row.name() == "websocket") mark_websocket(plan, current.websocket, next.websocket);
   }
+  plan.mqtt_listener =
+    next.mqtt.port != 0 && (current.mqtt.host != next.mqtt.host || current.mqtt.port != next.mqtt.port);
   plan.options = std::move(next);
   return plan;
 }

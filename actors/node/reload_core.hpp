@@ -19,6 +19,7 @@ struct reload_plan {
   bool logging = false;           // where and what is logged
   bool client_listener = false;   // host or port of clients
   bool websocket_listener = false; // the same of WebSocket clients
+  bool mqtt_listener = false;      // and of MQTT clients
   bool monitor = false;           // monitoring address or base path
   bool pid_file = false;
   bool ports_file = false;        // its folder, or a port in it
@@ -29,7 +30,7 @@ struct reload_plan {
 
 /// Where listeners are bound; 0: there is none.
 struct bound_ports {
-  uint16_t client = 0, websocket = 0, cluster = 0, gateway = 0, leaf = 0;
+  uint16_t client = 0, websocket = 0, cluster = 0, gateway = 0, leaf = 0, mqtt = 0;
 };
 
 /// `next` comes from the file with the flags over it, and is valid. Errors: `refused` with the

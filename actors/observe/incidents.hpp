@@ -20,6 +20,7 @@ enum class incident_kind : uint8_t {
   slow_consumer,
   connection_limit,
   line_refused,
+  mqtt_left_out,
   acks_dropped,
   replication_refused,
   duplicate_server,

@@ -6,6 +6,7 @@
 
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
+#include "protocol/mqtt/topic.hpp"
 
 namespace troupe {
 
@@ -104,7 +105,7 @@ void account_access::withdraw_denied() {
   std::string subject;
   subs.for_each([&](const routing::subscription& sub) {
     shard_->core().subject_of(sub, subject);
-    const std::string_view queue = shard_->core().queue_of(sub);
+    const std::string_view queue = group_of(sub);
     if (may_subscribe(subject, queue)) return;
     denied.emplace_back(sub.sid(), err_text::subscription_withdrawn(subject, queue, sub.sid()));
     client_.report.log_withdrawn(subject, queue, sub.sid());
@@ -124,9 +125,15 @@ bool account_access::may_subscribe(std::string_view subject, std::string_view qu
   return true;
 }
 
+/// The queue group as permissions name it.
+std::string_view account_access::group_of(const routing::subscription& sub) const {
+  const std::string_view queue = shard_->core().queue_of(sub);
+  return speaks_mqtt(client_.kind()) ? mqtt::share_name_of(queue) : queue;
+}
+
 bool account_access::denies(const routing::subscription& sub, const routing::message& m) const {
   if (!filters_deliveries_) return false;
-  const std::string_view queue = shard_->core().queue_of(sub);
+  const std::string_view queue = group_of(sub);
   return !permissions_->may_deliver(m.subject, queue)
          || (!m.stream_subject.empty() && !permissions_->may_deliver(m.stream_subject, queue));
 }

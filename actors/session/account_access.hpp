@@ -77,6 +77,7 @@ public:
   void unsubscribe_all(std::span<routing::subscription* const> subs);
 
 private:
+  std::string_view group_of(const routing::subscription& sub) const;
   bool passes_guard(const routing::subscription& sub, const routing::message& m);
   void shadow(routing::subscription& sub, std::string_view subject, std::string_view queue);
 

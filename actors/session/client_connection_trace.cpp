@@ -81,10 +81,8 @@ bool client_connection::deliver_traced(routing::subscription& sub, const routing
     trace_egress(sub, m, why);
     return false;
   };
-  if (!client_.is_open()) return fail(routing::trace_text::closed);
-  if (m.origin == this && !core_.echo()) return fail(routing::trace_text::no_echo);
-  if (client_.pacing.drops(client_.io.out().pending())) return fail(routing::trace_text::slow);
-  if (client_.access.denies(sub, m)) return fail(routing::trace_text::denied);
+  if (client_.is_open() && m.origin == this && !core_.echo()) return fail(routing::trace_text::no_echo);
+  if (const std::string_view why = client_.refusal_of_traced(sub, m); !why.empty()) return fail(why);
   if (!m.trace->only()) {
     routing::message untraced = m;
     untraced.trace = nullptr;

@@ -351,9 +351,9 @@ void client_hub::publish_measured(routing::measured_answer& what) {
 void client_hub::adopt(accepted_socket& socket) {
   const bool upgrades = socket.kind == listener_kind::websocket;
   const client_id id{upgrades ? 0 : node_->next_client_id.fetch_add(1)};
-  constexpr auto options = caf::lazy_init + caf::hidden;
-  auto handle = spawn_pinned<client_connection, options>(home(), *this, socket, id);
-  hub_client* c = &static_cast<client_connection*>(caf::actor_cast<caf::abstract_actor*>(handle))->client();
+  const spawned_client made =
+    speaks_mqtt(socket.kind) ? make_mqtt_(*this, socket, id) : spawn_client<client_connection>(*this, socket, id);
+  hub_client* const c = made.client;
   node_->open_clients.fetch_add(1);
   bool room = true;
   if (upgrades) upgrading_.insert(c);

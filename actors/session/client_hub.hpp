@@ -2,6 +2,8 @@
 // carries the node's wishes to them and reports about them.
 #pragma once
 
+#include <caf/actor_cast.hpp>
+
 #include <deque>
 #include <functional>
 #include <map>
@@ -28,7 +30,15 @@
 
 namespace troupe {
 
+class client_hub;
 class hub_client;
+
+/// A new connection. The handle keeps it alive until its `start`.
+struct spawned_client {
+  client_handle actor;
+  hub_client* client = nullptr;
+};
+using client_factory = std::function<spawned_client(client_hub&, accepted_socket&, client_id)>;
 
 /// How a hub reaches the node's leaf connections.
 struct leaf_hooks {
@@ -67,9 +77,12 @@ public:
   void introduce(std::vector<hub_handle> hubs) { hubs_ = std::move(hubs); }
   /// Set before the first client arrives.
   void serve_leafs(leaf_hooks hooks) { leafs_ = std::move(hooks); }
+  /// Likewise. The hub keeps the factory as long as it lives, and so as long as any connection.
+  void serve_mqtt(client_factory factory) { make_mqtt_ = std::move(factory); }
 
   // -- called by connections of this reactor -----------------------------------------------------
 
+  void adopt(accepted_socket& socket);
   /// A WebSocket connection has been upgraded: from here on it counts as a client and has a number,
   /// as in the Go server. False: there are too many.
   bool join(hub_client& c);
@@ -142,7 +155,6 @@ private:
   void announce_cluster(const cluster_view_ptr& view);
   void tell_some();
   static void news_timer_fired(void* self, nanos now);
-  void adopt(accepted_socket& socket);
   bool count(hub_client& c);
   void forget(hub_client& c, bool counted);
   hub_client* find(client_id id) const;
@@ -180,6 +192,7 @@ private:
   timer unasked_timer_;
   std::vector<hub_handle> hubs_;
   leaf_hooks leafs_;
+  client_factory make_mqtt_;
   std::function<void(client_id, const pace_notice&)> pace_remote_;
   std::unordered_map<uint64_t, std::function<void(const pace_notice&)>> internal_producers_;
   std::map<uint64_t, hub_client*> clients_;  // by number: a report goes on where it stopped
@@ -199,5 +212,14 @@ private:
   costly_work logins_{*this, "login worker", 2}, handshakes_{*this, "handshake worker", 8};
   hub_helper asking_{"client for auth callout"};
 };
+
+/// `Actor` has a member function `client()`.
+template <class Actor, class... Arguments>
+spawned_client spawn_client(client_hub& hub, Arguments&&... arguments) {
+  client_handle actor =
+    spawn_pinned<Actor, caf::lazy_init + caf::hidden>(hub.home(), hub, std::forward<Arguments>(arguments)...);
+  hub_client& client = static_cast<Actor*>(caf::actor_cast<caf::abstract_actor*>(actor))->client();
+  return {std::move(actor), &client};
+}
 
 } // namespace troupe

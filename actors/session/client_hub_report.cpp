@@ -75,7 +75,7 @@ observe::actor_snapshot describe_shard(routing::shard_actor& shard, reactor_inde
 observe::actor_snapshot describe_connection(const hub_client& c, observe::wall_time now) {
   observe::actor_snapshot one;
   one.kind = "connection";
-  one.name = c.report.address() + " - cid:" + std::to_string(value(c.report.id()));
+  one.name = c.report.address() + (speaks_mqtt(c.kind()) ? " - mid:" : " - cid:") + std::to_string(value(c.report.id()));
   one.state = c.closing() ? "stopping" : "running";
   one.uptime = now - c.report.started_at();
   return one;

@@ -22,6 +22,10 @@ auth_decision refuse_strange_proxy() {
   return d;
 }
 
+bool looks_like_jwt(std::string_view text) {
+  return text.starts_with("eyJ") && std::count(text.begin(), text.end(), '.') == 2;
+}
+
 /// A time of the wall clock, in seconds, by the reactor's; for ever if it is 0.
 nanos moment_of(int64_t wall_s, nanos now) {
   if (wall_s == 0) return nanos::max();
@@ -50,7 +54,12 @@ bool client_login::still_through_trusted_proxy(const node_policy& policy) const 
 login_request client_login::request_of(const connect_options& who) const {
   login_request request;
   request.who = who;
-  if (client_.kind() == listener_kind::websocket) request.connection_type = "WEBSOCKET";
+  request.connection_type = names_of(client_.kind()).connection_type;
+  if (speaks_mqtt(client_.kind())) { // its password is its only secret, of whatever kind
+    request.mqtt_id = client_.protocol().mqtt_id();
+    request.who.auth_token = who.pass;
+    if (looks_like_jwt(who.pass)) request.who.jwt = who.pass;
+  }
   request.host = client_.report.ip();
   request.client_id = value(client_.report.id());
   request.nonce = nonce();

@@ -32,12 +32,24 @@ public:
   virtual size_t on_bytes(std::string_view bytes, nanos now) = 0;
   /// The length of the first operation that was not taken; 0: not known yet.
   virtual size_t needed() const = 0;
+  /// Whether the client is to be read. `is_held`: a slow reader makes it wait.
+  virtual bool reads(bool is_held) const { return !is_held; }
+  /// It is held no more. Called in the middle of a reader's pacing: send nothing here.
+  virtual void on_released() {}
   virtual nanos deadline() const = 0;
   /// `is_excused`: the server has kept the client from answering.
   virtual void on_deadline(nanos now, bool is_excused) = 0;
 
   // -- output
 
+  /// The backlog that is not in the outbox yet.
+  virtual size_t queued_bytes() const { return 0; }
+  /// All that the client has taken off its backlog so far, given what it took from its socket.
+  virtual int64_t progress(int64_t socket_bytes) { return socket_bytes; }
+  /// Whether the input of a client that has closed its socket is still read, since its last packet
+  /// decides something.
+  virtual bool hears_last_words() const { return false; }
+  virtual void before_flush() {}
   /// Messages have left for the client.
   virtual void on_delivered(nanos now) = 0;
   /// A request of the client found nobody on another reactor.
@@ -74,6 +86,7 @@ public:
 
   virtual session_figures figures() const = 0;
   virtual const sid_table& subscriptions() const = 0;
+  virtual std::string_view mqtt_id() const { return {}; }
 
 protected:
   ~client_protocol() = default;

@@ -19,6 +19,8 @@ namespace troupe {
 
 namespace {
 
+constexpr size_t longest_logged_id = 128; // of MQTT, in each line about its client
+
 /// The identity of a session in the words of the lines that tell what was refused to it.
 std::string named(const std::string& identity) {
   if (identity.empty()) return "User \"N/A\"";
@@ -61,7 +63,7 @@ std::optional<observe::incident_kind> incident_of(closed_reason reason) {
 
 client_report::client_report(hub_client& client, const accepted_socket& socket, client_id id)
     : id_(id), client_(client), start_time_(observe::wall_now()), ip_(socket.ip),
-      port_(socket.port) {}
+      port_(socket.port), is_named_by_proxy_(socket.is_named_by_proxy) {}
 
 client_report::client_profile& client_report::profile() {
   if (!profile_) profile_ = std::make_unique<client_profile>();
@@ -79,6 +81,12 @@ void client_report::name_by_proxy(const std::string& ip, uint16_t port) {
   ip_ = ip;
   port_ = port;
   is_named_by_proxy_ = true;
+}
+
+void client_report::copy_address_to(accepted_socket& socket) const {
+  socket.ip = ip_;
+  socket.port = port_;
+  socket.is_named_by_proxy = is_named_by_proxy_;
 }
 
 void client_report::note_names(const connect_options& who) {
@@ -150,8 +158,9 @@ std::string client_report::label() const {
   std::string text = address();
   if (const websocket_stage* ws = client_.websocket(); ws && !ws->facts().forwarded_for.empty())
     text = bracketed(ws->facts().forwarded_for) + "/" + text;
-  text += client_.kind() == listener_kind::websocket ? " - wid:" : " - cid:";
-  text += std::to_string(value(id_));
+  text += fmt::format(" - {}:{}", names_of(client_.kind()).id_label, value(id_));
+  if (const std::string_view mqtt_id = client_.protocol().mqtt_id(); !mqtt_id.empty())
+    text += " - " + go_quote(mqtt_id.substr(0, longest_logged_id));
   if (!profile_ || profile_->is_refused) return text;
   std::string client;
   if (!profile_->version.empty()) client = "v" + profile_->version;
@@ -225,7 +234,7 @@ bool client_report::is_traced() const {
   if (profile_ && client_.protocol().connect_received()) {
     mine.account = client_.access.account().name();
     mine.user = profile_->user;
-    mine.name = profile_->name;
+    mine.name = speaks_mqtt(client_.kind()) ? client_.protocol().mqtt_id() : profile_->name;
   }
   return policy.traced.matches(mine);
 }
@@ -241,7 +250,8 @@ observe::connection_snapshot client_report::snapshot(bool with_subs) const {
   const session_figures figures = client_.protocol().figures();
   observe::connection_snapshot s;
   s.cid = value(id_);
-  if (client_.kind() == listener_kind::websocket) s.type = "websocket";
+  s.type = names_of(client_.kind()).in_monitoring;
+  s.mqtt_client = client_.protocol().mqtt_id();
   s.ip = ip_;
   // Behind a proxy all clients have its address. The log shows both. Any client can write
   // X-Forwarded-For, so a PROXY header counts more.
@@ -326,7 +336,7 @@ void client_report::record_end(const observe::connection_snapshot& last,
   if (event.reason == "EOF") return; // a load balancer's port check
   if (client_.access.rules()) event.account = last.account;
   event.user = last.authorized_user;
-  event.client_name = last.name;
+  event.client_name = last.name.empty() ? last.mqtt_client : last.name;
   event.ip = last.ip;
   event.cid = last.cid;
   observe::record_incident(std::move(event));
@@ -360,7 +370,8 @@ client_report::describe_requester(const routing::requester_view& how) const {
   }
   if (how.detailed) {
     w.member("kind", "Client");
-    w.member("client_type", "nats");
+    w.member("client_type", speaks_mqtt(client_.kind()) ? "mqtt" : "nats");
+    w.member_if("client_id", client_.protocol().mqtt_id());
   }
   w.end_object();
   return {std::move(out), rtt};

@@ -31,6 +31,7 @@ public:
   uint16_t port() const { return port_; }
   std::string address() const;
   void name_by_proxy(const std::string& ip, uint16_t port);
+  void copy_address_to(accepted_socket& socket) const;
   /// While a PROXY header may still come, the address is the proxy's.
   void hide_address(bool is_hidden) { is_address_hidden_ = is_hidden; }
   bool is_address_hidden() const { return is_address_hidden_; }

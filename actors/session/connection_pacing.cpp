@@ -1,5 +1,7 @@
 #include "actors/session/connection_pacing.hpp"
 
+#include <cerrno>
+
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/socket_progress.hpp"
 #include "actors/session/client_hub.hpp"
@@ -9,19 +11,20 @@
 namespace troupe {
 
 int64_t connection_pacing::backlog() const {
-  return static_cast<int64_t>(client_.io.out().pending());
+  return static_cast<int64_t>(client_.io.out().pending() + client_.protocol().queued_bytes());
 }
 
-bool connection_pacing::lags() const {
-  return client_.io.is_blocked() && backlog() > gate().quick_limit();
+bool connection_pacing::is_stalled() const {
+  return client_.io.is_blocked() || client_.protocol().queued_bytes() > 0;
 }
 
-bool connection_pacing::is_caught_up() const {
-  return !client_.io.is_blocked() && !gate().lagging();
-}
+bool connection_pacing::lags() const { return is_stalled() && backlog() > gate().quick_limit(); }
 
-bool connection_pacing::overflows() const {
-  return gate().overflows(backlog(), static_cast<int64_t>(client_.io.out().copied()));
+bool connection_pacing::is_caught_up() const { return !is_stalled() && !gate().lagging(); }
+
+bool connection_pacing::overflows(int64_t pending) const {
+  const outbox& out = client_.io.out();
+  return gate().overflows(pending, pending - static_cast<int64_t>(out.pending() - out.copied()));
 }
 
 reader_terms connection_pacing::terms() const {
@@ -36,7 +39,7 @@ void connection_pacing::choose_policy() {
 void connection_pacing::send(std::string_view bytes) {
   client_.io.out().append(client_.home().buffers(), bytes);
   queue_flush(early_flush_bytes);
-  if (backlog() <= gate().quick_limit()) return;
+  if (static_cast<int64_t>(client_.io.out().pending()) <= gate().quick_limit()) return;
   // A client that asks without reading is the producer of its answers.
   routing::message answer;
   answer.producer = client_.as_producer();
@@ -63,8 +66,11 @@ void connection_pacing::queue_flush(size_t early_bytes) {
 void connection_pacing::flush() {
   connection_io& io = client_.io;
   const bool was_blocked = io.is_blocked();
-  if (io.flush(client_.home()).status != io_status::ok) {
-    if (client_.is_open()) client_.close(closed_reason::write_error);
+  if (const io_result sent = io.flush(client_.home()); sent.status != io_status::ok) {
+    // After a reset epoll reports the socket until its input has been read to the end.
+    const bool reads_on =
+        (sent.error == EPIPE || sent.error == ECONNRESET) && client_.protocol().hears_last_words();
+    if (client_.is_open() && !reads_on) client_.close(closed_reason::write_error);
     return;
   }
   if (io.is_blocked() && !was_blocked) {
@@ -81,9 +87,10 @@ void connection_pacing::flush() {
 
 /// `bytes`: of the backlog, those that `m` has added.
 void connection_pacing::on_congested(const routing::message& m, size_t bytes) {
-  if (!gate().holds(backlog())) return;
-  as_reader_.count(terms(), m, static_cast<int64_t>(bytes), backlog());
-  if (overflows()) return overflow();
+  const int64_t pending = backlog();
+  if (!gate().holds(pending)) return;
+  as_reader_.count(terms(), m, static_cast<int64_t>(bytes), pending);
+  if (overflows(pending)) return overflow();
   // Answers have no subject and cannot be dropped.
   if (client_.hub().policy().settings.no_fast_producer_stall && !m.subject.empty()) return;
   if (client_.closing()) return;
@@ -97,8 +104,9 @@ void connection_pacing::on_congested(const routing::message& m, size_t bytes) {
 void connection_pacing::release_producers() {
   if (client_.closing()) return;
   if (const nanos now = client_.home().now(); as_reader_.deadline() <= now) {
-    as_reader_.look(acknowledged_bytes(client_.io.socket().fd()), is_held(), now);
-    if (overflows()) return overflow();
+    const int64_t from_socket = acknowledged_bytes(client_.io.socket().fd());
+    as_reader_.look(client_.protocol().progress(from_socket), is_held(), now);
+    if (overflows(backlog())) return overflow();
   }
   as_reader_.settle(terms(), backlog());
 }
@@ -126,6 +134,7 @@ void connection_pacing::on_read(size_t bytes) {
 }
 
 void connection_pacing::follow_own_pace() {
+  if (!is_held()) client_.protocol().on_released();
   client_.update_interest();
   if (as_publisher_.deadline() != nanos::max()) client_.arm_flow_timer();
 }

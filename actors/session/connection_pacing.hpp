@@ -87,9 +87,11 @@ private:
 
   const flow_gate& gate() const { return as_reader_.gate(); }
   reader_terms terms() const;
+  /// The socket, or the window of the protocol, takes no more.
+  bool is_stalled() const;
   bool is_caught_up() const;
   bool drops_beyond_limit() const;
-  bool overflows() const;
+  bool overflows(int64_t pending) const;
   void queue_flush(size_t early_bytes);
   void on_congested(const routing::message& m, size_t bytes);
   void release_producers();

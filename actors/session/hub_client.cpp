@@ -8,6 +8,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "actors/routing/message_trace.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/connection_opening.hpp"
 #include "actors/session/stages.hpp"
@@ -38,10 +39,11 @@ bool flushes_before_close(closed_reason reason) {
 hub_client::hub_client(client_hub& hub, client_protocol& protocol, accepted_socket& socket,
                        client_id id)
     : hub_(&hub), hub_ref_(hub.ctrl()), protocol_(protocol), obeyed_(hub.policy_number()),
-      kind_(socket.kind), reactor_(hub.home().index()), io(make_tcp_transport(socket.take_fd())),
+      kind_(socket.kind), reactor_(hub.home().index()), io(socket.take_transport()),
       pacing(*this, hub.policy().settings.max_pending), access(*this, hub.global_account()),
       report(*this, socket, id), login(*this), protocol_timer_(protocol_timer_fired, this),
       flow_timer_(flow_timer_fired, this) {
+  has_stages_ = kind_ == listener_kind::mqtt_websocket;
   if (kind_ != listener_kind::websocket) access.enter();
 }
 
@@ -63,7 +65,12 @@ client_handle::behavior_type hub_client::behavior() {
         opening_->on_step_done();
         home().flush_later(*this);
       },
-      [this](const close_one& what) { close(what.reason); },
+      [this](const close_one& what) {
+        if (what.reason != closed_reason::duplicate_client_id || !is_open())
+          return close(what.reason);
+        is_taken_over_ = true;
+        home().flush_later(*this);
+      },
       [this](const describe_query&) {
         auto answer = std::make_shared<observe::actor_snapshot>();
         answer->kind = "client";
@@ -83,7 +90,7 @@ void hub_client::start(bool is_refused) {
   io.watch(home(), this, &protocol_.actor());
   const opening_rules rules = opening_rules_of(hub_->policy(), kind_);
   if (!rules.immediate()) opening_ = std::make_unique<connection_opening>(*this, rules);
-  login.choose_nonce();
+  if (!speaks_mqtt(kind_)) login.choose_nonce();
   protocol_.follow_terms();
   if (is_refused) return refuse();
   if (access.is_counted()) report.log_debug("Client connection created");
@@ -116,8 +123,8 @@ void hub_client::open_session() {
                      + std::string(tls->cipher_suite));
   }
   opening_.reset();
-  if (const websocket_stage* ws = websocket(); ws && ws->facts().leaf_node)
-    return hand_over_to_leafs();
+  if (const websocket_stage* ws = kind_ == listener_kind::websocket ? websocket() : nullptr)
+    if (ws->facts().leaf_node || ws->facts().mqtt) return hand_over(ws->facts().leaf_node);
   has_opened_ = true;
   flow_timer_.cancel();
   state_ = state::open;
@@ -126,14 +133,20 @@ void hub_client::open_session() {
   protocol_.begin(home().now());
   arm_protocol_timer();
   update_interest();
+  // Bytes that came with a PROXY header wait in a stage, and epoll says nothing of them.
+  if (io.socket().has_input()) arm_flow_timer();
 }
 
-/// The socket leaves this reactor's set before the leaf actor gets it. It was never counted.
-void hub_client::hand_over_to_leafs() {
-  auto socket = std::exchange(io.stages(), make_tcp_transport(-1));
+/// The socket leaves this reactor's set before its next owner gets it. It was never counted.
+void hub_client::hand_over(bool is_leaf) {
+  accepted_socket next;
+  next.upgraded = std::exchange(io.stages(), make_tcp_transport(-1));
+  next.kind = listener_kind::mqtt_websocket;
+  report.copy_address_to(next);
   reason_ = closed_reason::client_closed;
   teardown();
-  hub_->pass_to_leafs(std::move(socket), report.ip(), report.port());
+  if (is_leaf) hub_->pass_to_leafs(next.take_transport(), next.ip, next.port);
+  else hub_->adopt(next);
 }
 
 /// Before its upgrade a WebSocket connection is no client, as in the Go server.
@@ -185,7 +198,7 @@ struct hub_client::reader {
 };
 
 bool hub_client::reads() const {
-  return !closing() && links_full_ == 0 && !pacing.is_held() && !login.waits()
+  return !closing() && links_full_ == 0 && protocol_.reads(pacing.is_held()) && !login.waits()
          && !(opening_ && opening_->waits());
 }
 
@@ -259,17 +272,29 @@ void hub_client::read_what_waits() {
     read();
 }
 
-void hub_client::read() {
+bool hub_client::read() {
   const session_figures before = protocol_.figures();
   // A pause follows a whole read, and is shorter after a narrow one.
   const bool is_wide = reads_wide_ && pacing.hurry() != haste::forced;
   const auto [got, was_full] = io.read(home(), reader{*this}, is_wide);
-  if (got.status != io_status::ok) return read_failed(got);
+  if (got.status != io_status::ok) {
+    read_failed(got);
+    return false;
+  }
   const session_figures after = protocol_.figures();
   const uint64_t msgs = after.in_msgs - before.in_msgs;
   if (msgs != 0)
     reads_wide_ =
         was_full && after.in_bytes - before.in_bytes > msgs * connection_io::wide_payload_bytes;
+  return true;
+}
+
+/// A client that reconnects may overtake its own last messages and its DISCONNECT.
+void hub_client::close_behind_input() {
+  constexpr int most_reads = 64; // about what a socket holds
+  for (int i = 0; i < most_reads && is_open() && protocol_.reads(false) && !login.waits(); ++i)
+    if (!read()) break;
+  close(closed_reason::duplicate_client_id);
 }
 
 size_t hub_client::take_input(std::string_view bytes) {
@@ -298,19 +323,28 @@ void hub_client::read_failed(const io_result& r) {
 }
 
 void hub_client::on_verdict(const auth_decision& decision) {
-  if (!is_open() || !login.on_verdict(decision)) return;
-  // Reading goes on at the end of the turn: a message of ours must not resume others (see
-  // reactor::drain_inbound).
-  has_verdict_ = true;
+  if (is_open() && login.on_verdict(decision)) resume_later();
+}
+
+/// Not at once: a message of ours must not resume others (see reactor::drain_inbound).
+void hub_client::resume_later() {
+  resumes_ = true;
   home().flush_later(*this);
 }
 
 void hub_client::resume_input() {
-  has_verdict_ = false;
+  resumes_ = false;
   home().drain_inbound();
   if (!is_open()) return;
   io.read_kept(home(), reader{*this});
   update_interest();
+}
+
+std::string_view hub_client::refusal_of_traced(const routing::subscription& sub,
+                                               const routing::message& m) const {
+  if (!is_open()) return routing::trace_text::closed;
+  if (pacing.drops(static_cast<size_t>(pacing.backlog()))) return routing::trace_text::slow;
+  return access.denies(sub, m) ? routing::trace_text::denied : std::string_view();
 }
 
 // -- timers
@@ -379,8 +413,13 @@ void hub_client::fail(const char* what) {
 
 void hub_client::end_turn() {
   if (!closing()) {
-    if (has_verdict_) resume_input();
+    if (resumes_) resume_input();
+    if (is_taken_over_) {
+      is_taken_over_ = false;
+      close_behind_input();
+    }
     if (opening_ && opening_->take_step_result()) on_io(0);
+    protocol_.before_flush();
     pacing.flush();
     if (!closing()) return;
   }

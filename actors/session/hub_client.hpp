@@ -72,6 +72,20 @@ public:
   void note_stages() { has_stages_ = true; }
   /// The hub lets its TLS handshake begin.
   void take_handshake_turn();
+  /// Offers the input that waits to the protocol again, at the end of the turn.
+  void resume_later();
+  /// Why `sub` cannot have a traced message, in the words of traces; empty: it can.
+  std::string_view refusal_of_traced(const routing::subscription& sub,
+                                     const routing::message& m) const;
+  /// One session's failure never takes others down: it is closed.
+  template <class F>
+  void contained(F&& call) {
+    try {
+      call();
+    } catch (const std::exception& e) {
+      fail(e.what());
+    }
+  }
 
   void on_io(uint32_t events) override;
   void at_turn_end() override;
@@ -88,7 +102,7 @@ private:
   void refuse();
   void go_on_opening();
   void open_session();
-  void hand_over_to_leafs();
+  void hand_over(bool is_leaf);
   bool join();
   bool still_pinned(const node_policy& policy) const;
 
@@ -96,21 +110,14 @@ private:
   bool watches_for_end() const;
   void on_half_closed();
   void handle_io(uint32_t events);
-  void read();
+  /// False: the socket had nothing.
+  bool read();
+  void close_behind_input();
   void read_what_waits();
   size_t take_input(std::string_view bytes);
   void on_verdict(const auth_decision& decision);
   void resume_input();
 
-  /// One session's failure never takes others down: it is closed.
-  template <class F>
-  void contained(F&& call) {
-    try {
-      call();
-    } catch (const std::exception& e) {
-      fail(e.what());
-    }
-  }
   void fail(const char* what);
   void end_turn();
   void begin_lingering();
@@ -151,7 +158,8 @@ private:
   bool has_opened_ : 1 = false;
   bool is_half_closed_ : 1 = false; // the client closed its side during its login
   bool reads_wide_ : 1 = false;     // large payloads come faster than they are read
-  bool has_verdict_ : 1 = false;    // a login was answered: what came behind it is still to be read
+  bool is_taken_over_ : 1 = false;  // it closes in this turn
+  bool resumes_ : 1 = false;        // the input that waits is offered again in this turn
 };
 
 } // namespace troupe

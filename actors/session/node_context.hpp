@@ -39,6 +39,7 @@ struct node_policy {
   std::shared_ptr<const authenticator> auth;
   tls_context_ptr tls;         // of clients; nullptr: they come without
   std::shared_ptr<const websocket_policy> websocket;  // nullptr: no such listener
+  std::shared_ptr<const listener_policy> mqtt;        // likewise
   tls_context_ptr monitor_tls;  // of HTTPS for the monitoring pages; nullptr: they have none
   tls_context_ptr leaf_tls;     // of the listener for leaf nodes; nullptr: it has none
   tls_context_ptr route_tls, gateway_tls;  // likewise
@@ -51,19 +52,24 @@ struct node_policy {
 
   /// Whether some block has clients' certificates checked by OCSP.
   bool judges_peers() const {
-    return (tls && tls->judges_peers()) || (websocket && websocket->tls && websocket->tls->judges_peers());
+    const auto judges = [](const tls_context_ptr& one) { return one && one->judges_peers(); };
+    return judges(tls) || (websocket && judges(websocket->tls)) || (mqtt && judges(mqtt->tls));
   }
 
   // What depends on where a client came in.
   const websocket_policy* for_websocket(listener_kind kind) const {
     return kind == listener_kind::websocket ? websocket.get() : nullptr;
   }
+  /// nullptr: the server's own rules. MQTT logs in by its block over WebSocket too.
+  const listener_policy* login_of(listener_kind kind) const {
+    return speaks_mqtt(kind) ? mqtt.get() : for_websocket(kind);
+  }
   const session_settings& settings_of(listener_kind kind) const {
-    const websocket_policy* own = for_websocket(kind);
+    const listener_policy* own = login_of(kind);
     return own ? own->settings : settings;
   }
   const authenticator& auth_of(listener_kind kind) const {
-    const websocket_policy* own = for_websocket(kind);
+    const listener_policy* own = login_of(kind);
     return own ? *own->auth : *auth;
   }
   const server_info& info_of(listener_kind kind) const {

@@ -15,6 +15,7 @@
 
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/timer_wheel.hpp"
+#include "actors/reactor/transport.hpp"
 #include "actors/routing/message.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "actors/session/account_census.hpp"
@@ -34,9 +35,13 @@ struct accepted_socket {
   accepted_socket(const accepted_socket&) = delete;
   accepted_socket& operator=(const accepted_socket&) = delete;
   ~accepted_socket();
-  int take_fd() { return std::exchange(fd, -1); }
+  std::unique_ptr<transport> take_transport() {
+    return upgraded ? std::move(upgraded) : make_tcp_transport(std::exchange(fd, -1));
+  }
 
   int fd = -1;
+  std::unique_ptr<transport> upgraded;  // instead of `fd`: that of a WebSocket connection
+  bool is_named_by_proxy = false;
   listener_kind kind = listener_kind::client;
   std::string ip;
   uint16_t port = 0;

@@ -11,7 +11,26 @@ namespace troupe {
 using nanos = std::chrono::nanoseconds;
 
 /// Which listener a connection came to: decides the stages between its socket and its session.
-enum class listener_kind : uint8_t { client, websocket };
+/// A `websocket` connection that is upgraded for /mqtt goes on as an `mqtt_websocket` one.
+enum class listener_kind : uint8_t { client, websocket, mqtt, mqtt_websocket };
+
+constexpr bool speaks_mqtt(listener_kind kind) { return kind >= listener_kind::mqtt; }
+
+/// What a kind of connection is called.
+struct listener_names {
+  const char* in_log;           // of the listener
+  const char* id_label;         // before a connection's number
+  const char* in_monitoring;    // `type` in /connz
+  const char* connection_type;  // in `allowed_connection_types`
+};
+
+constexpr listener_names names_of(listener_kind kind) {
+  constexpr listener_names all[] = {{"Client", "cid", "nats", "STANDARD"},
+                                    {"WebSocket", "wid", "websocket", "WEBSOCKET"},
+                                    {"MQTT", "mid", "mqtt", "MQTT"},
+                                    {"MQTT", "mid_ws", "mqtt", "MQTT_WS"}};
+  return all[static_cast<uint8_t>(kind)];
+}
 
 struct session_settings {
   uint32_t max_control_line = default_max_control_line_bytes;

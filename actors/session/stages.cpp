@@ -6,12 +6,14 @@
 namespace troupe {
 
 const tls_context_ptr& tls_of(const node_policy& policy, listener_kind kind) {
-  const websocket_policy* own = policy.for_websocket(kind);
+  const listener_policy* own =
+    policy.login_of(kind == listener_kind::mqtt_websocket ? listener_kind::websocket : kind);
   return own ? own->tls : policy.tls;
 }
 
 opening_rules opening_rules_of(const node_policy& policy, listener_kind kind) {
   opening_rules rules;
+  if (kind == listener_kind::mqtt_websocket) return rules;  // it has opened as a WebSocket connection
   const tls_context_ptr& tls = tls_of(policy, kind);
   rules.tls = tls != nullptr;
   rules.proxy_header = policy.options->proxy_protocol;
@@ -23,8 +25,9 @@ opening_rules opening_rules_of(const node_policy& policy, listener_kind kind) {
     using enum config::handshake_order;
     const config::tls_options& o = tls->options();
     rules.timeout = o.timeout;
-    rules.info_first = o.order == after_info;
     rules.allow_plain = policy.options->allow_non_tls;
+    if (kind == listener_kind::mqtt) return rules;  // it has no greeting, so no order to choose
+    rules.info_first = o.order == after_info;
     if (o.order == first_within_delay) rules.tls_wait = o.first_delay;
   }
   return rules;

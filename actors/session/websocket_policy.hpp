@@ -7,20 +7,15 @@
 #include <memory>
 #include <string>
 
-#include "actors/auth/auth_core.hpp"
-#include "actors/reactor/tls_context.hpp"
-#include "actors/session/session_settings.hpp"
+#include "actors/session/listener_policy.hpp"
 #include "protocol/client/connect.hpp"
 #include "protocol/client/error_text.hpp"
 #include "protocol/websocket/handshake.hpp"
 
 namespace troupe {
 
-struct websocket_policy {
+struct websocket_policy : listener_policy {
   server_info info;
-  session_settings settings;
-  std::shared_ptr<const authenticator> auth;
-  tls_context_ptr tls;  // nullptr: they come in clear
   websocket::upgrade_rules upgrade;
   // The Go server has no limit where none is configured; ours lets slow clients in and nobody stay.
   nanos handshake_timeout = std::chrono::seconds(10);

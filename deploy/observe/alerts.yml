@@ -339,6 +339,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Messages or subscriptions do not fit a protocol line"
           runbook_url: docs/troubleshooting.md#line_refused
+      - alert: TroupeMqttLeftOut
+        expr: troupe_problems{kind="mqtt_left_out"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: MQTT clients miss messages or parts of them"
+          runbook_url: docs/troubleshooting.md#mqtt_left_out
       - alert: TroupeDescriptorsLow
         expr: troupe_problems{kind="descriptors_low"} > 0
         for: 1m

@@ -91,6 +91,23 @@ void write_websocket(json_writer& w, const observe::node_snapshot& node,
   w.end_object();
 }
 
+void write_mqtt(json_writer& w, const observe::node_snapshot& node, const config::mqtt_options& o) {
+  w.key("mqtt");
+  w.begin_object();
+  w.member_if("host", o.host);
+  if (o.port != 0) w.member("port", port_of(node, "mqtt", o.port));
+  w.member_if("no_auth_user", o.no_auth_user);
+  w.member_if("auth_timeout", in_seconds(o.auth_timeout));
+  if (o.tls) w.member_if("tls_map", o.tls->verify_and_map);
+  if (o.port != 0) w.member("tls_timeout", o.tls ? in_seconds(o.tls->timeout) : 2.0);
+  if (o.tls) w.member_if("tls_pinned_certs", o.tls->pinned_certs);
+  w.member_if("ack_wait", o.ack_wait.count());
+  w.member_if("max_ack_pending", o.max_ack_pending);
+  if (o.tls) w.member_if("tls_ocsp_peer_verify", o.tls->ocsp_peer && o.tls->ocsp_peer->verify);
+  if (node.mqtt_cert_not_after) w.member("tls_cert_not_after", format_time(*node.mqtt_cert_not_after));
+  w.end_object();
+}
+
 /// What operators state; their tokens are not shown.
 void write_operators(json_writer& w, const std::vector<std::string>& tokens) {
   if (tokens.empty()) return;
@@ -252,7 +269,7 @@ void write_limits(json_writer& w, const varz_view& view, const config::server_op
   write_cluster(w, view.cluster, o);
   write_gateway(w, view.gateways, o);
   write_leaf(w, view.leafs, o);
-  write_empty(w, "mqtt");
+  write_mqtt(w, node, o.mqtt);
   write_websocket(w, node, o.websocket);
   if (view.jetstream != nullptr) write_jetstream_block(w, *view.jetstream);
   else write_empty(w, "jetstream");

@@ -132,6 +132,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "`max_ack_pending`."},
     {"line_refused", "warning", "messages and subscriptions refused",
      "Correct the stream, consumer, import or client that has this subject or name."},
+    {"mqtt_left_out", "warning", "times",
+     "Change the subject, the header or the client's setting that the reason names."},
     {"descriptors_low", "warning", "",
      "Raise `LimitNOFILE` or `ulimit -n` and restart, or lower `max_connections`."},
     {"actor_restarted", "warning", "restarts",

@@ -60,6 +60,7 @@ enum class problem_kind : uint8_t {
   consumer_lagging,
   acks_dropped,
   line_refused,
+  mqtt_left_out,
   descriptors_low,
   actor_restarted,
   log_lines_lost,

@@ -115,6 +115,8 @@ private:
       add_incident(kind::connection_limit, e, "A connection limit refuses clients");
     for (const auto& e : all[event::line_refused].entries)
       add_incident(kind::line_refused, e, "Messages or subscriptions do not fit a protocol line");
+    for (const auto& e : all[event::mqtt_left_out].entries)
+      add_incident(kind::mqtt_left_out, e, "MQTT clients miss messages or parts of them");
     for (const auto& e : all[event::acks_dropped].entries)
       add_dropped_acks(e);
     for (const auto& e : all[event::replication_refused].entries)

@@ -41,6 +41,10 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
            "Messages and subscriptions that would have broken a protocol line.");
   for (const auto& [part, count] : p.incidents[event::line_refused].totals)
     w.sample({{"part", part}}, count);
+  w.family("troupe_mqtt_left_out", metric_type::counter,
+           "Deliveries, headers, retained messages and sessions that MQTT clients did not get.");
+  for (const auto& [cause, count] : p.incidents[event::mqtt_left_out].totals)
+    w.sample({{"cause", cause}}, count);
   if (p.disk_bytes == 0) return;
   w.family("troupe_jetstream_disk_free_bytes", gauge, "Free space on the disk of the store.",
            "bytes");

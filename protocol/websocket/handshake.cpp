@@ -164,6 +164,7 @@ std::string answer_upgrade(const http_request& r, const upgrade_rules& rules,
     text += "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; "
             "client_no_context_takeover\r\n";
   if (facts.no_masking) text += "Nats-No-Masking: true\r\n";
+  if (facts.mqtt) text += "Sec-WebSocket-Protocol: mqtt\r\n";
   text += rules.headers;
   text += "\r\n";
   return text;
@@ -202,7 +203,8 @@ upgrade_outcome judge_upgrade(std::string_view in, size_t& scanned, const upgrad
   }
   const http_request& r = head.request;
   const bool leaf = r.path.ends_with("/leafnode");
-  if (!leaf && r.path.ends_with("/mqtt"))
+  const bool mqtt = r.path.ends_with("/mqtt");
+  if (mqtt && !rules.mqtt)
     return refuse(head, not_found, "mqtt websocket endpoint not enabled", now);
   if (r.method != "GET") return refuse(head, bad_method, "request method must be GET", now);
   if (std::string flaw = flaw_of_request(r); !flaw.empty())
@@ -212,6 +214,7 @@ upgrade_outcome judge_upgrade(std::string_view in, size_t& scanned, const upgrad
 
   out.facts = read_facts(r, rules);
   out.facts.leaf_node = leaf;
+  out.facts.mqtt = mqtt;
   out.facts.no_masking = leaf && r.header("Nats-No-Masking") == "true";
   out.consumed = head.consumed;
   if (in.size() > head.consumed || r.has_body) {

@@ -21,6 +21,7 @@ struct upgrade_rules {
   bool compression = false;
   bool tls = false;  // the request came over TLS: for the same origin
   bool leaf_nodes = false;  // the node accepts them
+  bool mqtt = false;        // likewise
   bool same_origin = false;
   std::vector<origin> allowed_origins;  // empty: any
   std::string headers;  // "Name: value\r\n" each, added to the answer
@@ -32,6 +33,7 @@ struct upgrade_rules {
 struct upgrade_facts {
   bool compression = false;      // permessage-deflate was agreed
   bool leaf_node = false;        // it asked for /leafnode
+  bool mqtt = false;             // it asked for /mqtt
   bool no_masking = false;       // leaf nodes may send without masks
   bool browser = false;          // takes small frames better than large ones
   bool whole_messages = false;   // Safari: a compressed message must be one frame

@@ -21,11 +21,12 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), 
 sys.path.insert(0, os.path.join(ROOT, "test", "wire"))
 
 from harness import Server, server_binary, wait_until  # noqa: E402
+from harness.mqtt import mqtt_port  # noqa: E402
 from harness.peer import nats_tool  # noqa: E402
 
 CLI = nats_tool()
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
-STAYS = re.compile(r"nats (sub|reply) ")
+STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub ")
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")
 
 
@@ -87,6 +88,8 @@ class Document:
         self.server = Server(*args, monitor=True, cwd=self.folder)
         self.case.addCleanup(self.server.kill)
         self.ports = {"4222": self.server.port, "8222": self.server.monitor_port}
+        if self.server.json("/varz")["mqtt"]:
+            self.ports["1883"] = mqtt_port(self.server)
 
     def serve_cluster(self, command):
         """Returns what the command has printed."""
@@ -100,6 +103,7 @@ class Document:
     def local(self, command):
         command = command.replace("build/release/troupe", "troupe")
         command = re.sub(r"(?<![\w./])deploy/", f"{ROOT}/deploy/", command)
+        command = command.replace("-p 1883", f"-p {self.ports.get('1883', 1883)}")
         return re.sub(r"(?<=127\.0\.0\.1[: ])[48]22\d\b", lambda port: str(self.ports.get(port[0], port[0])), command)
 
     def start(self, command):
@@ -130,7 +134,7 @@ class Document:
             name = re.match(r"# (\w+\.conf)\n", body)
             if name:
                 with open(os.path.join(self.folder, name[1]), "w", encoding="utf-8") as f:
-                    f.write(body)
+                    f.write(body.replace("mqtt { port: 1883 }", "mqtt { host: 127.0.0.1, port: -1 }"))
             for command, shown in commands(body) if kind == "console" else []:
                 if not self.there_is(self.local(command).split()[0]):
                     print(f"not run, there is no {command.split()[0]}: {command}", file=sys.stderr)
@@ -159,6 +163,8 @@ class Document:
 
     def end_waiting(self):
         for process, command, shown in self.waiting:
+            if re.search(r" (-C|--count) \d", command):
+                process.wait(timeout=30)
             process.terminate()
             self.check(command, shown, process.communicate(timeout=30)[0])
         self.waiting = []
@@ -178,7 +184,8 @@ class Documents(unittest.TestCase):
                     continue
                 ran[name] = Document(self, path).run()
         print(ran, file=sys.stderr)
-        for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting"):
+        for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting",
+                    "mqtt"):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):

@@ -40,7 +40,9 @@ ALLOWED = {
     "actors/cluster": ["actors/links", "actors/raft"],
     "actors/jetstream": ["actors/session", "actors/raft"],
     "actors/system": ["actors/session"],
-    "actors/node": ["actors/cluster", "actors/gateway", "actors/jetstream", "actors/leaf", "actors/system"],
+    "actors/mqtt": ["actors/session"],
+    "actors/node": ["actors/cluster", "actors/gateway", "actors/jetstream", "actors/leaf", "actors/mqtt",
+                    "actors/system"],
     "actors/main": ["actors/node", "http"],
     # The window.
     "http": ["actors/observe", "actors/reactor"],

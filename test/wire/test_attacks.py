@@ -1,6 +1,6 @@
 """Cases from the public advisories of NATS servers, by their number in the list that this project keeps. Each must fail
 to do what it once did; the server goes on. Other cases stand with their feature, as "attack case 35"; those of
-MQTT (4, 5, 20 to 23, 28) have no test, since it is not built."""
+MQTT are in test_mqtt_hostile.py and test_mqtt_logins.py, and case 4 is in test_websocket.py."""
 
 import json
 import os

@@ -589,8 +589,7 @@ class NotBuilt(ReloadOptionCase):
     @troupe_only
     def test_all_of_them_at_once(self):
         base = "server_name: s\nsystem_account: S\naccounts { S { users: [{user: x, password: y}] } }\n"
-        base += 'leafnodes { listen: "127.0.0.1:-1" }\n'  # MQTT wants links or JetStream
-        config = base + 'mqtt { port: -1 }\ndefault_js_domain { "$G": b }\n'
+        config = base + 'mqtt { stream_replicas: 3 }\ndefault_js_domain { "$G": b }\n'
         with self.running(base) as t:
             t.reload(config)
             t.reload(base + "ping_max: 3\n")

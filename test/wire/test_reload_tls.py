@@ -13,6 +13,7 @@ import test_reload_cluster
 import test_reload_jetstream
 import test_reload_links
 import test_reload_logging
+import test_reload_mqtt
 import test_reload_ocsp
 import test_reload_options
 import test_reload_websocket
@@ -42,7 +43,8 @@ class Complete(unittest.TestCase):
         self.assertGreater(len(rows), 300)
         built = {key for key, (_, state) in rows.items() if state == "works" and key[0] not in LIKE_ABOVE} - set(ELSEWHERE)
         cases = cases_of(sys.modules[__name__], test_reload_options, test_reload_logging, test_reload_blocks, test_reload_cluster,
-                         test_reload_accounts, test_reload_websocket, test_reload_ocsp, test_reload_jetstream, test_reload_links)
+                         test_reload_accounts, test_reload_websocket, test_reload_ocsp, test_reload_jetstream, test_reload_links,
+                         test_reload_mqtt)
         cases -= {("websocket", "port_in_use")}
         self.assertEqual(sorted(built - cases), [], "options without a case in a test_reload_*.py")
         self.assertEqual(sorted(cases - built), [], "cases of options that are not built")

@@ -25,8 +25,6 @@ OWN = {"server_id", "server_name", "version", "go", "git_commit", "port", "start
        "out_client_msgs", "out_client_bytes", "in_gateway_msgs", "slow_consumers", "nonce", "xkey"}
 # Tokens are shown nowhere.
 NOT_SHOWN = {"trusted_operators_jwt"}
-# Of features that are not built: the file loads, a notice says so, the page has their empty state.
-NOT_BUILT = {"mqtt"}
 # Compared by the tests of these features.
 ELSEWHERE = {"cluster", "gateway", "leaf", "jetstream", "leafnodes", "remotes", "routes", "connect_urls"}
 # A server with such a file would dial addresses that are not the test's.
@@ -96,7 +94,7 @@ class SameFile(unittest.TestCase):
         self.assertGreater(compared, 30)
 
     def same(self, theirs, ours):
-        skipped = OWN | NOT_BUILT | ELSEWHERE | NOT_SHOWN | NEWER_THAN_PEER
+        skipped = OWN | ELSEWHERE | NOT_SHOWN | NEWER_THAN_PEER
         differ = {k: (theirs.get(k, "none"), ours.get(k, "none")) for k in {*theirs, *ours} - skipped
                   if theirs.get(k, "none") != ours.get(k, "none")}
         self.assertEqual(differ, {}, "option: (the Go server's, ours)")

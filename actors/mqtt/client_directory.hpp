@@ -1,0 +1,53 @@
+// Which connection of this node has a client id. Any thread: a lock is held for one look-up.
+#pragma once
+
+#include <caf/actor_control_block.hpp>
+
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "actors/mqtt/session_context.hpp"
+
+namespace troupe::routing {
+class account;
+}
+
+namespace troupe::mqtt {
+
+class client_directory {
+public:
+  /// The text is the holder's own, and lives until its `release`.
+  using key = std::pair<const routing::account*, std::string_view>;
+
+  struct request {
+    caf::weak_actor_ptr holder;
+    nanos now{};
+    /// Of a connection that was too soon, and has waited since then.
+    std::optional<nanos> first_asked_at;
+  };
+  struct answer {
+    claim_outcome outcome = claim_outcome::granted;
+    caf::strong_actor_ptr previous{}; // `awaited`: the holder so far
+  };
+
+  /// The id changes hands at once, but not twice within `pause`, and never to an earlier request.
+  answer claim(const key& id, const request& by, nanos pause);
+  /// Does nothing if another connection has the id by now.
+  void release(const key& id);
+
+private:
+  struct entry {
+    caf::weak_actor_ptr holder;
+    nanos asked_at{};
+    nanos taken_over_at = nanos::min();
+  };
+
+  std::mutex mutex_;
+  std::map<key, entry> entries_;
+};
+
+} // namespace troupe::mqtt

@@ -1,0 +1,231 @@
+#include "actors/mqtt/mqtt_connection.hpp"
+
+#include <caf/actor_cast.hpp>
+#include <caf/send.hpp>
+
+#include <array>
+#include <cstring>
+
+#include "actors/observe/incidents.hpp"
+#include "actors/observe/log_interval.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/nuid.hpp"
+
+namespace troupe::mqtt {
+
+namespace {
+
+struct loss_words {
+  std::string_view category, cause;
+};
+
+loss_words words_of(loss what) {
+  static constexpr std::array<loss_words, 5> all{{
+      {"no topic", "a message is not delivered, since its subject is no valid topic"},
+      {"too large",
+       "a message is not delivered, since it exceeds the client's Maximum Packet Size"},
+      {"header", "a header is left out, since it is no valid property"},
+      {"retain", "a message with RETAIN is delivered but not retained"},
+      {"session", "a client is refused, since it asks for a persistent session"},
+  }};
+  return all[static_cast<size_t>(what)];
+}
+
+} // namespace
+
+client_factory make_connection_factory(std::shared_ptr<client_directory> directory) {
+  auto shared = std::make_shared<mqtt_connection::shared_parts>();
+  shared->directory = std::move(directory);
+  return [shared](client_hub& hub, accepted_socket& socket, client_id id) {
+    return spawn_client<mqtt_connection>(hub, *shared, socket, id);
+  };
+}
+
+mqtt_connection::mqtt_connection(caf::actor_config& cfg, client_hub& hub, shared_parts& shared,
+                                 accepted_socket& socket, client_id id)
+    : pinned(cfg), client_(hub, *this, socket, id), shared_(shared),
+      core_(*this, shared.space,
+            {&hub.policy().settings_of(socket.kind), &hub.policy().options->mqtt}) {
+  set_down_handler([this](caf::down_msg&) { on_predecessor_down(); });
+}
+
+mqtt_connection::~mqtt_connection() { release_id(); }
+
+void mqtt_connection::follow_terms() {
+  const node_policy& policy = client_.hub().policy();
+  const routing::account& account = client_.access.account();
+  core_.use({&policy.settings_of(client_.kind()), &policy.options->mqtt, client_.report.is_traced(),
+             client_.access.maps_subjects(), client_.access.in_system_account()});
+  // A reload has moved it, and its client id may be taken there.
+  if (claimed_in_ && claimed_in_ != &account) client_.close(closed_reason::client_closed);
+}
+
+void mqtt_connection::on_deadline(nanos now, bool is_excused) {
+  const bool was_waiting = !core_.reads(false);
+  core_.on_deadline(now, is_excused);
+  if (was_waiting) client_.resume_later();
+}
+
+// -- login and client id
+
+void mqtt_connection::refused(const connect_options& who, const auth_outcome& outcome) {
+  client_.report.log_refused(who);
+  client_.login.refused(who, outcome);
+}
+
+std::string mqtt_connection::new_client_id() { return nuid().next(); }
+
+claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
+  if (client_.closing()) return claim_outcome::outdated;
+  const routing::account* account = &client_.access.account();
+  const client_directory::answer result = shared_.directory->claim(
+      {account, core_.client_id()}, {caf::weak_actor_ptr(ctrl()), home().now(), first_asked_at},
+      mqtt_core::takeover_pause);
+  if (result.outcome == claim_outcome::too_soon)
+    log_error("The client id changes hands within a second: give each device an id of its own");
+  if (result.outcome == claim_outcome::granted || result.previous) claimed_in_ = account;
+  if (!result.previous) return result.outcome;
+  const auto previous = caf::actor_cast<client_handle>(result.previous);
+  monitor(previous);
+  caf::anon_send(previous, close_one{{}, closed_reason::duplicate_client_id});
+  return claim_outcome::awaited;
+}
+
+void mqtt_connection::on_predecessor_down() {
+  if (!client_.is_open()) return;
+  client_.contained([this] {
+    core_.on_id_free(home().now());
+    client_.follow_deadline();
+    client_.resume_later();
+  });
+}
+
+void mqtt_connection::release_id() {
+  if (const routing::account* account = std::exchange(claimed_in_, nullptr))
+    shared_.directory->release({account, core_.client_id()});
+}
+
+/// MQTT cannot tell a client that one subscription has ended. It learns it when it connects again.
+void mqtt_connection::withdraw(routing::subscription&, std::string_view err) {
+  core_.end(err, closed_reason::authentication_failure);
+}
+
+void mqtt_connection::shut(closed_reason reason) {
+  try {
+    core_.shut(reason, client_.hub().node().lame_duck.load());
+  } catch (const std::exception& e) {
+    if (core_.subscriptions().size() > 0) throw;
+    log_error(std::string("internal failure: ") + e.what());
+  }
+  // The end of a keep alive counts as a read error, after which nothing else flushes.
+  if (reason == closed_reason::read_error) client_.pacing.flush();
+}
+
+// -- messages
+
+bool mqtt_connection::publish(const routed_publish& message) {
+  // Header block and body have to be adjacent. A large pair gets a block that readers can share.
+  const size_t bytes = message.headers.size() + message.body.size();
+  buffer_ref block;
+  char* at = nullptr;
+  if (message.body.size() >= connection_pacing::by_reference_bytes) {
+    block = buffer_pool::take_large(bytes);
+    at = block->data();
+  } else {
+    std::string& scratch = shared_.space.payload;
+    if (scratch.size() < bytes) scratch.resize(bytes);
+    at = scratch.data();
+  }
+  message.body.copy(at + message.headers.copy(at, bytes), message.body.size());
+  const routing::message m{.subject = message.subject,
+                           .reply = message.reply,
+                           .payload = {at, bytes},
+                           .header_bytes = static_cast<int32_t>(message.headers.size()),
+                           .owner = block.get(),
+                           .producer = client_.as_producer(),
+                           .hurry = client_.pacing.hurry(),
+                           .origin = this};
+  const bool is_delivered = client_.access.shard().publish_parsed(m, &client_);
+  // A will is published within a flush.
+  if (client_.is_open()) home().run_early_flushes();
+  return is_delivered;
+}
+
+void mqtt_connection::unsubscribe(std::span<routing::subscription* const> subs) {
+  if (subs.size() == 1) client_.access.unsubscribe(*subs[0]);
+  else client_.access.unsubscribe_all(subs);
+}
+
+bool mqtt_connection::deliver(routing::subscription& sub, const routing::message& m) {
+  if (m.trace) [[unlikely]]
+    return deliver_traced(sub, m);
+  const auto backlog = [this] { return client_.io.out().pending() + core_.queued_bytes(); };
+  if (!client_.is_open() || client_.pacing.drops(backlog())
+      || !client_.access.admits_delivery(sub, m))
+    return false;
+  const size_t bytes = core_.deliver(sub, m, home().now());
+  if (bytes == 0) return false;
+  ++sub.delivered;
+  if (core_.awaits_acks()) client_.follow_deadline();
+  client_.pacing.on_written(m, bytes, m.payload.size(), backlog(), client_.queued);
+  return true;
+}
+
+bool mqtt_connection::deliver_traced(routing::subscription& sub, const routing::message& m) {
+  std::string_view why = client_.refusal_of_traced(sub, m);
+  routing::message untraced = m;
+  untraced.trace = nullptr;
+  const bool is_delivered = why.empty() && (m.trace->only() || deliver(sub, untraced));
+  if (is_delivered || !why.empty()) trace_egress(sub, m, why);
+  return is_delivered;
+}
+
+void mqtt_connection::send_publish(const publish_head& head, std::string_view payload,
+                                   buffer* owner) {
+  outbox& box = client_.io.out();
+  const bool copies = !owner || payload.size() < connection_pacing::by_reference_bytes;
+  const size_t bytes = head.packet_bytes() - (copies ? 0 : payload.size());
+  char* const behind = head.write(box.reserve(home().buffers(), bytes));
+  if (copies) payload.copy(behind, payload.size());
+  box.commit(bytes);
+  if (!copies) {
+    box.append_ref(owner, payload);
+    client_.io.limit_pins(home());
+  }
+  if (!head.dup) client_.report.count_delivery(payload.size());
+  if (!is_blocked()) home().flush_later(client_);
+}
+
+/// Deferred, since a reader releases its publishers in the middle of its own pacing.
+void mqtt_connection::on_released() {
+  if (core_.owes_acks()) home().flush_later(client_);
+}
+
+void mqtt_connection::before_flush() {
+  if (core_.owes_acks() && !is_held()) core_.send_owed_acks();
+}
+
+int64_t mqtt_connection::unix_ms() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(
+             observe::wall_now().time_since_epoch())
+      .count();
+}
+
+void mqtt_connection::note_loss(loss what, std::string_view subject) {
+  static std::array<observe::log_interval, 5> intervals;
+  const loss_words words = words_of(what);
+  observe::incident event;
+  event.kind = observe::incident_kind::mqtt_left_out;
+  event.category = words.category;
+  event.reason = words.cause;
+  event.account = client_.access.account().name();
+  const std::string where = subject.empty() ? "" : " on " + go_quote(subject.substr(0, 100));
+  event.detail = event.reason + "; last for " + go_quote(mqtt_id().substr(0, 100)) + where;
+  event.cid = value(id());
+  if (what != loss::session && intervals[static_cast<size_t>(what)].is_due())
+    log_error("MQTT: " + event.detail + ". /statusz counts them");
+  observe::record_incident(std::move(event));
+}
+
+} // namespace troupe::mqtt

@@ -1,0 +1,181 @@
+#include "actors/mqtt/publish_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/mqtt/delivery_core.hpp"
+#include "actors/session/reserved_subjects.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/mqtt/topic.hpp"
+
+namespace troupe::mqtt {
+
+namespace {
+
+std::optional<uint32_t> expiry_in(const properties& props) {
+  const auto found = props.find(property_id::message_expiry);
+  return found ? std::optional(found->number) : std::nullopt;
+}
+
+} // namespace
+
+publish_core::extras& publish_core::more() {
+  if (!extras_) extras_ = std::make_unique<extras>();
+  return *extras_;
+}
+
+flaw publish_core::on_publish(publish_packet& packet) {
+  workspace& space = context_.space;
+  std::string_view block;
+  if (!packet.props.empty())
+    if (const flaw bad = resolve_alias(packet)) return bad;
+  if (const flaw bad = convert(packet, space.subject, space.headers, block)) return bad;
+  waits_for_acks_ = packet.qos > 0;
+  if (packet.qos == 2) {
+    const std::vector<packet_id>& ids = more().unreleased;
+    if (std::binary_search(ids.begin(), ids.end(), packet.id)) {
+      acknowledge(packet, reason::success);
+      return {};
+    }
+    if (context_.level == version::v5 && ids.size() >= own_receive_maximum)
+      return {reason::receive_maximum_exceeded,
+              "more than 1024 messages with QoS 2 are not released"};
+  }
+  ++in_msgs_;
+  in_bytes_ += packet.payload.size();
+  volume_ += space.subject.size() + block.size() + packet.payload.size();
+  if (const auto expiry_s = packet.props.empty() ? std::nullopt : expiry_in(packet.props)) {
+    add_expiry(space.headers.block, context_.port.unix_ms() + int64_t{*expiry_s} * 1000);
+    block = space.headers.block;
+  }
+  const reason code =
+      route(space.subject, {{}, space.headers.reply, block, packet.payload}, packet.retain);
+  if (packet.qos == 2 && !(context_.level == version::v5 && is_failure(code))) {
+    std::vector<packet_id>& ids = more().unreleased;
+    ids.insert(std::lower_bound(ids.begin(), ids.end(), packet.id), packet.id);
+  }
+  if (packet.qos > 0) acknowledge(packet, code);
+  return {};
+}
+
+flaw publish_core::resolve_alias(publish_packet& packet) {
+  const auto alias = packet.props.find(property_id::topic_alias);
+  if (!alias) return {};
+  if (alias->number == 0 || alias->number > most_topic_aliases)
+    return {reason::topic_alias_invalid, "the topic alias is 0, or above 64"};
+  std::vector<std::string>& topics = more().aliases;
+  topics.resize(std::max<size_t>(topics.size(), alias->number));
+  std::string& topic = topics[alias->number - 1];
+  if (!packet.topic.empty()) topic = packet.topic;
+  else if (topic.empty()) return violation("the topic alias has not been set");
+  packet.topic = topic;
+  return {};
+}
+
+/// `block` is the header block: that of `headers`, or a constant.
+flaw publish_core::convert(const publish_packet& packet, std::string& subject,
+                           converted_message& headers, std::string_view& block) const {
+  if (packet.qos == 2 && context_.options().reject_qos2_publish)
+    return {reason::qos_not_supported, "QoS 2 is refused, since reject_qos2_publish is set"};
+  if (packet.retain && context_.level == version::v5)
+    return {reason::retain_not_supported, "retained messages are not supported"};
+  if (!to_subject(packet.topic, subject))
+    return {packet.topic.empty() ? reason::protocol_error : reason::topic_name_invalid,
+            "the topic is empty, or has a wildcard or a control character"};
+  headers.reply.clear();
+  block = plain_block(packet.qos);
+  size_t expiry_bytes = 0;
+  if (packet.retain || !packet.props.empty()) {
+    if (const flaw bad = to_headers(packet, headers)) return bad;
+    block = headers.block;
+    if (expiry_in(packet.props)) expiry_bytes = expiry_line_bytes;
+  }
+  if (subject.size() + headers.reply.size() > context_.settings().max_control_line)
+    return {reason::topic_name_invalid, "the topic is longer than max_control_line"};
+  const int64_t most = context_.max_payload();
+  if (most >= 0 && block.size() + expiry_bytes + packet.payload.size() > static_cast<size_t>(most))
+    return {reason::packet_too_large, "maximum payload exceeded"};
+  return {};
+}
+
+/// Maps `subject`; it is empty afterwards if the message goes nowhere.
+bool publish_core::is_allowed(std::string& subject, std::string_view reply) const {
+  session_port& port = context_.port;
+  const bool is_internal = subject.starts_with(internal_prefix);
+  if (context_.rules.is_mapped && !is_internal)
+    if (auto to = port.map_subject(subject)) subject = std::move(*to);
+  if (subject.empty()) return true;
+  if (is_internal || is_reserved_subject(subject, context_.rules.in_system_account)
+      || !port.may_publish(subject)) {
+    port.log_violation(subject, "Publish Violation - Subject " + go_quote(subject));
+    return false;
+  }
+  if (reply.empty() || !(is_reserved_reply(reply) || reply.starts_with(internal_prefix)))
+    return true;
+  port.log_violation(reply, "Publish Violation - Reply " + go_quote(reply));
+  return false;
+}
+
+reason publish_core::route(std::string& subject, routed_publish message, bool retain) const {
+  if (!is_allowed(subject, message.reply)) return reason::not_authorized;
+  if (subject.empty()) return reason::no_matching_subscribers;
+  if (retain && !message.body.empty()) context_.port.note_loss(loss::retain, subject);
+  message.subject = subject;
+  return context_.port.publish(message) ? reason::success : reason::no_matching_subscribers;
+}
+
+void publish_core::acknowledge(const publish_packet& packet, reason code) {
+  const encoded_ack ack(context_.level, packet.qos == 1 ? packet_type::puback : packet_type::pubrec,
+                        packet.id, code);
+  if (!owes_acks() && !context_.port.is_held()) return context_.send(ack.view());
+  more().owed.push_back(ack);
+}
+
+void publish_core::send_owed_acks() {
+  if (!owes_acks()) return;
+  on_free_read();
+  for (const encoded_ack& ack : std::exchange(extras_->owed, {}))
+    context_.send(ack.view());
+}
+
+bool publish_core::is_read_while_held(bool awaits_acks) const {
+  constexpr size_t one_read_bytes = size_t{64} * 1024;
+  if (context_.port.is_blocked() || !(awaits_acks || waits_for_acks_)) return false;
+  const size_t most_bytes =
+      awaits_acks ? static_cast<size_t>(context_.settings().max_pending / 16) : one_read_bytes;
+  return volume_ <= most_bytes && !(extras_ && extras_->owed.size() > own_receive_maximum);
+}
+
+void publish_core::on_pubrel(packet_id id) {
+  std::vector<packet_id>& ids = more().unreleased;
+  const auto found = std::lower_bound(ids.begin(), ids.end(), id);
+  const bool is_known = found != ids.end() && *found == id;
+  if (is_known) ids.erase(found);
+  context_.send(encoded_ack(context_.level, packet_type::pubcomp, id,
+                            is_known ? reason::success : reason::packet_identifier_not_found)
+                    .view());
+}
+
+flaw publish_core::keep_will(const publish_packet& packet) {
+  auto kept = std::make_unique<will>();
+  std::string_view block;
+  if (const flaw bad = convert(packet, kept->subject, kept->headers, block)) return bad;
+  if (kept->headers.block.empty()) kept->headers.block = block;
+  if (std::string mapped = kept->subject; !is_allowed(mapped, kept->headers.reply))
+    return {reason::not_authorized, "the user may not publish its will"};
+  kept->payload = packet.payload;
+  kept->expiry_s = expiry_in(packet.props);
+  kept->retain = packet.retain;
+  will_ = std::move(kept);
+  return {};
+}
+
+void publish_core::publish_will() {
+  const std::unique_ptr<will> last = std::move(will_);
+  if (!last) return;
+  if (last->expiry_s)
+    add_expiry(last->headers.block, context_.port.unix_ms() + int64_t{*last->expiry_s} * 1000);
+  route(last->subject, {{}, last->headers.reply, last->headers.block, last->payload}, last->retain);
+}
+
+} // namespace troupe::mqtt

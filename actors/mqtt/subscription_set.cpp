@@ -1,0 +1,178 @@
+#include "actors/mqtt/subscription_set.hpp"
+
+#include <algorithm>
+
+#include "actors/session/reserved_subjects.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/subject/subject.hpp"
+
+namespace troupe::mqtt {
+
+namespace {
+
+/// No subject has a blank, so these sids meet no other.
+std::string sid_of(const converted_filter& filter) {
+  return filter.queue.empty() ? filter.subject : filter.queue + " shared";
+}
+
+bool accepts(const subscription& sub, const routing::message& m, bool is_dollar_topic) {
+  return !(is_dollar_topic && sub.hides_dollar_topics)
+         && !(sub.options.no_local && m.origin == &sub.session);
+}
+
+void add_terms(const subscription_options& options, delivery_terms& terms) {
+  terms.qos = std::max(terms.qos, options.qos);
+  terms.retain_as_published |= options.retain_as_published;
+  if (options.id != 0)
+    append_property(terms.subscription_ids, {property_id::subscription_id, options.id});
+}
+
+} // namespace
+
+std::string subscription_set::handle(filter_packet packet) {
+  std::string codes;
+  for (bool logs = true; !packet.list.empty();) {
+    const filter_request next = packet.pop();
+    const reason code = packet.has_options ? subscribe(next, logs) : unsubscribe(next.filter);
+    if (logs && code == reason::quota_exceeded)
+      context_.port.log_error(err_text::max_subscriptions);
+    logs = logs && !is_failure(code);
+    codes += static_cast<char>(code);
+  }
+  return codes;
+}
+
+reason subscription_set::subscribe(const filter_request& request, bool logs) {
+  const auto filter = convert_filter(request.filter, context_.level);
+  const auto longest = size_t{context_.settings().max_control_line};
+  if (!filter || filter->subject.size() + filter->queue.size() > longest) {
+    if (logs)
+      context_.port.log_error("Subscription refused: the topic filter "
+                              + go_quote(request.filter.substr(0, 100))
+                              + (filter ? " is longer than max_control_line" : " is not valid"));
+    return reason::topic_filter_invalid;
+  }
+  if (const reason refusal = check(*filter, logs); is_failure(refusal)) return refusal;
+  subscription_options options = request.options;
+  if (!filter->queue.empty() || context_.options().downgrade_qos2_subscribe)
+    options.qos = std::min<uint8_t>(options.qos, 1);
+  return add(*filter, options);
+}
+
+reason subscription_set::check(const converted_filter& filter, bool logs) const {
+  session_port& port = context_.port;
+  const std::string_view subject = filter.subject, parent = parent_of(subject);
+  const std::string_view group = share_name_of(filter.queue);
+  if (subject.starts_with(internal_prefix) || is_reserved_filter(subject, filter.queue)
+      || !port.may_subscribe(subject, group)
+      || (!parent.empty() && !port.may_subscribe(parent, group))) {
+    if (logs) port.log_violation(subject, "Subscription Violation - Subject " + go_quote(subject));
+    return reason::not_authorized;
+  }
+  const uint32_t most_tokens = context_.settings().max_sub_tokens;
+  if (most_tokens > 0 && num_tokens(subject) > most_tokens) {
+    if (logs)
+      port.log_violation(subject,
+                         "Subscription Violation Too Many Tokens - Subject " + go_quote(subject));
+    return reason::topic_filter_invalid;
+  }
+  return reason::success;
+}
+
+reason subscription_set::add(const converted_filter& filter, const subscription_options& options) {
+  const auto [entry, is_new] = by_sid_.try_emplace(sid_of(filter), context_.port);
+  subscription& sub = entry->second;
+  sub.options = options;
+  if (!is_new) return static_cast<reason>(options.qos);
+  const std::string_view first = token_at(filter.subject, 1);
+  sub.is_shared = !filter.queue.empty();
+  sub.is_literal = !has_wildcard(filter.subject);
+  sub.hides_dollar_topics = first == any_token || first == any_tail;
+  const int64_t most = context_.bounds.subscriptions(context_.settings());
+  const size_t needed = parent_of(filter.subject).empty() ? 1 : 2;
+  const bool has_room = most < 0 || routed_.size() + needed <= static_cast<size_t>(most);
+  if (has_room && route(*entry, filter)) return static_cast<reason>(options.qos);
+  remove(entry);
+  return has_room ? reason::topic_filter_invalid : reason::quota_exceeded;
+}
+
+bool subscription_set::route(table::value_type& entry, const converted_filter& filter) {
+  auto& [sid, sub] = entry;
+  const auto route_one = [&, &sub = sub](size_t place, std::string_view subject,
+                                         std::string_view as) {
+    routed_.make_room(); // what is subscribed must have its place there
+    sub.routed[place] = context_.port.subscribe(sub, subject, filter.queue, as);
+    if (sub.routed[place]) routed_.insert(sub.routed[place]);
+    return sub.routed[place] != nullptr;
+  };
+  const std::string_view parent = parent_of(filter.subject);
+  if (!route_one(0, filter.subject, sid)) return false;
+  if (!parent.empty()
+      && !route_one(1, parent, (sub.is_shared ? sid : std::string(parent)) + " fwc"))
+    return false;
+  if (!sub.is_shared && !sub.is_literal) wildcards_.emplace(sid, &sub);
+  return true;
+}
+
+reason subscription_set::unsubscribe(std::string_view filter) {
+  const auto converted = convert_filter(filter, context_.level);
+  if (!converted) return reason::topic_filter_invalid;
+  const auto entry = by_sid_.find(sid_of(*converted));
+  if (entry == by_sid_.end()) return reason::no_subscription_existed;
+  remove(entry);
+  return reason::success;
+}
+
+void subscription_set::remove(table::iterator entry) {
+  for (routing::subscription* const sub : entry->second.routed) {
+    if (!sub) continue;
+    routed_.erase(sub);
+    context_.port.unsubscribe({&sub, 1});
+  }
+  wildcards_.erase(entry->first);
+  by_sid_.erase(entry);
+}
+
+void subscription_set::clear() {
+  const std::vector<routing::subscription*> all = routed_.take_all();
+  if (!all.empty()) context_.port.unsubscribe(all);
+  wildcards_.clear();
+  by_sid_.clear();
+}
+
+bool subscription_set::takes(const subscription& offered, const routing::message& m,
+                             bool is_dollar_topic, delivery_terms& terms) const {
+  if (!accepts(offered, m, is_dollar_topic)) return false;
+  if (!offered.is_shared && by_sid_.size() > 1 && !wildcards_.empty()
+      && wildcards_.size() <= most_merged_wildcards)
+    return merge(offered, m, is_dollar_topic, terms);
+  add_terms(offered.options, terms);
+  return true;
+}
+
+/// The literal subscription delivers, or else the first with a wildcard.
+bool subscription_set::merge(const subscription& offered, const routing::message& m,
+                             bool is_dollar_topic, delivery_terms& terms) const {
+  bool is_chosen = offered.is_literal;
+  if (is_chosen) {
+    add_terms(offered.options, terms);
+  } else if (by_sid_.size() > wildcards_.size()) {
+    const auto found = by_sid_.find(m.subject);
+    if (found != by_sid_.end() && found->second.is_literal
+        && accepts(found->second, m, is_dollar_topic))
+      return false;
+  }
+  for (const auto& [subject, one] : wildcards_) {
+    const subscription& sub = *one;
+    const std::string_view parent = parent_of(subject);
+    const bool matches = &sub == &offered || matches_filter(m.subject, subject)
+                         || (!parent.empty() && matches_filter(m.subject, parent));
+    if (!matches || !accepts(sub, m, is_dollar_topic)) continue;
+    if (!is_chosen && &sub != &offered) return false;
+    is_chosen = true;
+    add_terms(sub.options, terms);
+  }
+  return is_chosen;
+}
+
+} // namespace troupe::mqtt

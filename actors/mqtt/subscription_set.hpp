@@ -1,0 +1,84 @@
+// The subscriptions of one MQTT session. Each is a subscriber of its own, so that a delivery finds
+// its options without a search. Pure, over the session's port.
+#pragma once
+
+#include <array>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "actors/mqtt/session_context.hpp"
+#include "actors/session/sid_table.hpp"
+#include "protocol/mqtt/topic.hpp"
+
+namespace troupe::mqtt {
+
+/// Passes all calls on to the session's port.
+struct subscription final : routing::subscriber {
+  explicit subscription(routing::subscriber& to) : session(to) {}
+
+  bool deliver(routing::subscription& sub, const routing::message& m) override {
+    return session.deliver(sub, m);
+  }
+  void expired(routing::subscription&) override {}
+  void trace_egress(const routing::subscription& sub, const routing::message& m,
+                    std::string_view why) override {
+    session.trace_egress(sub, m, why);
+  }
+  bool keeps_up(const routing::message& m) const override {
+    return !(options.no_local && m.origin == &session) && session.keeps_up(m);
+  }
+  client_id id() const override { return session.id(); }
+
+  routing::subscriber& session;
+  /// For the filter, and for the parent level of one that ends with `#`.
+  std::array<routing::subscription*, 2> routed{};
+  subscription_options options;
+  bool is_shared = false;
+  bool is_literal = false;
+  bool hides_dollar_topics = false; // its first level is a wildcard
+};
+
+/// How a message goes to the client, by all subscriptions that match.
+struct delivery_terms {
+  uint8_t qos = 0;
+  bool retain_as_published = false;
+  std::string subscription_ids{}; // as properties
+};
+
+class subscription_set {
+public:
+  /// With more wildcard filters than this, each subscription that matches gets a copy of its own.
+  /// The standards allow that, and it bounds the work for a delivery.
+  static constexpr size_t most_merged_wildcards = 64;
+
+  explicit subscription_set(const session_context& context) : context_(context) {}
+
+  /// The codes for the SUBACK or UNSUBACK. The log names the first refusal of a packet.
+  std::string handle(filter_packet packet);
+  void clear();
+
+  /// Whether `offered` delivers `m`. Of overlapping subscriptions only one does, for all of them.
+  bool takes(const subscription& offered, const routing::message& m, bool is_dollar_topic,
+             delivery_terms& terms) const;
+  const sid_table& routed() const { return routed_; }
+
+private:
+  using table = std::map<std::string, subscription, std::less<>>;
+
+  reason subscribe(const filter_request& request, bool logs);
+  reason unsubscribe(std::string_view filter);
+  reason check(const converted_filter& filter, bool logs) const;
+  reason add(const converted_filter& filter, const subscription_options& options);
+  bool route(table::value_type& entry, const converted_filter& filter);
+  void remove(table::iterator entry);
+  bool merge(const subscription& offered, const routing::message& m, bool is_dollar_topic,
+             delivery_terms& terms) const;
+
+  const session_context& context_;
+  table by_sid_; // the sid is the subject, unless the subscription is shared
+  std::map<std::string_view, const subscription*> wildcards_; // without the shared ones
+  sid_table routed_;
+};
+
+} // namespace troupe::mqtt

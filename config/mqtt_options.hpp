@@ -1,0 +1,34 @@
+// The mqtt block.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "config/security_options.hpp"
+
+namespace troupe::config {
+
+struct mqtt_options {
+  std::string host;
+  int port = 0; // 0: no listener, -1: the system picks one
+  std::optional<tls_options> tls;
+  std::string user, pass, token, no_auth_user; // any of them replaces all of the server's
+  nanoseconds auth_timeout{};                  // 0: as for clients
+  nanoseconds ack_wait{};                      // 0: the default
+  nanoseconds js_api_timeout{};
+  uint16_t max_ack_pending = 0; // 0: the default
+  bool reject_qos2_publish = false;
+  bool downgrade_qos2_subscribe = false;
+
+  nanoseconds resend_after() const {
+    constexpr nanoseconds longest = std::chrono::hours(24 * 365);
+    return ack_wait > nanoseconds{} ? std::min(ack_wait, longest) : std::chrono::seconds(30);
+  }
+  uint16_t window() const { return max_ack_pending > 0 ? max_ack_pending : uint16_t{1024}; }
+
+  bool operator==(const mqtt_options&) const = default;
+};
+
+} // namespace troupe::config
