@@ -1,4 +1,4 @@
-# The load generator, which depends on nothing of the project, and the micro benchmarks.
+# The load generator, which depends on nothing of the project, that for MQTT, and the micro benchmarks.
 file(GLOB load_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/load/*.cpp)
 list(FILTER load_sources EXCLUDE REGEX "/ideal_server\\.cpp$")
 find_package(OpenSSL 3 REQUIRED)
@@ -10,6 +10,9 @@ foreach(program troupe-load troupe-ideal)
   target_link_libraries(${program} PRIVATE Threads::Threads)
 endforeach()
 target_link_libraries(troupe-load PRIVATE OpenSSL::SSL)
+
+add_executable(troupe-mqtt-load mqtt_load/main.cpp)
+target_link_libraries(troupe-mqtt-load PRIVATE troupe_protocol)
 
 # One executable per bench/micro/*_bench.cpp, when Google Benchmark is there. Those that include
 # nothing of actors/ do not wait for it to be built.
