@@ -119,8 +119,8 @@ make_cluster_tools(const jetstream_service::environment& env, const node_storage
 }
 
 std::shared_ptr<const jetstream::stream_tools>
-make_stream_tools(const config::server_options& options, node_context& node,
-                  const std::shared_ptr<node_storage>& storage, const std::vector<hub_handle>& hubs,
+make_stream_tools(const config::server_options& options, const jetstream_service::environment& env,
+                  const std::shared_ptr<node_storage>& storage,
                   std::shared_ptr<jetstream::cluster_tools> cluster) {
   const config::jetstream_options& js = options.js;
   // A stream that has just ended may outlive the engine; its tools keep their threads' objects.
@@ -136,10 +136,11 @@ make_stream_tools(const config::server_options& options, node_context& node,
   tools.reserve = storage->reserve.get();
   tools.disk_space = &storage->disk_space;
   tools.memory_space = &storage->memory_space;
-  tools.next_id = &node.next_client_id;
+  tools.next_id = &env.context->next_client_id;
+  tools.make_tenant = env.make_tenant;
   tools.max_payload = options.max_payload;
   apply_feature_flags(*tools.formats, options);
-  for (const hub_handle& hub : hubs)
+  for (const hub_handle& hub : env.hubs)
     tools.hubs.push_back(static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(hub)));
   tools.scrub_interval = js.scrub_interval;
   tools.sync_interval = js.sync_interval;
@@ -183,7 +184,7 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
                               cluster ? cluster->self : raft::node_id{}},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
-  parts.tools = make_stream_tools(*policy->options, node, storage, env.hubs, cluster);
+  parts.tools = make_stream_tools(*policy->options, env, storage, cluster);
   parts.facts = make_stream_facts(*policy, node.cluster()->name);
   parts.storage = std::move(storage);
   parts.fetch_account = [operators = env.operators](const std::string& name) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "actors/jetstream/members/operator_order.hpp"
+#include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/session/node_context.hpp"
@@ -39,6 +40,7 @@ public:
     std::weak_ptr<operator_accounts> operators;
     /// The transport of replication has failed; any thread.
     std::function<void(std::string)> on_failure{};
+    jetstream::tenant_factory make_tenant{};
   };
 
   /// Opens the directory if the options have JetStream. Its errors keep the node from starting.

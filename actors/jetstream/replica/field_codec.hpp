@@ -4,6 +4,7 @@
 //
 // Numbers and enums take 7 bits to a byte, texts and lists have their size in front, a variant the
 // index of its type. Pure. Reading is safe on any bytes; its memory is linear in their number.
+// A view that is read points into those bytes.
 #pragma once
 
 #include <algorithm>
@@ -41,6 +42,10 @@ public:
     (put(values), ...);
   }
   std::string take() { return std::move(out_); }
+  std::string_view view() const { return out_; }
+  void clear() { out_.clear(); }
+  /// Clears it, and frees its memory.
+  void release() { std::string().swap(out_); }
 
 private:
   template <number_field T>
@@ -49,6 +54,12 @@ private:
   }
   void put(const std::chrono::nanoseconds& span) { put(span.count()); }
   void put(const std::string& text) { storage::format::put_sized(out_, text); }
+  void put(const std::string_view& text) { storage::format::put_sized(out_, text); }
+  template <class T>
+  void put(const std::optional<T>& maybe) {
+    put(maybe.has_value());
+    if (maybe) put(*maybe);
+  }
   template <class T>
   void put(const std::vector<T>& list) {
     put(list.size());
@@ -77,6 +88,8 @@ public:
   void operator()(T&... values) {
     (get(values), ...);
   }
+  bool is_ok() const { return in_.ok(); }
+  std::string_view rest() const { return in_.rest(); }
   bool is_done() const { return in_.ok() && in_.rest().empty(); }
 
 private:
@@ -92,6 +105,13 @@ private:
     span = std::chrono::nanoseconds(static_cast<std::int64_t>(in_.number()));
   }
   void get(std::string& text) { text = in_.sized(); }
+  void get(std::string_view& text) { text = in_.sized(); }
+  template <class T>
+  void get(std::optional<T>& maybe) {
+    bool has_value = false;
+    get(has_value);
+    if (has_value) get(maybe.emplace());
+  }
   template <class T>
   void get(std::vector<T>& list) {
     std::uint64_t left = in_.number();

@@ -153,7 +153,7 @@ void replica_leader::drain() {
   if (std::exchange(is_draining_, true)) return;
   g_.pulls.list_soon();
   tell_pulls();
-  s_.service.save_sources();
+  s_.service.save_progress();
   s_.service.close();
   log_.tie_log();
   s_.turns.soon();

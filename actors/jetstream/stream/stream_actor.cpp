@@ -134,7 +134,7 @@ void stream_actor::finish_files(bool is_deleted) {
     service_.close();
   }
   if (!commits_ || !life_.is_sound()) return;
-  if (!replica_) service_.save_sources();
+  if (!replica_) service_.save_progress();
   if (!is_deleted) commits_->flush();
   write();
 }

@@ -73,9 +73,24 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   if (is_whole && !consumers_->all().empty()) consumers_->sweep();
   setup_.manager->set_consumers(consumers_->public_count());
   announced_ = commits.committed();
+  if (const tenant_factory& make = setup_.tools->make_tenant)
+    tenant_ = make({setup_, core, commits, bus_, turns_});
 }
 
-void stream_service::unload() { consumers_.reset(); }
+void stream_service::unload() {
+  close_tenant();
+  tenant_.reset();
+  consumers_.reset();
+}
+
+void stream_service::close_tenant() {
+  if (tenant_) tenant_->close();
+}
+
+void stream_service::save_progress() {
+  sources_->checkpoint(never);
+  if (tenant_) tenant_->flush();
+}
 
 void stream_service::open() {
   subscribe();
@@ -118,13 +133,14 @@ void stream_service::close() {
   for (bus_subscriptions* one : {&subjects_, &source_inboxes_, &leader_marker_})
     one->set({});
   if (!setup_.group) direct_gets_.set({});
+  close_tenant();
   supervisor_.stop_all();
   held_.release();
 }
 
 void stream_service::release() {
   sources_.reset();
-  consumers_.reset();
+  unload();
   intake_.reset();
   waiting_messages_ = 0;
 }
@@ -155,6 +171,8 @@ void stream_service::take_message(const routing::message& m) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
   if (!life_.is_sound()) return intake_->refuse(m.reply, failure(), out);
+  if (tenant_ && !tenant_->shares_stream()) [[unlikely]]
+    return intake_->refuse(m.reply, make_api_error(api_errc::stream_sealed), out);
   const stream_backlog waiting = backlog();
   if (life_.holds_publisher(waiting) || host_.holds_publishers()) held_.hold(m.producer);
   if (life_.is_overrun(waiting, m.producer.is_remote()))
@@ -221,6 +239,7 @@ bool stream_service::work() {
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
   if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
   if (sources_->take_change()) subscribe();
+  if (tenant_) run_tenant(now);
   if (commits_->holds_output()) on_committed(0, 0); // answers leave before their turn's deliveries
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
@@ -234,6 +253,12 @@ bool stream_service::work() {
 void stream_service::set_alarm() {
   if (!blocked_.intake) alarm_.not_after(intake_->next_due(), worked_at_);
   if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), worked_at_);
+  if (tenant_) alarm_.not_after(tenant_->next_due(), worked_at_);
+}
+
+void stream_service::run_tenant(std::int64_t now) {
+  host_.check_disk();
+  follow(tenant_->work(now, blocked_.tenant), blocked_.tenant);
 }
 
 void stream_service::follow(const request_step& step, bool& blocked) {
@@ -312,6 +337,7 @@ api_error stream_service::failure() const {
 }
 
 void stream_service::on_failure() {
+  close_tenant();
   supervisor_.stop_all();
   held_.release();
 }

@@ -66,8 +66,8 @@ public:
   void change(const stream_config& config);
   /// The stream ends: waiting clients hear why.
   void end_requests(bool is_deleted);
-  /// Stages the positions of the sources, whether or not that is due.
-  void save_sources() { sources_->checkpoint(never); }
+  /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
+  void save_progress();
   void add_sources_to(std::vector<storage::stored_consumer>& out) {
     sources_->add_checkpoint_to(out);
   }
@@ -126,6 +126,8 @@ private:
 
   /// `blocked` is set while the step's message is being read.
   void follow(const request_step& step, bool& blocked);
+  void run_tenant(std::int64_t now);
+  void close_tenant();
   void advance_intake(std::int64_t now);
   void run_consumers(std::int64_t now);
   std::int64_t read_time();
@@ -146,6 +148,7 @@ private:
   std::optional<stream_intake> intake_;
   std::optional<consumer_set> consumers_;
   std::optional<source_set> sources_;
+  std::unique_ptr<stream_tenant> tenant_; // of few streams
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;
@@ -157,7 +160,7 @@ private:
   std::int64_t worked_at_ = 0;             // wall
   delivery_share share_;
   struct {
-    bool intake = false, requests = false, retention = false, sources = false;
+    bool intake = false, requests = false, retention = false, sources = false, tenant = false;
   } blocked_;                 // by work on another thread
   std::exception_ptr thrown_; // in take()
 };

@@ -16,6 +16,7 @@
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
+#include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/routing/account.hpp"
@@ -49,6 +50,7 @@ struct stream_tools {
   std::int64_t max_payload = 1 << 20;
   std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
   std::shared_ptr<cluster_tools> cluster; // nullptr: the node cannot join a JetStream cluster
+  tenant_factory make_tenant; // may be empty
 };
 
 /// Of a replicated stream.
