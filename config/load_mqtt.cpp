@@ -32,14 +32,14 @@ void load_mqtt(load_context& ctx, const std::string& key, const value& v) {
   o.no_auth_user = block.text("no_auth_user");
   o.ack_wait = block.duration("ack_wait");
   o.js_api_timeout = block.duration("js_api_timeout");
+  o.js_domain = block.text("js_domain");
+  o.stream_replicas = block.integer("stream_replicas");
+  o.session_expiry =
+      block.duration(block.at("session_expiry") ? "session_expiry" : "consumer_inactive_threshold");
   o.max_ack_pending =
       static_cast<uint16_t>(std::clamp<int64_t>(block.integer("max_ack_pending"), 0, UINT16_MAX));
   o.reject_qos2_publish = block.flag("reject_qos2_publish");
   o.downgrade_qos2_subscribe = block.flag("downgrade_qos2_subscribe");
-  if (const map* fields = v.get<map>())
-    for (const auto& [name, field] : *fields)
-      if (const option_row* row = find_option("mqtt", name); row && row->state == support::unbuilt)
-        ctx.notice(field, *row);
 }
 
 } // namespace troupe::config

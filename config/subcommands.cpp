@@ -57,6 +57,14 @@ std::vector<subcommand> make_subcommands() {
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
        "found rescue raise-level"},
+      {"mqtt",
+       "delete <client id> [<pid>|<pid file>]",
+       "Delete a stored MQTT session and its messages",
+       "A connected client is closed, and its will is published. /mqttz lists the sessions. Any server "
+       "of the cluster will do. Write -- before a client id that begins with a dash.\n"
+       "Exit code: 0 deleted, 1 refused or no answer, 2 wrong use.\n",
+       {json, timeout, flag("--account", "<name>", "The session's account (default: $G)")},
+       "delete"},
       {"store",
        "<command>",
        "Check, dump or import the streams of a stopped server",
@@ -86,6 +94,11 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     out.stream = words[0];
     words = words.subspan(1);
   }
+  if (out.verb == "delete" && !out.help) {
+    if (words.empty() || words[0].empty()) return "name a client id";
+    out.client_id = words[0];
+    words = words.subspan(1);
+  }
   for (const std::string& word : words) {
     // An empty one is mostly a variable that is not set: the default may be another server.
     if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
@@ -100,6 +113,10 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
   if (flag == "--tlscacert") {
     out.ca_file = text;
     return text.empty() ? "a file" : "";
+  }
+  if (flag == "--account") {
+    out.account = text;
+    return text.empty() ? "a name" : "";
   }
   if (flag == "--sort") {
     out.sort = text;
@@ -153,6 +170,10 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   std::vector<std::string> words;
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];
+    if (arg == "--") {
+      words.insert(words.end(), args.begin() + static_cast<ptrdiff_t>(i) + 1, args.end());
+      break;
+    }
     if (!arg.starts_with('-')) {
       words.push_back(arg);
       continue;

@@ -29,11 +29,12 @@ const subcommand* find_subcommand(std::string_view name);
 inline constexpr std::string_view top_orders =
     "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
-/// A call of reload, cluster, status or top.
+/// A call of reload, cluster, mqtt, status or top.
 struct operator_command {
   std::string name;
   std::string target;       // a pid, a pid file or an address; empty: the default
   std::string verb, stream; // of `cluster`
+  std::string client_id, account = "$G"; // of `mqtt`
   bool help = false, json = false, all = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};

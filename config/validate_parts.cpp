@@ -200,6 +200,7 @@ result<void> check_mqtt(const server_options& o) {
       return bad("mqtt authentication token not compatible with presence of users/nkeys");
   }
   if (mqtt.ack_wait < 0s) return bad("ack wait must be a positive value");
+  if (mqtt.session_expiry < 0s) return bad("mqtt session_expiry must not be negative");
   if (mqtt.js_api_timeout < 0s) return bad("JS API timeout must be a positive value");
   return {};
 }

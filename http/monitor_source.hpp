@@ -10,6 +10,7 @@
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
+#include "actors/observe/mqtt_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/auth/claims.hpp"
 #include "protocol/result.hpp"
@@ -105,6 +106,7 @@ public:
   virtual result<observe::jetstream_snapshot_ptr> jetstream(const observe::jetstream_query&) {
     return observe::jetstream_snapshot_ptr{};
   }
+  virtual std::vector<observe::mqtt_account> mqtt(const observe::mqtt_query&) { return {}; }
   /// The tree of actors, with or without those of connections.
   virtual result<observe::actor_snapshot> actors(bool with_connections) = 0;
   /// Arguments have been checked already.

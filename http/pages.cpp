@@ -67,7 +67,7 @@ result<std::string> pages::metrics(metrics_format format) {
   auto counts = request_counts();
   return render_metrics(
       {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads(),
-       streams->get(), status().get()},
+       streams->get(), status().get(), source_.mqtt({})},
       format);
 }
 
@@ -150,6 +150,10 @@ result<std::string> pages::raftz(const raftz_options& options) {
   const auto depth = options.account.empty() ? jetstream_depth::totals : jetstream_depth::streams;
   auto all = source_.jetstream({depth, options.account});
   return all ? render_raftz(options, all->get()) : all.error();
+}
+
+result<std::string> pages::mqttz(const observe::mqtt_query& query) {
+  return render_mqttz(source_.mqtt(query));
 }
 
 result<std::string> pages::streamz(const streamz_options& options) {

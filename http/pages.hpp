@@ -17,6 +17,7 @@
 #include "http/endpoints/leafz.hpp"
 #include "http/endpoints/raftz.hpp"
 #include "http/endpoints/routez.hpp"
+#include "http/endpoints/mqttz.hpp"
 #include "http/endpoints/streamz.hpp"
 #include "http/endpoints/subsz.hpp"
 #include "http/monitor_source.hpp"
@@ -52,6 +53,7 @@ public:
   result<std::string> account_jsz(const jsz_options& options);
   result<std::string> raftz(const raftz_options& options);
   result<std::string> ipqueuesz(const ipqueuesz_options& options);
+  result<std::string> mqttz(const observe::mqtt_query& query);
   result<std::string> streamz(const streamz_options& options);
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);

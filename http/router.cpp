@@ -107,6 +107,8 @@ response jsz(pages& from, const query& q) { return answer(from, q, parse_jsz, &p
 response statusz(pages& from, const query& q) {
   return answer(from, q, parse_statusz, &pages::statusz);
 }
+response mqttz(pages& from, const query& q) { return answer(from, q, parse_mqttz, &pages::mqttz); }
+
 response streamz(pages& from, const query& q) {
   return answer(from, q, parse_streamz, &pages::streamz);
 }
@@ -165,6 +167,7 @@ constexpr route routes[] = {
     {"/actorz", "/actorz", actorz},
     {"/statusz", "/statusz", statusz},
     {"/streamz", "/streamz", streamz},
+    {"/mqttz", "/mqttz", mqttz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/offer_group.hpp"
 #include "protocol/subject/private_subject.hpp"
@@ -176,7 +177,7 @@ bool leaf_permissions::stops_at_border(std::string_view subject) const {
     return true;
   return border_.api
          && (subject.starts_with("$JS.API.") || subject.starts_with("$KV.")
-             || subject.starts_with("$OBJ."));
+             || subject.starts_with("$OBJ.") || subject.starts_with(mqtt::nameless_store_prefix));
 }
 
 bool leaf_permissions::may_announce(std::string_view filter) const {
@@ -189,6 +190,7 @@ bool leaf_permissions::may_send(std::string_view subject, std::string_view queue
   // Rules for groups are about those of clients.
   if (is_offer_group(queue) || is_handover_group(queue)) queue = {};
   if (!border_.own_api.empty() && subject.starts_with(border_.own_api)) return false;
+  if (!border_.own_store.empty() && subject.starts_with(border_.own_store)) return false;
   return !stops_at_border(subject) && user_out_.passes(subject, queue)
          && out_.passes(subject, queue);
 }

@@ -8,6 +8,7 @@
 #include "protocol/host_port.hpp"
 #include "protocol/peer/documents.hpp"
 #include "protocol/service_url.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -181,6 +182,7 @@ domain_border border_of(const leaf_rules& rules, const std::string& account,
   domain_border border{.api = true, .cluster = is_system, .own_api = {}};
   if (o.jetstream && !o.js.domain.empty() && o.js.domain != remote_domain)
     border.own_api = "$JS." + o.js.domain + ".API.";
+  if (o.jetstream && !o.js.domain.empty()) border.own_store = mqtt::store_prefix_of(o.js.domain);
   return border;
 }
 

@@ -62,7 +62,8 @@ void log_websocket_listener(const config::server_options& o, int port) {
 void log_mqtt_listener(const config::server_options& o, int port) {
   if (port == 0) return;
   log::info("Listening for MQTT clients on {}://{}:{}", o.mqtt.tls ? "tls" : "mqtt", o.mqtt.host, port);
-  log::warn("MQTT has clean sessions only, and retains no messages");
+  if (!o.jetstream && o.mqtt.js_domain.empty() && o.default_js_domain.empty() && o.cluster.port == 0)
+    log::warn("Without JetStream, MQTT has clean sessions only and retains messages in memory: start with -js");
 }
 
 void log_banner(const config::cli_result& cli, const node& n) {

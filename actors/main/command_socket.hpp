@@ -1,4 +1,4 @@
-// Both ends of `troupe reload` and `troupe cluster`: a signal cannot carry the result back.
+// Both ends of `troupe reload`, `cluster` and `mqtt`: a signal cannot carry the result back.
 //
 // Each command has an abstract Unix socket named after it and the process, so it needs no file and
 // no option. A connection is the request, and the server reads at most one packet from it. The
@@ -21,6 +21,9 @@ namespace troupe {
 
 /// No stream has this name.
 inline constexpr std::string_view all_streams_argument = "*";
+
+/// Its argument is the account, a NUL and the client id.
+inline constexpr std::string_view delete_session_command = "delete the session";
 
 class command_listener {
 public:

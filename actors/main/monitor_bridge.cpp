@@ -1,4 +1,5 @@
 #include "actors/main/monitor_bridge.hpp"
+#include "actors/mqtt/mqtt_service.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -230,6 +231,10 @@ result<observe::leaf_snapshot> monitor_bridge::leafs(http::routed_interest what)
 
 result<observe::jetstream_snapshot_ptr> monitor_bridge::jetstream(const observe::jetstream_query& query) {
   return node_.streams(query);
+}
+
+std::vector<observe::mqtt_account> monitor_bridge::mqtt(const observe::mqtt_query& query) {
+  return node_.mqtt().report(query);
 }
 
 result<observe::actor_snapshot> monitor_bridge::actors(bool with_connections) {

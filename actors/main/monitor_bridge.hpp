@@ -27,6 +27,7 @@ public:
   result<observe::gateway_snapshot> gateways(http::routed_interest what) override;
   result<observe::leaf_snapshot> leafs(http::routed_interest what) override;
   result<observe::jetstream_snapshot_ptr> jetstream(const observe::jetstream_query& query) override;
+  std::vector<observe::mqtt_account> mqtt(const observe::mqtt_query& query) override;
   result<observe::actor_snapshot> actors(bool with_connections) override;
   http::reload_outcomes reloads() override;
   uint64_t pinned_account_fails() override { return node_.unpinned_logins(); }

@@ -61,10 +61,14 @@ int run_found(const operator_command& command, pid_t pid) {
   return 0;
 }
 
-int run_cluster(const operator_command& command, pid_t pid) {
+int run_order(const operator_command& command, pid_t pid) {
   if (command.verb == "found") return run_found(command, pid);
-  const auto text = request_command(command.verb, pid, command.timeout,
-                                    command.stream.empty() ? all_streams_argument : command.stream);
+  const auto text =
+      command.name == "mqtt"
+          ? request_command(std::string(delete_session_command), pid, command.timeout,
+                            command.account + '\0' + command.client_id)
+          : request_command(command.verb, pid, command.timeout,
+                            command.stream.empty() ? all_streams_argument : command.stream);
   if (!text) return command_failed(command, text.error());
   std::string line = fmt::format(R"({{"pid":{},"result":)", pid);
   append_json_string(line, *text);
@@ -165,7 +169,7 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
   if (command->name == "top") return run_top(*command);
   const auto pid = find_process(command->target);
   if (!pid) return command_failed(*command, pid.error());
-  return command->name == "reload" ? run_reload(*command, *pid) : run_cluster(*command, *pid);
+  return command->name == "reload" ? run_reload(*command, *pid) : run_order(*command, *pid);
 }
 
 } // namespace troupe

@@ -1,4 +1,4 @@
-// `troupe reload`, `troupe cluster`, `troupe status` and `troupe top`.
+// `troupe reload`, `troupe cluster`, `troupe mqtt`, `troupe status` and `troupe top`.
 #pragma once
 
 #include <optional>

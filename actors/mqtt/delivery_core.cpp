@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/mqtt/channel/channel_member.hpp"
 #include "actors/mqtt/packet_trace.hpp"
+#include "protocol/mqtt/sparkplug.hpp"
 
 namespace troupe::mqtt {
 
@@ -15,40 +17,172 @@ void delivery_core::limit(const properties& connect) {
       std::min<uint32_t>(connect.number_or(topic_alias_maximum, 0), most_topic_aliases));
 }
 
-size_t delivery_core::deliver(const routing::message& m, std::string_view topic,
-                              delivery_terms& terms, nanos now) {
-  const std::string_view block = m.headers();
-  const publish_flags flags = flags_of(block);
-  message_view message{.topic = topic, .payload = m.payload.substr(block.size())};
-  if ((!block.empty() && block != plain_block(flags.qos)) || !m.reply.empty()) {
-    message.expires_ms = expiry_of(block);
-    if (is_expired(message)) return 0;
+feed_terms delivery_core::terms_for_store() const {
+  constexpr int64_t most_bytes = int64_t{1} << 20;
+  return {std::min(context_.options().window(), receive_maximum_),
+          static_cast<uint32_t>(
+              std::clamp<int64_t>(context_.settings().max_pending / 8, 1, most_bytes))};
+}
+
+// -- the kinds of messages
+
+std::optional<message_view> delivery_core::view_of(const message_parts& from,
+                                                   std::string_view reply, delivery& how,
+                                                   buffer*& owner) {
+  workspace& space = context_.space;
+  const std::string* const topic = space.topic_of(from.subject);
+  if (!topic) {
+    context_.port.note_loss(loss::no_topic, from.subject);
+    return std::nullopt;
+  }
+  message_view message{.topic = *topic, .payload = from.body};
+  if (!reply.empty() || !is_plain_block(from.headers)) {
+    message.expires_ms = expiry_of(from.headers);
+    if (is_expired(message)) return std::nullopt;
     if (context_.level == version::v5) {
-      const workspace::converted_headers& converted = context_.space.properties_of(block, m.reply);
-      if (!converted.is_whole) context_.port.note_loss(loss::header, m.subject);
+      const workspace::converted_headers& converted = space.properties_of(from.headers, reply);
+      if (!converted.is_whole) context_.port.note_loss(loss::header, from.subject);
       message.properties = converted.properties;
+      context_.port.allow_response(from.headers);
     }
   }
+  const sparkplug_kind kind = sparkplug_kind_of(from.subject);
+  how.retain |= kind == sparkplug_kind::certificate && how.qos == 0;
+  if (kind == sparkplug_kind::death
+      && with_timestamp(from.body, context_.port.unix_ms(), space.body)) {
+    message.payload = space.body;
+    owner = nullptr;
+  }
+  return message;
+}
+
+size_t delivery_core::deliver(const routing::message& m, delivery_terms& terms, nanos now) {
+  const std::string_view block = m.headers();
+  const publish_flags flags = flags_of(block);
   delivery how{nullptr, std::move(terms.subscription_ids), std::min(flags.qos, terms.qos),
                flags.retain && terms.retain_as_published};
+  buffer* owner = m.owner;
+  const auto message =
+      view_of({m.subject, block, m.payload.substr(block.size())}, m.reply, how, owner);
+  if (!message) return 0;
+  if (!held_) [[likely]]
+    return offer(*message, std::move(how), owner, now);
+  how.message = context_.space.keep(*message);
+  const size_t bytes = held_->all.emplace_back(std::move(how)).bytes();
+  held_->bytes += bytes;
+  return bytes;
+}
+
+void delivery_core::hold() {
+  if (!held_) held_ = std::make_unique<held_messages>();
+}
+
+void delivery_core::end_hold(nanos now) {
+  const std::unique_ptr<held_messages> held = std::move(held_);
+  for (; held && !held->all.empty(); held->all.pop_front()) {
+    const kept_message_ptr kept = held->all.front().message;
+    if (!is_expired(kept->view())) offer(kept->view(), std::move(held->all.front()), nullptr, now);
+  }
+}
+
+void delivery_core::deliver_retained(const message_parts& retained, uint8_t qos,
+                                     uint32_t subscription_id, nanos now) {
+  delivery how{nullptr, {}, qos, true};
+  if (subscription_id != 0)
+    append_property(how.subscription_ids, {property_id::subscription_id, subscription_id});
+  buffer* owner = nullptr;
+  if (const auto message = view_of(retained, {}, how, owner))
+    dequeued_bytes_ += static_cast<int64_t>(offer(*message, std::move(how), nullptr, now));
+}
+
+std::optional<message_view> delivery_core::view_of(const stored_delivery& what,
+                                                   const subscription_set& subscriptions,
+                                                   delivery& how, buffer*& owner) {
+  const message_parts& from = what.message;
+  // Another user may have resumed the session, and a reload may have taken a permission.
+  if (!context_.port.may_subscribe(from.subject, share_name_of(what.how.queue)))
+    return std::nullopt;
+  delivery_terms terms = subscriptions.terms_for(from.subject, what.how.queue);
+  how = {nullptr,
+         std::move(terms.subscription_ids),
+         std::clamp<uint8_t>(what.how.qos, 1, 2),
+         what.how.retain || (terms.retain_as_published && flags_of(from.headers).retain),
+         what.how.is_repeat,
+         what.how.serial};
+  owner = what.owner;
+  return view_of(from, {}, how, owner);
+}
+
+void delivery_core::deliver_stored(const stored_delivery& what,
+                                   const subscription_set& subscriptions, nanos now) {
+  const uint64_t serial = what.how.serial;
+  if (serial <= last_stored_) return on_repetition(what, subscriptions);
+  last_stored_ = serial;
+  if (what.how.is_released) return begin_released(serial, packet_id_of(serial), now);
+  delivery how;
+  buffer* owner = nullptr;
+  const auto message = view_of(what, subscriptions, how, owner);
+  const size_t bytes = message ? offer(*message, std::move(how), owner, now) : 0;
+  if (bytes == 0) finish_stored(serial);
+  if (held_) dequeued_bytes_ += static_cast<int64_t>(bytes);
+}
+
+void delivery_core::on_repetition(const stored_delivery& what,
+                                  const subscription_set& subscriptions) {
+  const uint64_t serial = what.how.serial;
+  delivery_window::in_flight* const one = window_ ? window_->find_stored(serial) : nullptr;
+  if (!one) {
+    if (!window_ || !window_->has_queued(serial)) finish_stored(serial);
+    return;
+  }
+  if (!std::exchange(one->wants_repeat, false) || what.how.is_released) return;
+  delivery how;
+  buffer* owner = nullptr;
+  if (const auto message = view_of(what, subscriptions, how, owner)) {
+    publish_head head = head_of(*message, how);
+    head.id = one->id;
+    write(head, message->payload, owner);
+  }
+}
+
+void delivery_core::finish_stored(uint64_t serial) const {
+  if (serial != 0 && context_.member) context_.member->acknowledge(serial, false);
+}
+
+void delivery_core::release_foreign(packet_id id, nanos now) { begin_released(0, id, now); }
+
+void delivery_core::begin_released(uint64_t serial, packet_id id, nanos now) {
+  window().begin_released(serial, id, now, serial_);
+  if (context_.level != version::v5)
+    resend_at_ = std::min(resend_at_, now + context_.options().resend_after());
+  send_pubrel(id);
+}
+
+// -- the window
+
+size_t delivery_core::offer(const message_view& message, delivery how, buffer* owner, nanos now) {
   publish_head head = head_of(message, how);
   const size_t bytes = head.packet_bytes();
   if (bytes > max_packet_bytes_) {
-    context_.port.note_loss(loss::too_large, m.subject);
+    context_.port.note_loss(loss::too_large, message.topic);
     return 0;
   }
   if (how.qos > 0) {
-    if (!window_) window_ = std::make_unique<delivery_window>();
-    if (window_->queued_bytes() > 0 || !has_room()) {
-      how.message = context_.space.keep(message);
+    if (window().queued_bytes() > 0 || !has_room()) {
+      if (!how.message) how.message = context_.space.keep(message);
       const size_t queued = how.bytes();
       window_->queue(std::move(how));
       return queued;
     }
     begin(head, message, std::move(how), now);
   }
-  write(head, message.payload, m.owner);
+  write(head, message.payload, owner);
   return bytes;
+}
+
+delivery_window& delivery_core::window() {
+  if (!window_) window_ = std::make_unique<delivery_window>();
+  return *window_;
 }
 
 bool delivery_core::has_room() const {
@@ -63,6 +197,7 @@ bool delivery_core::is_expired(const message_view& message) const {
 publish_head delivery_core::head_of(const message_view& message, const delivery& how) {
   publish_head head{.level = context_.level,
                     .qos = how.qos,
+                    .dup = how.dup,
                     .retain = how.retain,
                     .topic = message.topic,
                     .properties = message.properties,
@@ -81,15 +216,14 @@ publish_head delivery_core::head_of(const message_view& message, const delivery&
   return head;
 }
 
-/// MQTT 5 repeats nothing on a live connection, so only 3.1.1 needs a copy.
+/// MQTT 5 repeats nothing on a live connection, and the store has its own messages. So only live
+/// ones of 3.1.1 need a copy.
 void delivery_core::begin(publish_head& head, const message_view& message, delivery how,
                           nanos now) {
-  if (context_.level == version::v5) {
-    how.message = nullptr;
-  } else {
-    if (!how.message) how.message = context_.space.keep(message);
+  if (context_.level == version::v5 || how.stored != 0) how.message = nullptr;
+  else if (!how.message) how.message = context_.space.keep(message);
+  if (context_.level != version::v5)
     resend_at_ = std::min(resend_at_, now + context_.options().resend_after());
-  }
   head.id = window_->begin(std::move(how), now, serial_);
 }
 
@@ -118,28 +252,43 @@ void delivery_core::use_alias(publish_head& head) {
   head.properties = all;
 }
 
+// -- acknowledgements
+
+void delivery_core::send_pubrel(packet_id id, reason code) const {
+  context_.send(encoded_ack(context_.level, packet_type::pubrel, id, code).view());
+}
+
 flaw delivery_core::on_ack(packet_type type, const ack_packet& ack, nanos now) {
   const auto one = window_ ? window_->find(ack.id) : delivery_window::place();
   const bool is_pubrec = type == packet_type::pubrec && !is_failure(ack.code);
   if (!window_ || one == window_->end()) { // a repeated delivery is acknowledged twice
-    if (is_pubrec)
-      context_.send(encoded_ack(context_.level, packet_type::pubrel, ack.id,
-                                reason::packet_identifier_not_found)
-                        .view());
+    // The store may be about to repeat that one, and a PUBREL would make it a second message.
+    const bool may_be_stored =
+        context_.is_durable && static_cast<uint16_t>(ack.id) <= stored_id_count;
+    if (is_pubrec && !may_be_stored) send_pubrel(ack.id, reason::packet_identifier_not_found);
     return {};
   }
   if ((type == packet_type::puback) != (one->what.qos == 1)
       || (type == packet_type::pubcomp && !one->is_released))
     return violation("the acknowledgement does not fit its delivery");
-  if (is_pubrec) {
-    window_->release(one);
-    one->sent_at = now;
-    context_.send(encoded_ack(context_.level, packet_type::pubrel, ack.id).view());
-  } else {
+  if (!is_pubrec) {
+    finish_stored(one->what.stored);
     window_->finish(one);
+  } else if (one->what.stored == 0 || one->is_released) {
+    window_->release(*one, now);
+    send_pubrel(ack.id);
+  } else if (!std::exchange(one->is_received, true) && context_.member) {
+    context_.member->acknowledge(one->what.stored, true);
   }
   send_queued(now);
   return {};
+}
+
+void delivery_core::on_receipt_stored(uint64_t serial, nanos now) {
+  delivery_window::in_flight* const one = window_ ? window_->find_stored(serial) : nullptr;
+  if (!one) return;
+  window_->release(*one, now);
+  send_pubrel(one->id);
 }
 
 void delivery_core::send_queued(nanos now) {
@@ -147,7 +296,10 @@ void delivery_core::send_queued(nanos now) {
     delivery next = window_->take_queued();
     dequeued_bytes_ += static_cast<int64_t>(next.bytes());
     const kept_message_ptr kept = next.message;
-    if (is_expired(kept->view())) continue;
+    if (is_expired(kept->view())) {
+      finish_stored(next.stored);
+      continue;
+    }
     publish_head head = head_of(kept->view(), next);
     begin(head, kept->view(), std::move(next), now);
     write(head, kept->view().payload, nullptr);
@@ -163,27 +315,29 @@ int64_t delivery_core::progress(int64_t socket_bytes, size_t outbox_bytes) {
   return progress_ += queued_bytes() > outbox_bytes ? from_queue : from_socket;
 }
 
-void delivery_core::resend(const delivery_window::in_flight& one) {
-  if (one.is_released)
-    return context_.send(encoded_ack(context_.level, packet_type::pubrel, one.id()).view());
-  publish_head head = head_of(one.what.message->view(), one.what);
-  head.id = one.id();
-  head.dup = true;
-  write(head, one.what.message->view().payload, nullptr);
-}
-
 void delivery_core::on_deadline(nanos now) {
   resend_at_ = nanos::max();
   if (!window_) return;
   const nanos wait = context_.options().resend_after();
+  bool asks_store = false;
   for (delivery_window::in_flight& one : *window_) {
-    if (one.sent_at + wait <= now) {
-      one.sent_at = now;
-      // Behind a full socket the first copy has yet to arrive.
-      if (!context_.port.is_blocked()) resend(one);
-    }
+    const bool is_due = one.sent_at + wait <= now;
+    if (is_due) one.sent_at = now;
     resend_at_ = std::min(resend_at_, one.sent_at + wait);
+    // Behind a full socket the first copy has yet to arrive.
+    if (!is_due || context_.port.is_blocked()) continue;
+    if (one.is_released) {
+      send_pubrel(one.id);
+    } else if (one.what.message) {
+      publish_head head = head_of(one.what.message->view(), one.what);
+      head.id = one.id;
+      head.dup = true;
+      write(head, one.what.message->view().payload, nullptr);
+    } else if (!one.is_received) {
+      asks_store |= !std::exchange(one.wants_repeat, true);
+    }
   }
+  if (asks_store && context_.member) context_.member->ask_for_repetition();
   resend_at_ = std::max(resend_at_, now + wait / 8);
 }
 

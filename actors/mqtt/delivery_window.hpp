@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/mqtt/store/store_wire.hpp"
 #include "actors/mqtt/workspace.hpp"
 
 namespace troupe::mqtt {
@@ -17,7 +18,8 @@ struct delivery {
   kept_message_ptr message; // nullptr: it is never sent again
   std::string subscription_ids;
   uint8_t qos = 0;
-  bool retain = false;
+  bool retain = false, dup = false;
+  uint64_t stored = 0; // its serial in the session store; 0: it is live
 
   /// With what it costs to list it.
   size_t bytes() const {
@@ -33,10 +35,11 @@ public:
   struct in_flight {
     delivery what;
     std::chrono::nanoseconds sent_at{};
-    uint64_t serial = 0;
-    bool is_released = false; // QoS 2: PUBREC has come
-
-    packet_id id() const { return id_of(serial); }
+    uint64_t serial = 0; // of the live deliveries before it
+    packet_id id{};
+    bool is_received = false;  // PUBREC has come, and the store has yet to commit that
+    bool is_released = false;  // PUBREL has left
+    bool wants_repeat = false; // from the store
   };
   using place = std::deque<in_flight>::iterator;
 
@@ -47,24 +50,41 @@ public:
   }
   /// There must be room. `serial` counts the ids that the session has used.
   packet_id begin(delivery what, std::chrono::nanoseconds now, uint64_t& serial) {
+    if (const uint64_t stored = what.stored; stored != 0)
+      return flying_.emplace_back(in_flight{std::move(what), now, serial, packet_id_of(stored)}).id;
     // A delivery that stays unacknowledged keeps its id when the others have gone round.
     while (!flying_.empty() && serial - flying_.front().serial >= id_count
            && find(id_of(serial)) != end())
       ++serial;
     kept_bytes_ += what.bytes();
-    return flying_.emplace_back(in_flight{std::move(what), now, serial++}).id();
+    flying_.push_back({std::move(what), now, serial, id_of(serial)});
+    return id_of(serial++);
+  }
+  /// Its PUBLISH has left on an earlier connection.
+  void begin_released(uint64_t stored, packet_id id, std::chrono::nanoseconds now,
+                      uint64_t serial) {
+    flying_.push_back({{nullptr, {}, 2, false, false, stored}, now, serial, id, false, true});
+  }
+  in_flight* find_stored(uint64_t stored) {
+    const auto found = std::ranges::find_if(
+        flying_, [&](const in_flight& one) { return one.what.stored == stored; });
+    return found == flying_.end() ? nullptr : &*found;
+  }
+  bool has_queued(uint64_t stored) const {
+    return std::ranges::find(queue_, stored, &delivery::stored) != queue_.end();
   }
   /// Searches from the oldest, which clients acknowledge first.
   place find(packet_id id) {
     return std::find_if(flying_.begin(), flying_.end(),
-                        [id](const in_flight& one) { return one.id() == id; });
+                        [id](const in_flight& one) { return one.id == id; });
   }
   place begin() { return flying_.begin(); }
   place end() { return flying_.end(); }
-  void release(const place& one) {
-    kept_bytes_ -= one->what.bytes();
-    one->what.message = nullptr;
-    one->is_released = true;
+  void release(in_flight& one, std::chrono::nanoseconds now) {
+    kept_bytes_ -= one.what.bytes();
+    one.what.message = nullptr;
+    one.is_released = true;
+    one.sent_at = now;
   }
   void finish(const place& one) {
     kept_bytes_ -= one->what.bytes();

@@ -21,22 +21,23 @@ struct loss_words {
 };
 
 loss_words words_of(loss what) {
-  static constexpr std::array<loss_words, 5> all{{
+  static constexpr std::array<loss_words, 6> all{{
       {"no topic", "a message is not delivered, since its subject is no valid topic"},
       {"too large",
        "a message is not delivered, since it exceeds the client's Maximum Packet Size"},
       {"header", "a header is left out, since it is no valid property"},
-      {"retain", "a message with RETAIN is delivered but not retained"},
-      {"session", "a client is refused, since it asks for a persistent session"},
+      {"retained", "retained messages are not delivered, since JetStream does not answer"},
+      {"session", "a session is not kept, since its account has no JetStream"},
+      {"subscription", "a resumed session loses a subscription that its user may not have"},
   }};
   return all[static_cast<size_t>(what)];
 }
 
 } // namespace
 
-client_factory make_connection_factory(std::shared_ptr<client_directory> directory) {
+client_factory make_connection_factory(std::shared_ptr<mqtt_service> service) {
   auto shared = std::make_shared<mqtt_connection::shared_parts>();
-  shared->directory = std::move(directory);
+  shared->service = std::move(service);
   return [shared](client_hub& hub, accepted_socket& socket, client_id id) {
     return spawn_client<mqtt_connection>(hub, *shared, socket, id);
   };
@@ -67,7 +68,18 @@ void mqtt_connection::on_deadline(nanos now, bool is_excused) {
   if (was_waiting) client_.resume_later();
 }
 
+void mqtt_connection::wake(bool resumes) {
+  if (!client_.is_open()) return;
+  client_.follow_deadline();
+  if (resumes) client_.resume_later();
+}
+
 // -- login and client id
+
+std::string_view mqtt_connection::user_name() const {
+  const user_rules_ptr& rules = client_.access.rules();
+  return rules ? std::string_view(rules->name) : std::string_view();
+}
 
 void mqtt_connection::refused(const connect_options& who, const auth_outcome& outcome) {
   client_.report.log_refused(who);
@@ -79,7 +91,7 @@ std::string mqtt_connection::new_client_id() { return nuid().next(); }
 claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
   if (client_.closing()) return claim_outcome::outdated;
   const routing::account* account = &client_.access.account();
-  const client_directory::answer result = shared_.directory->claim(
+  const client_directory::answer result = shared_.service->directory.claim(
       {account, core_.client_id()}, {caf::weak_actor_ptr(ctrl()), home().now(), first_asked_at},
       mqtt_core::takeover_pause);
   if (result.outcome == claim_outcome::too_soon)
@@ -103,7 +115,7 @@ void mqtt_connection::on_predecessor_down() {
 
 void mqtt_connection::release_id() {
   if (const routing::account* account = std::exchange(claimed_in_, nullptr))
-    shared_.directory->release({account, core_.client_id()});
+    shared_.service->directory.release({account, core_.client_id()});
 }
 
 /// MQTT cannot tell a client that one subscription has ended. It learns it when it connects again.
@@ -148,8 +160,12 @@ bool mqtt_connection::publish(const routed_publish& message) {
                            .origin = this};
   const bool is_delivered = client_.access.shard().publish_parsed(m, &client_);
   // A will is published within a flush.
-  if (client_.is_open()) home().run_early_flushes();
+  if (client_.is_open() && !message.has_waited) home().run_early_flushes();
   return is_delivered;
+}
+
+void mqtt_connection::allow_response(std::string_view block) {
+  if (client_.access.is_restricted()) client_.access.allow_response(response_of(block));
 }
 
 void mqtt_connection::unsubscribe(std::span<routing::subscription* const> subs) {
@@ -164,9 +180,9 @@ bool mqtt_connection::deliver(routing::subscription& sub, const routing::message
   if (!client_.is_open() || client_.pacing.drops(backlog())
       || !client_.access.admits_delivery(sub, m))
     return false;
-  const size_t bytes = core_.deliver(sub, m, home().now());
-  if (bytes == 0) return false;
-  ++sub.delivered;
+  const auto [bytes, is_taken] = core_.deliver(sub, m, home().now());
+  if (is_taken) ++sub.delivered;
+  if (bytes == 0) return is_taken;
   if (core_.awaits_acks()) client_.follow_deadline();
   client_.pacing.on_written(m, bytes, m.payload.size(), backlog(), client_.queued);
   return true;
@@ -213,7 +229,7 @@ int64_t mqtt_connection::unix_ms() const {
 }
 
 void mqtt_connection::note_loss(loss what, std::string_view subject) {
-  static std::array<observe::log_interval, 5> intervals;
+  static std::array<observe::log_interval, 6> intervals;
   const loss_words words = words_of(what);
   observe::incident event;
   event.kind = observe::incident_kind::mqtt_left_out;
@@ -223,7 +239,7 @@ void mqtt_connection::note_loss(loss what, std::string_view subject) {
   const std::string where = subject.empty() ? "" : " on " + go_quote(subject.substr(0, 100));
   event.detail = event.reason + "; last for " + go_quote(mqtt_id().substr(0, 100)) + where;
   event.cid = value(id());
-  if (what != loss::session && intervals[static_cast<size_t>(what)].is_due())
+  if (intervals[static_cast<size_t>(what)].is_due())
     log_error("MQTT: " + event.detail + ". /statusz counts them");
   observe::record_incident(std::move(event));
 }

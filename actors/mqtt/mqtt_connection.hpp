@@ -8,16 +8,16 @@
 #include <memory>
 #include <string>
 
-#include "actors/mqtt/client_directory.hpp"
 #include "actors/mqtt/mqtt_core.hpp"
+#include "actors/mqtt/mqtt_service.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 
 namespace troupe::mqtt {
 
-/// For `client_hub::serve_mqtt`: one for each hub, all with the node's directory.
-client_factory make_connection_factory(std::shared_ptr<client_directory> directory);
+/// For `client_hub::serve_mqtt`: one for each hub, all with the node's service.
+client_factory make_connection_factory(std::shared_ptr<mqtt_service> service);
 
 class mqtt_connection final : public pinned<client_handle::base>,
                               private client_protocol,
@@ -26,7 +26,7 @@ public:
   /// Lives as long as the hub.
   struct shared_parts {
     workspace space;
-    std::shared_ptr<client_directory> directory;
+    std::shared_ptr<mqtt_service> service;
   };
 
   mqtt_connection(caf::actor_config& cfg, client_hub& hub, shared_parts& shared,
@@ -93,6 +93,8 @@ private:
   bool is_blocked() const override { return client_.io.is_blocked(); }
   bool is_held() const override { return client_.pacing.is_held(); }
   void close(closed_reason reason) override { client_.close(reason); }
+  void close_taken_over() override { client_.close_taken_over(); }
+  void wake(bool resumes) override;
   auth_outcome authenticate(const connect_options& who) override {
     return client_.login.authenticate(who);
   }
@@ -100,6 +102,10 @@ private:
   void refused(const connect_options& who, const auth_outcome& outcome) override;
   claim_outcome claim_id(std::optional<nanos> first_asked_at) override;
   std::string new_client_id() override;
+  account_channel* channel() override {
+    return shared_.service->channel_of(client_.access.shared_account(), home());
+  }
+  std::string_view user_name() const override;
   std::optional<std::string> map_subject(std::string_view subject) override {
     return client_.access.shard().map(subject);
   }
@@ -109,12 +115,14 @@ private:
   bool may_subscribe(std::string_view subject, std::string_view group) override {
     return client_.access.may_subscribe(subject, group);
   }
+  void allow_response(std::string_view block) override;
   bool publish(const routed_publish& message) override;
   routing::subscription* subscribe(routing::subscriber& owner, std::string_view subject,
                                    std::string_view queue, std::string_view sid) override {
     return client_.access.subscribe(owner, subject, queue, sid);
   }
   void unsubscribe(std::span<routing::subscription* const> subs) override;
+  nanos now() const override { return home().now(); }
   int64_t unix_ms() const override;
   void log_error(std::string_view text) override { client_.report.log_error(text); }
   void log_violation(std::string_view subject, std::string_view text) override {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/mqtt/channel/account_channel.hpp"
 #include "actors/mqtt/packet_trace.hpp"
+#include "protocol/rollback.hpp"
 
 namespace troupe::mqtt {
 
@@ -40,6 +42,8 @@ reason code_of(closed_reason why, bool is_lame_duck) {
 
 closed_reason closed_reason_of(reason code) {
   if (code == reason::packet_too_large) return closed_reason::max_payload_exceeded;
+  if (code == reason::quota_exceeded || code == reason::server_unavailable)
+    return closed_reason::session_store_failure;
   if (code == reason::not_authorized) return closed_reason::authentication_failure;
   if (code == reason::unsupported_protocol_version)
     return closed_reason::bad_client_protocol_version;
@@ -59,13 +63,14 @@ struct mqtt_core::pending_connect {
   std::string body; // of the CONNECT
   connect_packet packet;
   connect_options who;
+  uint64_t moved = 0; // messages from nats-server's streams, at the last deadline
 };
 
 mqtt_core::mqtt_core(session_port& port, workspace& space, const session_rules& rules)
     : context_{port, space, rules}, subscriptions_(context_), publishes_(context_),
       deliveries_(context_) {}
 
-mqtt_core::~mqtt_core() = default;
+mqtt_core::~mqtt_core() { leave_channel(false); }
 
 void mqtt_core::begin(nanos now) {
   const session_settings& settings = context_.settings();
@@ -75,7 +80,7 @@ void mqtt_core::begin(nanos now) {
 
 bool mqtt_core::reads(bool is_held) const {
   if (phase_ != phase::connected) return phase_ == phase::awaiting_connect;
-  return !is_held || publishes_.is_read_while_held(awaits_acks());
+  return !is_paused_ && (!is_held || publishes_.is_read_while_held(awaits_acks()));
 }
 
 session_figures mqtt_core::figures() const {
@@ -95,6 +100,8 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
   needed_ = 0;
   last_heard_ = now;
   const bool was_held = context_.port.is_held();
+  is_parsing_ = true;
+  const rollback parsed([this] { is_parsing_ = false; });
   frame next;
   while (used < in.size() && !is_closed_ && reads(false)) {
     flaw bad = read_frame(in.substr(used), max_packet_bytes(), next);
@@ -111,7 +118,9 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
       bad = handle(next, now);
     }
     if (bad) fail(bad);
+    is_paused_ = context_.member && context_.member->steps.is_full();
   }
+  if (retained_) advance_retained(now);
   if (!was_held) publishes_.on_free_read();
   return used;
 }
@@ -137,7 +146,7 @@ flaw mqtt_core::handle(const frame& in, nanos now) {
   case packet_type::subscribe:
   case packet_type::unsubscribe:
     last_activity_ = now;
-    return on_filters(in);
+    return on_filters(in, now);
   case packet_type::pingreq:
     if (!in.body.empty()) return malformed("PINGREQ has a body");
     context_.send(pingresp_packet);
@@ -151,11 +160,28 @@ flaw mqtt_core::handle(const frame& in, nanos now) {
   }
 }
 
-flaw mqtt_core::on_filters(const frame& in) {
+flaw mqtt_core::on_filters(const frame& in, nanos now) {
   filter_packet packet;
   if (const flaw bad = decode_filters(in, context_.level, packet)) return bad;
-  const auto type = packet.has_options ? packet_type::suback : packet_type::unsuback;
-  context_.send(encode_filter_ack(context_.level, type, packet.id, subscriptions_.handle(packet)));
+  std::vector<std::string> subjects;
+  filter_change change =
+      subscriptions_.handle(packet, retained_ && retained_->is_full() ? nullptr : &subjects);
+  channel_member& member = *context_.member;
+  change.wants_retained = !subjects.empty();
+  if (change.wants_retained) {
+    if (!retained_)
+      retained_ =
+          std::make_unique<retained_reader>(context_, subscriptions_, deliveries_, page_requests_);
+    retained_->add(subjects);
+    deliveries_.hold();
+  }
+  if (!change.edits.empty() || !member.steps.empty()) {
+    member.steps.change(std::move(change));
+    return {};
+  }
+  if (change.wants_retained) member.set_level(feed_level::own_only);
+  on_filters_changed(change);
+  if (retained_) advance_retained(now);
   return {};
 }
 
@@ -164,22 +190,29 @@ flaw mqtt_core::on_disconnect(const frame& in) {
   if (const flaw bad = decode_disconnect(in, context_.level, packet)) return bad;
   if (!asked_for_expiry_ && packet.props.number_or(property_id::session_expiry, 0) != 0)
     return violation("DISCONNECT sets a session expiry, though CONNECT had none");
+  if (context_.is_durable)
+    expiry_s_ = std::min(packet.props.number_or(property_id::session_expiry, expiry_s_),
+                         context_.options().longest_absence_s());
   if (packet.code == reason::success) publishes_.drop_will();
   close(closed_reason::client_closed, reason::success);
   return {};
 }
 
-size_t mqtt_core::deliver(const routing::subscription& sub, const routing::message& m, nanos now) {
-  if (is_closed_ || !m.stream_subject.empty()) return 0;
+mqtt_core::taken mqtt_core::deliver(const routing::subscription& sub, const routing::message& m,
+                                    nanos now) {
+  if (is_closed_ || !m.stream_subject.empty()) return {};
   const std::string* topic = context_.space.topic_of(m.subject);
   const bool is_dollar_topic = (topic ? *topic : m.subject).starts_with('$');
   delivery_terms terms;
   if (!subscriptions_.takes(static_cast<const subscription&>(*sub.owner), m, is_dollar_topic,
                             terms))
-    return 0;
-  if (topic) return deliveries_.deliver(m, *topic, terms, now);
-  context_.port.note_loss(loss::no_topic, m.subject);
-  return 0;
+    return {};
+  if (terms.is_stored) {
+    if (!m.by_import && flags_of(m.headers()).qos > 0) return {0, true};
+    terms.qos = 1; // its session cannot remember a live delivery
+  }
+  const size_t bytes = deliveries_.deliver(m, terms, now);
+  return {bytes, bytes > 0};
 }
 
 // -- from CONNECT to CONNACK
@@ -226,11 +259,6 @@ void mqtt_core::login_done(const auth_outcome& outcome, nanos now) {
   }
   context_.port.connected(pending_->who);
   const connect_packet& packet = pending_->packet;
-  if (!packet.clean_start && context_.level == version::v3_1_1) {
-    context_.port.note_loss(loss::session, {});
-    return fail({reason::server_unavailable,
-                 "persistent sessions are not supported: connect with a clean session"});
-  }
   if (packet.will)
     if (const flaw bad = publishes_.keep_will(*packet.will)) return fail(bad);
   if (context_.bounds.subscriptions(context_.settings()) == 0)
@@ -240,7 +268,7 @@ void mqtt_core::login_done(const auth_outcome& outcome, nanos now) {
 
 void mqtt_core::take_id(std::optional<nanos> first_asked_at, nanos now) {
   const claim_outcome outcome = context_.port.claim_id(first_asked_at);
-  if (outcome == claim_outcome::granted) return accept(now);
+  if (outcome == claim_outcome::granted) return attach(now);
   if (outcome == claim_outcome::outdated)
     return close(closed_reason::duplicate_client_id, reason::success);
   const bool is_too_soon = outcome == claim_outcome::too_soon;
@@ -249,10 +277,74 @@ void mqtt_core::take_id(std::optional<nanos> first_asked_at, nanos now) {
 }
 
 void mqtt_core::on_id_free(nanos now) {
-  if (!is_closed_ && phase_ == phase::taking_over) accept(now);
+  if (!is_closed_ && phase_ == phase::taking_over) attach(now);
 }
 
-void mqtt_core::accept(nanos now) {
+void mqtt_core::attach(nanos now) {
+  account_channel* const channel = context_.port.channel();
+  if (!channel) return close(closed_reason::server_shutdown, reason::success);
+  const connect_packet& packet = pending_->packet;
+  const uint32_t asked_s = context_.level == version::v5
+                               ? packet.props.number_or(property_id::session_expiry, 0)
+                           : packet.clean_start ? 0
+                                                : never_expires;
+  asked_for_expiry_ = asked_s != 0;
+  expiry_s_ = std::min(asked_s, context_.options().longest_absence_s());
+  deliveries_.limit(packet.props);
+  const bool is_clean = packet.clean_start && expiry_s_ == 0;
+  phase_ = phase::attaching;
+  phase_ends_ = now + (is_clean ? clean_patience : context_.options().store_patience());
+  context_.member = &channel->join(*this);
+  attach_op request{.client_id = client_id_,
+                    .user = std::string(context_.port.user_name()),
+                    .kind = packet.clean_start ? attach_kind::starts_new : attach_kind::resumes,
+                    .expiry_s = expiry_s_,
+                    .feed = deliveries_.terms_for_store()};
+  // A node that crashes publishes nothing, and only other nodes would be left to miss that.
+  const bool outlives_node = expiry_s_ > 0 || channel->port().terms().is_linked;
+  if (outlives_node) request.will = publishes_.will_to_store();
+  request.creates = expiry_s_ > 0 || request.will;
+  context_.member->attach(std::move(request));
+}
+
+void mqtt_core::on_attach_deadline(nanos now) {
+  if (pending_->packet.clean_start && expiry_s_ == 0) return accept({}, now);
+  const uint64_t moved = context_.member->move_progress();
+  if (std::exchange(pending_->moved, moved) != moved)
+    phase_ends_ = now + context_.options().store_patience();
+  else
+    fail({reason::server_unavailable, "the session store does not answer within js_api_timeout"});
+}
+
+void mqtt_core::on_attached(attach_outcome outcome) {
+  if (is_closed_ || phase_ != phase::attaching) return;
+  const bool is_clean = pending_->packet.clean_start && expiry_s_ == 0;
+  if (is_failure(outcome.code) && !is_clean)
+    return fail({outcome.code == reason::quota_exceeded ? outcome.code : reason::server_unavailable,
+                 "the session store refuses its session: see /statusz"});
+  if (!outcome.is_kept && expiry_s_ > 0) {
+    context_.port.note_loss(loss::session, {});
+    expiry_s_ = 0;
+    if (context_.level != version::v5) {
+      context_.port.log_error("A persistent session needs JetStream, and "
+                              + context_.member->channel().why_no_store());
+      return close(closed_reason::session_store_failure, reason::server_unavailable);
+    }
+  }
+  context_.is_durable = outcome.is_kept && !is_clean;
+  for (const stored_filter& filter : outcome.filters) {
+    if (subscriptions_.restore(filter)) continue;
+    context_.port.note_loss(loss::subscription, filter.subject);
+    context_.member->forget(filter);
+  }
+  const nanos now = context_.port.now();
+  accept(outcome, now);
+  for (const packet_id id : outcome.released)
+    deliveries_.release_foreign(id, now);
+  context_.port.wake(!is_parsing_);
+}
+
+void mqtt_core::accept(const attach_outcome& outcome, nanos now) {
   using enum property_id;
   const std::unique_ptr<pending_connect> connect = std::move(pending_);
   const connect_packet& packet = connect->packet;
@@ -260,8 +352,6 @@ void mqtt_core::accept(nanos now) {
   phase_ends_ = nanos::max();
   last_heard_ = now;
   keep_alive_s_ = packet.keep_alive_s;
-  asked_for_expiry_ = packet.props.number_or(session_expiry, 0) != 0;
-  deliveries_.limit(packet.props);
   std::string props;
   append_property(props, {receive_maximum, own_receive_maximum});
   append_property(props, {topic_alias_maximum, most_topic_aliases});
@@ -270,12 +360,94 @@ void mqtt_core::accept(nanos now) {
   append_property(props,
                   {maximum_packet_size,
                    static_cast<uint32_t>(std::max(max_packet_bytes(), headroom + 1) - headroom)});
-  append_property(props, {retain_available, 0});
-  if (asked_for_expiry_) append_property(props, {session_expiry, 0});
+  if (packet.props.number_or(session_expiry, 0) != expiry_s_)
+    append_property(props, {session_expiry, expiry_s_});
   if (context_.options().reject_qos2_publish) append_property(props, {maximum_qos, 1});
   if (packet.client_id.empty())
     append_property(props, {.id = assigned_client_id, .data = client_id_});
-  context_.send(encode_connack(context_.level, reason::success, props));
+  context_.send(encode_connack(context_.level, reason::success, props, outcome.was_present));
+}
+
+// -- the channel
+
+void mqtt_core::on_stored(const stored_delivery& what) {
+  if (!is_closed_ && phase_ == phase::connected)
+    deliveries_.deliver_stored(what, subscriptions_, context_.port.now());
+}
+
+void mqtt_core::on_receipt_stored(uint64_t serial) {
+  if (!is_closed_) deliveries_.on_receipt_stored(serial, context_.port.now());
+}
+
+void mqtt_core::on_page(parcel in) {
+  if (!is_closed_ && retained_) retained_->on_page(in, context_.port.now());
+}
+
+/// A later message must not be acknowledged behind one that 3.1.1 cannot refuse.
+void mqtt_core::on_outcome(packet_type answer, packet_id id, mqtt::reason code) {
+  if (is_closed_) return;
+  if (const flaw bad = publishes_.answer(answer, id, code)) fail(bad);
+}
+
+void mqtt_core::on_filters_changed(const filter_change& change) {
+  if (is_closed_) return;
+  std::string codes = change.codes;
+  for (const filter_change::edit& edit : change.edits) {
+    if (edit.removes || !is_failure(static_cast<reason>(codes[edit.place]))) continue;
+    const bool stays = context_.member->channel().lacks_store();
+    subscriptions_.unstore(edit.filter, stays);
+    if (stays) codes[edit.place] = static_cast<char>(edit.filter.options.qos);
+  }
+  context_.send(encode_filter_ack(context_.level, change.answer, change.id, std::move(codes)));
+  if (change.wants_retained) retained_->on_subscribed();
+}
+
+void mqtt_core::advance_retained(nanos now) {
+  if (is_closed_) return;
+  retained_->advance(now);
+  if (!retained_->is_done()) return;
+  retained_.reset();
+  deliveries_.end_hold(now);
+  context_.member->set_level(feed_level::all);
+}
+
+void mqtt_core::on_progress() {
+  if (is_closed_) return;
+  const nanos now = context_.port.now();
+  if (retained_) advance_retained(now);
+  const bool resumes = is_paused_ && !context_.member->steps.is_full();
+  if (resumes) {
+    is_paused_ = false;
+    last_heard_ = now;
+  }
+  context_.port.wake(resumes);
+}
+
+void mqtt_core::delivered(nanos now) {
+  last_activity_ = now;
+  if (retained_ && context_.member) context_.member->channel().touch(*context_.member);
+}
+
+void mqtt_core::on_session_lost(closed_reason why) {
+  if (why == closed_reason::duplicate_client_id && phase_ == phase::connected)
+    return context_.port.close_taken_over();
+  close(why, reason::success);
+}
+
+void mqtt_core::on_channel_end(closed_reason why) {
+  if (context_.member->stores_will()) publishes_.drop_will();
+  context_.member = nullptr;
+  close(why, reason::success);
+}
+
+void mqtt_core::leave_channel(bool publishes_will) {
+  channel_member* const member = context_.member;
+  if (member) member->part();
+  const bool is_stored = member && member->stores_will();
+  if (publishes_will && !is_stored) publishes_.publish_will();
+  context_.member = nullptr;
+  if (member)
+    member->leave(publishes_will && is_stored && publishes_.may_publish_will(), expiry_s_);
 }
 
 // -- time
@@ -287,13 +459,14 @@ nanos mqtt_core::silence_deadline() const {
 
 nanos mqtt_core::deadline() const {
   if (is_closed_) return nanos::max();
-  return std::min({phase_ends_, expires_at_, silence_deadline(), deliveries_.deadline()});
+  return std::min({phase_ends_, expires_at_, silence_deadline(), deliveries_.deadline(),
+                   retained_ ? retained_->deadline() : nanos::max()});
 }
 
 void mqtt_core::on_deadline(nanos now, bool is_excused) {
   if (is_closed_) return;
   session_port& port = context_.port;
-  if (is_excused) last_heard_ = now;
+  if (is_excused || is_paused_) last_heard_ = now;
   if (expires_at_ <= now) {
     port.log_debug(err_text::user_expired);
     return end({}, closed_reason::authentication_expired);
@@ -303,9 +476,11 @@ void mqtt_core::on_deadline(nanos now, bool is_excused) {
     return close(closed_reason::read_error, reason::keep_alive_timeout); // as nats-server names it
   }
   if (deliveries_.deadline() <= now) deliveries_.on_deadline(now);
+  if (retained_) advance_retained(now);
   if (phase_ends_ > now) return;
   if (phase_ == phase::pausing) return take_id(phase_ends_ - takeover_pause, now);
-  if (phase_ == phase::taking_over) return accept(now);
+  if (phase_ == phase::taking_over) return attach(now);
+  if (phase_ == phase::attaching) return on_attach_deadline(now);
   port.log_debug("No CONNECT in time");
   end({}, closed_reason::authentication_timeout);
 }
@@ -342,6 +517,7 @@ void mqtt_core::close(closed_reason reason, mqtt::reason code) {
 
 void mqtt_core::shut(closed_reason reason, bool is_lame_duck) {
   is_closed_ = true;
+  retained_.reset();
   subscriptions_.clear();
   deliveries_.clear();
   pending_.reset();
@@ -361,7 +537,7 @@ void mqtt_core::shut(closed_reason reason, bool is_lame_duck) {
       if (context_.level == version::v5) context_.send(encode_disconnect(code));
     }
   }
-  if (phase_ == phase::connected) publishes_.publish_will();
+  leave_channel(phase_ == phase::connected);
 }
 
 } // namespace troupe::mqtt

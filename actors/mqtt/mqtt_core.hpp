@@ -1,7 +1,7 @@
 // A client's side of MQTT 3.1.1 and 5: what a session does for each packet, and when.
 //
 // Pure: bytes, messages and time come in, calls on `session_port` go out. One for each connection,
-// on its reactor. The session ends with its connection.
+// on its reactor. What is to outlive the connection goes to the store, through its channel.
 //
 // Life: begin() -> on_bytes(), deliver(), on_deadline() -> port.close() -> shut().
 #pragma once
@@ -12,12 +12,13 @@
 
 #include "actors/mqtt/delivery_core.hpp"
 #include "actors/mqtt/publish_core.hpp"
+#include "actors/mqtt/retained_reader.hpp"
 #include "actors/mqtt/session_context.hpp"
 #include "actors/mqtt/subscription_set.hpp"
 
 namespace troupe::mqtt {
 
-class mqtt_core {
+class mqtt_core final : private member_client {
 public:
   /// For a CONNECT where no login is needed.
   static constexpr nanos connect_patience = std::chrono::seconds(10);
@@ -25,6 +26,14 @@ public:
   static constexpr nanos takeover_pause = std::chrono::seconds(1);
   /// For the end of the connection that had the client id.
   static constexpr nanos takeover_patience = std::chrono::seconds(3);
+  /// For a store that has to end the stored session of a client that wants a clean one.
+  static constexpr nanos clean_patience = std::chrono::seconds(1);
+
+  /// The outcome of a live message.
+  struct taken {
+    size_t bytes = 0; // that it has added to the backlog
+    bool is_taken = false;
+  };
 
   mqtt_core(session_port& port, workspace& space, const session_rules& rules);
   ~mqtt_core();
@@ -39,8 +48,8 @@ public:
   /// Whether the client is to be read. `is_held`: a slow reader makes it wait.
   bool reads(bool is_held) const;
 
-  /// `sub` is one of its own. The bytes that `m` has added to the backlog; 0: not delivered.
-  size_t deliver(const routing::subscription& sub, const routing::message& m, nanos now);
+  /// `sub` is one of its own.
+  taken deliver(const routing::subscription& sub, const routing::message& m, nanos now);
   size_t queued_bytes() const { return deliveries_.queued_bytes(); }
   int64_t progress(int64_t socket_bytes, size_t outbox_bytes) {
     return deliveries_.progress(socket_bytes, outbox_bytes);
@@ -72,19 +81,45 @@ public:
   const std::string& client_id() const { return client_id_; }
   const sid_table& subscriptions() const { return subscriptions_.routed(); }
   session_figures figures() const;
-  void delivered(nanos now) { last_activity_ = now; }
+  void delivered(nanos now);
 
 private:
-  enum class phase : uint8_t { awaiting_connect, logging_in, pausing, taking_over, connected };
+  enum class phase : uint8_t {
+    awaiting_connect,
+    logging_in,
+    pausing,
+    taking_over,
+    attaching,
+    connected
+  };
   struct pending_connect;
+
+  // member_client
+  void on_attached(attach_outcome outcome) override;
+  void on_stored(const stored_delivery& what) override;
+  void on_receipt_stored(uint64_t serial) override;
+  void on_page(parcel in) override;
+  bool on_response(const routing::message& m) override { return subscriptions_.offer(m); }
+  void route(const routed_publish& message) override { context_.port.publish(message); }
+  void on_outcome(packet_type answer, packet_id id, mqtt::reason code) override;
+  void on_filters_changed(const filter_change& change) override;
+  void on_progress() override;
+  void on_session_lost(closed_reason why) override;
+  void on_channel_end(closed_reason why) override;
+  bool may_route(std::string_view subject) override { return publishes_.may_route(subject); }
+  std::string_view mqtt_client_id() const override { return client_id_; }
 
   size_t max_packet_bytes() const;
   flaw handle(const frame& in, nanos now);
   flaw on_connect(const frame& in, nanos now);
   flaw check_connect(const connect_packet& packet) const;
   void take_id(std::optional<nanos> first_asked_at, nanos now);
-  void accept(nanos now);
-  flaw on_filters(const frame& in);
+  void attach(nanos now);
+  void accept(const attach_outcome& outcome, nanos now);
+  void on_attach_deadline(nanos now);
+  void advance_retained(nanos now);
+  void leave_channel(bool publishes_will);
+  flaw on_filters(const frame& in, nanos now);
   flaw on_disconnect(const frame& in);
   void fail(const flaw& what);
   void close(closed_reason reason, mqtt::reason code);
@@ -96,14 +131,18 @@ private:
   delivery_core deliveries_;
   std::string client_id_;
   std::unique_ptr<pending_connect> pending_; // from CONNECT to CONNACK
+  std::unique_ptr<retained_reader> retained_;
   nanos phase_ends_ = nanos::max();
   nanos expires_at_ = nanos::max();
   nanos last_heard_{}, last_activity_{};
-  uint32_t needed_ = 0;
+  uint32_t needed_ = 0, page_requests_ = 0;
+  uint32_t expiry_s_ = 0; // of its session
   uint16_t keep_alive_s_ = 0;
   phase phase_ = phase::awaiting_connect;
   mqtt::reason closing_code_ = mqtt::reason::success; // for the client; success: by the reason
   bool is_closed_ = false;
+  bool is_parsing_ = false;
+  bool is_paused_ = false;        // too many of its packets wait for JetStream
   bool asked_for_expiry_ = false; // of its session
 };
 

@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/mqtt/channel/account_channel.hpp"
 #include "actors/mqtt/delivery_core.hpp"
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/line_word.hpp"
+#include "protocol/mqtt/sparkplug.hpp"
 #include "protocol/mqtt/topic.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::mqtt {
 
@@ -31,15 +35,14 @@ flaw publish_core::on_publish(publish_packet& packet) {
     if (const flaw bad = resolve_alias(packet)) return bad;
   if (const flaw bad = convert(packet, space.subject, space.headers, block)) return bad;
   waits_for_acks_ = packet.qos > 0;
-  if (packet.qos == 2) {
-    const std::vector<packet_id>& ids = more().unreleased;
-    if (std::binary_search(ids.begin(), ids.end(), packet.id)) {
-      acknowledge(packet, reason::success);
-      return {};
-    }
+  if (packet.qos == 2 && !context_.is_durable) {
+    std::vector<packet_id>& ids = more().unreleased;
+    const auto place = std::ranges::lower_bound(ids, packet.id);
+    if (place != ids.end() && *place == packet.id) return acknowledge(packet, reason::success);
     if (context_.level == version::v5 && ids.size() >= own_receive_maximum)
       return {reason::receive_maximum_exceeded,
               "more than 1024 messages with QoS 2 are not released"};
+    ids.insert(place, packet.id);
   }
   ++in_msgs_;
   in_bytes_ += packet.payload.size();
@@ -48,14 +51,13 @@ flaw publish_core::on_publish(publish_packet& packet) {
     add_expiry(space.headers.block, context_.port.unix_ms() + int64_t{*expiry_s} * 1000);
     block = space.headers.block;
   }
-  const reason code =
-      route(space.subject, {{}, space.headers.reply, block, packet.payload}, packet.retain);
-  if (packet.qos == 2 && !(context_.level == version::v5 && is_failure(code))) {
-    std::vector<packet_id>& ids = more().unreleased;
-    ids.insert(std::lower_bound(ids.begin(), ids.end(), packet.id), packet.id);
-  }
-  if (packet.qos > 0) acknowledge(packet, code);
-  return {};
+  const std::optional<reason> code =
+      route(space.subject, {{{}, space.headers.reply, block, packet.payload},
+                            packet.id,
+                            packet.qos,
+                            packet.retain,
+                            packet.qos == 2 && context_.is_durable ? packet.id : packet_id{}});
+  return code && packet.qos > 0 ? acknowledge(packet, *code) : flaw{};
 }
 
 flaw publish_core::resolve_alias(publish_packet& packet) {
@@ -77,8 +79,6 @@ flaw publish_core::convert(const publish_packet& packet, std::string& subject,
                            converted_message& headers, std::string_view& block) const {
   if (packet.qos == 2 && context_.options().reject_qos2_publish)
     return {reason::qos_not_supported, "QoS 2 is refused, since reject_qos2_publish is set"};
-  if (packet.retain && context_.level == version::v5)
-    return {reason::retain_not_supported, "retained messages are not supported"};
   if (!to_subject(packet.topic, subject))
     return {packet.topic.empty() ? reason::protocol_error : reason::topic_name_invalid,
             "the topic is empty, or has a wildcard or a control character"};
@@ -116,19 +116,67 @@ bool publish_core::is_allowed(std::string& subject, std::string_view reply) cons
   return false;
 }
 
-reason publish_core::route(std::string& subject, routed_publish message, bool retain) const {
-  if (!is_allowed(subject, message.reply)) return reason::not_authorized;
-  if (subject.empty()) return reason::no_matching_subscribers;
-  if (retain && !message.body.empty()) context_.port.note_loss(loss::retain, subject);
-  message.subject = subject;
-  return context_.port.publish(message) ? reason::success : reason::no_matching_subscribers;
+bool publish_core::may_route(std::string_view subject) const {
+  return is_line_word(subject) && is_valid_publish_subject(subject)
+         && !subject.starts_with(internal_prefix)
+         && !is_reserved_subject(subject, context_.rules.in_system_account)
+         && context_.port.may_publish(subject);
 }
 
-void publish_core::acknowledge(const publish_packet& packet, reason code) {
-  const encoded_ack ack(context_.level, packet.qos == 1 ? packet_type::puback : packet_type::pubrec,
-                        packet.id, code);
-  if (!owes_acks() && !context_.port.is_held()) return context_.send(ack.view());
-  more().owed.push_back(ack);
+std::optional<reason> publish_core::route(std::string& subject, queued_publish what) const {
+  routed_publish& message = what.message;
+  if (!is_allowed(subject, message.reply)) return reason::not_authorized;
+  if (subject.empty()) return reason::no_matching_subscribers;
+  message.subject = subject;
+  std::string inbox;
+  if (!message.reply.empty() && context_.member) [[unlikely]]
+    if (const auto correlation = correlation_of(message.headers))
+      message.reply = inbox = context_.member->inbox_for(message.reply, *correlation);
+  if (what.retain || sparkplug_kind_of(subject) != sparkplug_kind::birth) [[likely]]
+    return send_on(what);
+  // Routing the birth may read other clients, and so overwrite the workspace.
+  const std::string certificate = std::string(certificate_prefix) + subject;
+  const std::string headers(message.headers), body(message.body);
+  const std::optional<reason> code = send_on(what);
+  send_on({.message = {certificate, {}, headers, body}, .qos = what.qos, .retain = true});
+  return code;
+}
+
+std::optional<reason> publish_core::send_on(const queued_publish& what) const {
+  if (channel_member* const member = context_.member) {
+    account_channel& channel = member->channel();
+    if (what.retain || !member->steps.is_clear() || (what.qos > 0 && !channel.lacks_store())) {
+      queued_publish named = what;
+      if (what.retain) named.user = context_.port.user_name();
+      member->steps.publish(named);
+      return std::nullopt;
+    }
+    if (what.qos > 0)
+      channel.copy_for_others({what.message.subject, what.message.headers, what.message.body});
+  }
+  return context_.port.publish(what.message) ? reason::success : reason::no_matching_subscribers;
+}
+
+flaw publish_core::acknowledge(const publish_packet& packet, reason code) {
+  const packet_type type = packet.qos == 1 ? packet_type::puback : packet_type::pubrec;
+  if (!context_.member || context_.member->steps.empty()) return answer(type, packet.id, code);
+  context_.member->steps.answer(type, packet.id, code);
+  return {};
+}
+
+flaw publish_core::answer(packet_type type, packet_id id, reason code) {
+  if (is_failure(code) && type != packet_type::pubcomp) [[unlikely]] {
+    // 3.1.1 has no refusal. Its client would repeat a denied message for ever.
+    if (context_.level != version::v5 && code != reason::not_authorized)
+      return {reason::quota_exceeded, "JetStream refuses its message: see /statusz"};
+    if (context_.level == version::v5 && type == packet_type::pubrec && extras_)
+      std::erase(extras_->unreleased, id);
+    if (code == reason::packet_too_large) code = reason::unspecified_error; // no code of an ack
+  }
+  const encoded_ack ack(context_.level, type, id, code);
+  if (!owes_acks() && !context_.port.is_held()) context_.send(ack.view());
+  else more().owed.push_back(ack);
+  return {};
 }
 
 void publish_core::send_owed_acks() {
@@ -147,6 +195,7 @@ bool publish_core::is_read_while_held(bool awaits_acks) const {
 }
 
 void publish_core::on_pubrel(packet_id id) {
+  if (context_.is_durable && context_.member) return context_.member->steps.release(id);
   std::vector<packet_id>& ids = more().unreleased;
   const auto found = std::lower_bound(ids.begin(), ids.end(), id);
   const bool is_known = found != ids.end() && *found == id;
@@ -165,9 +214,23 @@ flaw publish_core::keep_will(const publish_packet& packet) {
     return {reason::not_authorized, "the user may not publish its will"};
   kept->payload = packet.payload;
   kept->expiry_s = expiry_in(packet.props);
+  kept->delay_s = packet.props.number_or(property_id::will_delay, 0);
+  kept->qos = packet.qos;
   kept->retain = packet.retain;
   will_ = std::move(kept);
   return {};
+}
+
+std::optional<stored_will> publish_core::will_to_store() const {
+  std::string subject = will_ ? will_->subject : std::string();
+  if (!will_ || !is_allowed(subject, will_->headers.reply) || subject.empty()) return std::nullopt;
+  return stored_will{std::move(subject), will_->headers.block, will_->payload, will_->delay_s,
+                     will_->expiry_s};
+}
+
+bool publish_core::may_publish_will() const {
+  std::string subject = will_ ? will_->subject : std::string();
+  return will_ && is_allowed(subject, will_->headers.reply);
 }
 
 void publish_core::publish_will() {
@@ -175,7 +238,9 @@ void publish_core::publish_will() {
   if (!last) return;
   if (last->expiry_s)
     add_expiry(last->headers.block, context_.port.unix_ms() + int64_t{*last->expiry_s} * 1000);
-  route(last->subject, {{}, last->headers.reply, last->headers.block, last->payload}, last->retain);
+  route(
+      last->subject,
+      {{{}, last->headers.reply, last->headers.block, last->payload}, {}, last->qos, last->retain});
 }
 
 } // namespace troupe::mqtt

@@ -1,7 +1,8 @@
 // Takes an MQTT client's messages into its account, and acknowledges them. Pure, over the session's
 // port.
 //
-// A message with QoS 2 is routed at its PUBLISH; its packet id stays until PUBREL. A client that a
+// A message that needs the store or a stream goes to the channel's `step_queue`. One with QoS 2 is
+// routed at its PUBLISH; its packet id stays until PUBREL, here or in the store. A client that a
 // slow reader holds gets its acknowledgements later. It is still read meanwhile, within bounds,
 // since its own acknowledgements may be what that reader waits for.
 #pragma once
@@ -24,11 +25,19 @@ public:
 
   flaw on_publish(publish_packet& packet);
   void on_pubrel(packet_id id);
+  /// Sends a PUBACK, PUBREC or PUBCOMP whose turn has come.
+  flaw answer(packet_type type, packet_id id, reason code);
 
   /// Checks a will as if it were published now, and keeps it.
   flaw keep_will(const publish_packet& packet);
   void drop_will() { will_.reset(); }
+  /// For the store, which publishes it then.
+  std::optional<stored_will> will_to_store() const;
+  /// Whether it has one that its user may still publish.
+  bool may_publish_will() const;
   void publish_will();
+  /// Whether the user may publish there.
+  bool may_route(std::string_view subject) const;
 
   bool owes_acks() const { return extras_ && !extras_->owed.empty(); }
   /// Call it once the client is held no more.
@@ -46,6 +55,8 @@ private:
     std::string subject, payload;
     converted_message headers;
     std::optional<uint32_t> expiry_s;
+    uint32_t delay_s = 0;
+    uint8_t qos = 0;
     bool retain = false;
   };
   /// The state that most clients never need.
@@ -60,8 +71,10 @@ private:
   flaw convert(const publish_packet& packet, std::string& subject, converted_message& headers,
                std::string_view& block) const;
   bool is_allowed(std::string& subject, std::string_view reply) const;
-  reason route(std::string& subject, routed_publish message, bool retain) const;
-  void acknowledge(const publish_packet& packet, reason code);
+  /// Nothing: `answer` follows.
+  std::optional<reason> route(std::string& subject, queued_publish what) const;
+  std::optional<reason> send_on(const queued_publish& what) const;
+  flaw acknowledge(const publish_packet& packet, reason code);
 
   const session_context& context_;
   std::unique_ptr<extras> extras_;

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/mqtt/channel/member_client.hpp"
 #include "actors/mqtt/workspace.hpp"
 #include "actors/routing/message.hpp"
 #include "actors/session/session_terms.hpp"
@@ -17,10 +18,8 @@
 
 namespace troupe::mqtt {
 
-/// A client's message on its way into the account.
-struct routed_publish {
-  std::string_view subject, reply, headers, body;
-};
+class account_channel;
+class channel_member;
 
 enum class claim_outcome : uint8_t {
   granted,
@@ -30,7 +29,7 @@ enum class claim_outcome : uint8_t {
 };
 
 /// What a client did not get, or the server did not keep.
-enum class loss : uint8_t { no_topic, too_large, header, retain, session };
+enum class loss : uint8_t { no_topic, too_large, header, retained, session, subscription };
 
 class session_port : public routing::subscriber {
 public:
@@ -44,6 +43,11 @@ public:
   /// Ends the connection at the end of the turn, with `mqtt_core::shut`.
   virtual void close(closed_reason reason) = 0;
 
+  /// The same for a takeover: the input that waits is read first.
+  virtual void close_taken_over() = 0;
+  /// The core has changed outside of a call of its connection. `resumes`: offer the input again.
+  virtual void wake(bool resumes) = 0;
+
   /// A pending outcome is followed by `mqtt_core::login_done`.
   virtual auth_outcome authenticate(const connect_options& who) = 0;
   virtual void connected(const connect_options& who) = 0;
@@ -51,11 +55,17 @@ public:
   /// Takes the session's client id from any older connection. Never `too_soon` twice.
   virtual claim_outcome claim_id(std::optional<nanos> first_asked_at) = 0;
   virtual std::string new_client_id() = 0;
+  /// Of its account; nullptr: the node stops.
+  virtual account_channel* channel() = 0;
+  /// No secret; may be empty.
+  virtual std::string_view user_name() const = 0;
 
   /// Where a subject really goes, if not there; empty: nowhere.
   virtual std::optional<std::string> map_subject(std::string_view subject) = 0;
   virtual bool may_publish(std::string_view subject) = 0;
   virtual bool may_subscribe(std::string_view subject, std::string_view group) = 0;
+  /// For `allow_responses`: the client gets a message with this header block.
+  virtual void allow_response(std::string_view block) = 0;
   /// Whether any subscriber was there to take it.
   virtual bool publish(const routed_publish& message) = 0;
   /// nullptr: the subject is no valid filter.
@@ -63,6 +73,7 @@ public:
                                            std::string_view queue, std::string_view sid) = 0;
   virtual void unsubscribe(std::span<routing::subscription* const> subs) = 0;
 
+  virtual nanos now() const = 0;
   virtual int64_t unix_ms() const = 0;
   virtual void log_error(std::string_view text) = 0;
   virtual void log_violation(std::string_view subject, std::string_view text) = 0;
@@ -88,7 +99,9 @@ struct session_context {
   workspace& space;
   session_rules rules;
   session_bounds bounds{};
+  channel_member* member = nullptr; // from its client id on, unless the channel has ended
   version level = version::v3_1_1;
+  bool is_durable = false; // the store has all of its session
 
   const session_settings& settings() const { return *rules.settings; }
   const config::mqtt_options& options() const { return *rules.options; }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/mqtt/channel/account_channel.hpp"
+#include "actors/mqtt/store/session_table.hpp"
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/subject/subject.hpp"
@@ -20,7 +22,9 @@ bool accepts(const subscription& sub, const routing::message& m, bool is_dollar_
          && !(sub.options.no_local && m.origin == &sub.session);
 }
 
-void add_terms(const subscription_options& options, delivery_terms& terms) {
+void add_terms(const subscription& sub, delivery_terms& terms) {
+  const subscription_options& options = sub.options;
+  terms.is_stored |= sub.is_stored;
   terms.qos = std::max(terms.qos, options.qos);
   terms.retain_as_published |= options.retain_as_published;
   if (options.id != 0)
@@ -29,20 +33,32 @@ void add_terms(const subscription_options& options, delivery_terms& terms) {
 
 } // namespace
 
-std::string subscription_set::handle(filter_packet packet) {
-  std::string codes;
+filter_change subscription_set::handle(filter_packet packet,
+                                       std::vector<std::string>* wants_retained) {
+  filter_change change;
+  change.answer = packet.has_options ? packet_type::suback : packet_type::unsuback;
+  change.id = packet.id;
   for (bool logs = true; !packet.list.empty();) {
     const filter_request next = packet.pop();
-    const reason code = packet.has_options ? subscribe(next, logs) : unsubscribe(next.filter);
+    const reason code = packet.has_options ? subscribe(next, logs, change, wants_retained)
+                                           : unsubscribe(next.filter, change);
     if (logs && code == reason::quota_exceeded)
       context_.port.log_error(err_text::max_subscriptions);
     logs = logs && !is_failure(code);
-    codes += static_cast<char>(code);
+    change.codes += static_cast<char>(code);
   }
-  return codes;
+  return change;
 }
 
-reason subscription_set::subscribe(const filter_request& request, bool logs) {
+/// On a lone node a clean session ends with the process, so its connection can keep it.
+bool subscription_set::stores_subscriptions() const {
+  if (context_.is_durable || !context_.member) return context_.is_durable;
+  const account_channel& channel = context_.member->channel();
+  return channel.port().terms().is_linked && !channel.lacks_store();
+}
+
+reason subscription_set::subscribe(const filter_request& request, bool logs, filter_change& change,
+                                   std::vector<std::string>* wants_retained) {
   const auto filter = convert_filter(request.filter, context_.level);
   const auto longest = size_t{context_.settings().max_control_line};
   if (!filter || filter->subject.size() + filter->queue.size() > longest) {
@@ -56,7 +72,34 @@ reason subscription_set::subscribe(const filter_request& request, bool logs) {
   subscription_options options = request.options;
   if (!filter->queue.empty() || context_.options().downgrade_qos2_subscribe)
     options.qos = std::min<uint8_t>(options.qos, 1);
-  return add(*filter, options);
+  const auto old = by_sid_.find(sid_of(*filter));
+  const bool is_new = old == by_sid_.end(), was_stored = !is_new && old->second.is_stored;
+  const bool sends_retained = filter->queue.empty()
+                              && (request.sends_retained == retain_handling::always
+                                  || (request.sends_retained == retain_handling::if_new && is_new));
+  if (sends_retained && !wants_retained) return reason::quota_exceeded;
+  const bool is_stored = options.qos > 0 && stores_subscriptions();
+  const reason code = add(*filter, options, is_stored);
+  if (is_failure(code)) return code;
+  if (sends_retained) wants_retained->push_back(filter->subject);
+  if (is_stored || was_stored || context_.is_durable)
+    change.edits.push_back({change.codes.size(),
+                            {filter->subject, filter->queue, options},
+                            !is_stored && !context_.is_durable});
+  return code;
+}
+
+bool subscription_set::restore(const stored_filter& stored) {
+  const converted_filter filter{stored.subject, stored.queue};
+  return is_sound(stored) && !is_failure(check(filter, true))
+         && !is_failure(add(filter, stored.options, stored.options.qos > 0));
+}
+
+void subscription_set::unstore(const stored_filter& filter, bool stays) {
+  const auto entry = by_sid_.find(sid_of({filter.subject, filter.queue}));
+  if (entry == by_sid_.end()) return;
+  if (stays) entry->second.is_stored = false;
+  else remove(entry);
 }
 
 reason subscription_set::check(const converted_filter& filter, bool logs) const {
@@ -79,15 +122,17 @@ reason subscription_set::check(const converted_filter& filter, bool logs) const 
   return reason::success;
 }
 
-reason subscription_set::add(const converted_filter& filter, const subscription_options& options) {
+reason subscription_set::add(const converted_filter& filter, const subscription_options& options,
+                             bool is_stored) {
   const auto [entry, is_new] = by_sid_.try_emplace(sid_of(filter), context_.port);
   subscription& sub = entry->second;
   sub.options = options;
+  sub.is_stored = is_stored;
+  has_terms_ |= options.id != 0 || options.retain_as_published;
   if (!is_new) return static_cast<reason>(options.qos);
-  const std::string_view first = token_at(filter.subject, 1);
   sub.is_shared = !filter.queue.empty();
   sub.is_literal = !has_wildcard(filter.subject);
-  sub.hides_dollar_topics = first == any_token || first == any_tail;
+  sub.hides_dollar_topics = hides_dollar_topics(filter.subject);
   const int64_t most = context_.bounds.subscriptions(context_.settings());
   const size_t needed = parent_of(filter.subject).empty() ? 1 : 2;
   const bool has_room = most < 0 || routed_.size() + needed <= static_cast<size_t>(most);
@@ -114,11 +159,13 @@ bool subscription_set::route(table::value_type& entry, const converted_filter& f
   return true;
 }
 
-reason subscription_set::unsubscribe(std::string_view filter) {
+reason subscription_set::unsubscribe(std::string_view filter, filter_change& change) {
   const auto converted = convert_filter(filter, context_.level);
   if (!converted) return reason::topic_filter_invalid;
   const auto entry = by_sid_.find(sid_of(*converted));
   if (entry == by_sid_.end()) return reason::no_subscription_existed;
+  if (entry->second.is_stored || context_.is_durable)
+    change.edits.push_back({change.codes.size(), {converted->subject, converted->queue}, true});
   remove(entry);
   return reason::success;
 }
@@ -146,8 +193,40 @@ bool subscription_set::takes(const subscription& offered, const routing::message
   if (!offered.is_shared && by_sid_.size() > 1 && !wildcards_.empty()
       && wildcards_.size() <= most_merged_wildcards)
     return merge(offered, m, is_dollar_topic, terms);
-  add_terms(offered.options, terms);
+  add_terms(offered, terms);
   return true;
+}
+
+const subscription* subscription_set::find(std::string_view subject) const {
+  const auto found = by_sid_.find(subject);
+  return found == by_sid_.end() ? nullptr : &found->second;
+}
+
+template <class F>
+bool subscription_set::visit_matches(std::string_view subject, F&& visit) const {
+  if (const subscription* literal = find(subject);
+      literal && literal->is_literal && visit(*literal))
+    return true;
+  return std::ranges::any_of(wildcards_, [&](const auto& one) {
+    return filter_matches(one.first, subject) && visit(*one.second);
+  });
+}
+
+delivery_terms subscription_set::terms_for(std::string_view subject, std::string_view queue) const {
+  delivery_terms terms;
+  if (!has_terms_) return terms;
+  const auto add_one = [&terms](const subscription& sub) {
+    add_terms(sub, terms);
+    return false;
+  };
+  if (queue.empty()) visit_matches(subject, add_one);
+  else if (const subscription* shared = find(sid_of({{}, std::string(queue)}))) add_one(*shared);
+  return terms;
+}
+
+bool subscription_set::offer(const routing::message& m) const {
+  return visit_matches(
+      m.subject, [&m](const subscription& sub) { return sub.session.deliver(*sub.routed[0], m); });
 }
 
 /// The literal subscription delivers, or else the first with a wildcard.
@@ -155,7 +234,7 @@ bool subscription_set::merge(const subscription& offered, const routing::message
                              bool is_dollar_topic, delivery_terms& terms) const {
   bool is_chosen = offered.is_literal;
   if (is_chosen) {
-    add_terms(offered.options, terms);
+    add_terms(offered, terms);
   } else if (by_sid_.size() > wildcards_.size()) {
     const auto found = by_sid_.find(m.subject);
     if (found != by_sid_.end() && found->second.is_literal
@@ -170,7 +249,7 @@ bool subscription_set::merge(const subscription& offered, const routing::message
     if (!matches || !accepts(sub, m, is_dollar_topic)) continue;
     if (!is_chosen && &sub != &offered) return false;
     is_chosen = true;
-    add_terms(sub.options, terms);
+    add_terms(sub, terms);
   }
   return is_chosen;
 }

@@ -37,6 +37,7 @@ struct subscription final : routing::subscriber {
   bool is_shared = false;
   bool is_literal = false;
   bool hides_dollar_topics = false; // its first level is a wildcard
+  bool is_stored = false;           // its messages with QoS 1 and 2 come from the session store
 };
 
 /// How a message goes to the client, by all subscriptions that match.
@@ -44,6 +45,7 @@ struct delivery_terms {
   uint8_t qos = 0;
   bool retain_as_published = false;
   std::string subscription_ids{}; // as properties
+  bool is_stored = false;
 };
 
 class subscription_set {
@@ -54,22 +56,38 @@ public:
 
   explicit subscription_set(const session_context& context) : context_(context) {}
 
-  /// The codes for the SUBACK or UNSUBACK. The log names the first refusal of a packet.
-  std::string handle(filter_packet packet);
+  /// Subscribes or unsubscribes live, and returns what the store has to hear. `wants_retained` gets
+  /// subjects; nullptr: there is no room for more. The log names the first refusal of a packet.
+  filter_change handle(filter_packet packet, std::vector<std::string>* wants_retained);
+  /// Of a session that is resumed. False: it is not allowed any more.
+  bool restore(const stored_filter& filter);
+  /// The store has refused it: it stays as a live one, or goes.
+  void unstore(const stored_filter& filter, bool stays);
   void clear();
 
   /// Whether `offered` delivers `m`. Of overlapping subscriptions only one does, for all of them.
   bool takes(const subscription& offered, const routing::message& m, bool is_dollar_topic,
              delivery_terms& terms) const;
+  /// The identifiers and Retain As Published for a message from the store.
+  delivery_terms terms_for(std::string_view subject, std::string_view queue) const;
+  /// Delivers a message that no shard has matched.
+  bool offer(const routing::message& m) const;
+  /// Of those that are not shared.
+  const subscription* find(std::string_view subject) const;
   const sid_table& routed() const { return routed_; }
 
 private:
   using table = std::map<std::string, subscription, std::less<>>;
 
-  reason subscribe(const filter_request& request, bool logs);
-  reason unsubscribe(std::string_view filter);
+  reason subscribe(const filter_request& request, bool logs, filter_change& change,
+                   std::vector<std::string>* wants_retained);
+  reason unsubscribe(std::string_view filter, filter_change& change);
+  bool stores_subscriptions() const;
+  /// Calls `visit` until it returns true, which is the result then.
+  template <class F>
+  bool visit_matches(std::string_view subject, F&& visit) const;
   reason check(const converted_filter& filter, bool logs) const;
-  reason add(const converted_filter& filter, const subscription_options& options);
+  reason add(const converted_filter& filter, const subscription_options& options, bool is_stored);
   bool route(table::value_type& entry, const converted_filter& filter);
   void remove(table::iterator entry);
   bool merge(const subscription& offered, const routing::message& m, bool is_dollar_topic,
@@ -79,6 +97,7 @@ private:
   table by_sid_; // the sid is the subject, unless the subscription is shared
   std::map<std::string_view, const subscription*> wildcards_; // without the shared ones
   sid_table routed_;
+  bool has_terms_ = false; // one has had an identifier or Retain As Published
 };
 
 } // namespace troupe::mqtt

@@ -56,7 +56,7 @@ public:
   converted_message headers;
   std::string payload;
   /// Of the delivery at hand.
-  std::string properties;
+  std::string properties, body;
 
 private:
   std::string last_subject_, topic_;

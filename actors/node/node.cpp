@@ -371,11 +371,11 @@ void node::parts::spawn_hubs() {
         caf::anon_send(hub, std::move(what));
       });
   // The drivers do not run yet, so this thread may still touch the actors.
-  const auto mqtt_clients = std::make_shared<mqtt::client_directory>();
+  mqtt = std::make_shared<mqtt::mqtt_service>(context, *drivers, has_links);
   for (auto& handle : hubs) {
     auto* const hub = static_cast<client_hub*>(caf::actor_cast<caf::abstract_actor*>(handle));
     hub->introduce(hubs);
-    hub->serve_mqtt(mqtt::make_connection_factory(mqtt_clients));
+    hub->serve_mqtt(mqtt::make_connection_factory(mqtt));
   }
 }
 
@@ -453,7 +453,8 @@ result<void> node::start(const std::function<void()>& before_clients,
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
   p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators,
-                        [p = p_.get()](std::string why) { caf::anon_send(p->root, reactor_failed{0, std::move(why)}); }});
+                        [p = p_.get()](std::string why) { caf::anon_send(p->root, reactor_failed{0, std::move(why)}); },
+                        p_->mqtt->tenant_factory()});
   p_->links.open(*p_->drivers, p_->context, p_->hubs, *p_->shards);
 
   node_parts parts;
@@ -471,6 +472,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   parts.links = p_->links.actors();
   parts.on_lame_duck = [p = p_.get()] { p->links.enter_lame_duck(); };
   parts.jetstream = p_->jetstream;
+  parts.mqtt = p_->mqtt;
   parts.on_stopped = [p = p_.get()](int code) { p->stopped.set_value(code); };
   parts.spawn_signals = [home = &p_->drivers->at(0)](const node_handle& root) -> caf::actor {
     return spawn_pinned<signal_source>(*home, root);
@@ -517,6 +519,7 @@ void node::finish() {
   p_->context->events = nullptr;
   p_->system_account = nullptr;
   p_->links = {};
+  p_->mqtt = nullptr;
   p_->shards->watchers.clear();
   p_->system.reset();
   p_->drivers.reset();

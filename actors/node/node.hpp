@@ -22,6 +22,10 @@
 
 namespace troupe {
 
+namespace mqtt {
+class mqtt_service;
+} // namespace mqtt
+
 struct node_context;
 class authenticator;
 
@@ -77,6 +81,8 @@ public:
   uint16_t client_port() const;
   /// Where WebSocket clients connect; 0: nowhere.
   uint16_t websocket_port() const;
+  /// For operators. From `start` to the end of `wait`; not on a reactor.
+  const mqtt::mqtt_service& mqtt() const;
   /// Where MQTT clients connect; 0: nowhere.
   uint16_t mqtt_port() const;
   /// Where other servers connect; 0: nowhere.

@@ -101,6 +101,7 @@ void node_actor::on_exit() {
   parts_.reload.reset();
   parts_.system_account.reset();
   parts_.jetstream.reset();
+  parts_.mqtt.reset();
   for (auto& asked : being_described_) asked.deliver(caf::make_error(caf::sec::request_receiver_down));
   being_described_.clear();
 }
@@ -318,10 +319,19 @@ void node_actor::stop(int exit_code) {
   another_waits_ = false;
   if (parts_.reload && parts_.reload->give_up) parts_.reload->give_up();
   if (reloader_) send_exit(reloader_, caf::exit_reason::user_shutdown);
+  if (parts_.mqtt) parts_.mqtt->close_clients();
+  checks_left_ = static_cast<int>(stop_patience / stop_check_every);
+  await_devices();
+}
+
+/// MQTT clients go before the streams, which have to take their wills and the ends of their sessions.
+void node_actor::await_devices() {
+  devices_stop_ = parts_.mqtt && parts_.mqtt->has_channels() && --checks_left_ > 0;
+  if (devices_stop_) return delayed_send(this, stop_check_every, stop_check{});
   stop_streams_then_clients();
 }
 
-/// Streams end first, so that clients get their last PubAcks and the end of their pull requests.
+/// Streams end next, so that clients get their last PubAcks and the end of their pull requests.
 void node_actor::stop_streams_then_clients() {
   streams_stop_ = parts_.jetstream && !parts_.jetstream->is_finished();
   if (streams_stop_) {
@@ -345,6 +355,7 @@ void node_actor::close_clients_everywhere() {
 
 void node_actor::check_stopped() {
   if (state_ != state::stopping) return;
+  if (devices_stop_) return await_devices();
   if (streams_stop_) return stop_streams_then_clients();
   if (parts_.context->open_clients.load() > 0 && --checks_left_ > 0) {
     // A client that was on its way from the listener when the order went out gets it now.
@@ -369,6 +380,7 @@ void node_actor::finish() {
 
 void node_actor::release_children() {
   if (parts_.system_account) parts_.system_account->end_client();
+  if (parts_.mqtt) parts_.mqtt->stop();
   for (auto& hub : parts_.hubs) send_exit(hub, caf::exit_reason::user_shutdown);
   for (auto& a : parts_.accounts) send_exit(a.actor, caf::exit_reason::user_shutdown);
   if (parts_.context->accounts) parts_.context->accounts->end();

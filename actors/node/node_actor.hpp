@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/mqtt/mqtt_service.hpp"
 #include "actors/node/jetstream_setup.hpp"
 #include "actors/node/lame_duck_core.hpp"
 #include "actors/node/listener.hpp"
@@ -114,6 +115,7 @@ struct node_parts {
   std::function<void()> on_lame_duck;
   /// nullptr: the node keeps no messages.
   std::shared_ptr<jetstream_service> jetstream;
+  std::shared_ptr<mqtt::mqtt_service> mqtt;
 };
 
 class node_actor final : public node_handle::base {
@@ -149,6 +151,7 @@ private:
   void close_one_by_one(size_t left, size_t hubs_to_ask);
   void stop(int exit_code);
   void close_clients_everywhere();
+  void await_devices();
   void stop_streams_then_clients();
   void check_stopped();
   void finish();
@@ -160,7 +163,7 @@ private:
   bool signal_is_served_ = false, another_waits_ = false;  // those that ask for a reload
   state state_ = state::running;
   int exit_code_ = 0;
-  bool streams_stop_ = false;
+  bool devices_stop_ = false, streams_stop_ = false;
   int checks_left_ = 0;
   std::optional<lame_duck_core> lame_duck_;
   lame_duck_core::step step_{};

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/auth/callout_core.hpp"
+#include "actors/mqtt/mqtt_service.hpp"
 #include "actors/node/jetstream_setup.hpp"
 #include "actors/node/link_services.hpp"
 #include "actors/node/node.hpp"
@@ -72,6 +73,7 @@ struct node::parts {
       stops; // asked for as soon as the node is to end: nobody waits for web servers any more
   std::shared_ptr<staple_watch> staples; // of the policy in force
   link_services links;
+  std::shared_ptr<mqtt::mqtt_service> mqtt;
   std::shared_ptr<jetstream_service> jetstream = std::make_shared<jetstream_service>();
 
   /// Asked about clients' certificates; what it keeps outlives a reload. At rest until a policy

@@ -47,6 +47,7 @@ result<observe::leaf_snapshot> node::leafs(observe::routed_interest what) {
 result<observe::jetstream_snapshot_ptr> node::streams(const observe::jetstream_query& query) const {
   return p_->jetstream->report(query);
 }
+const mqtt::mqtt_service& node::mqtt() const { return *p_->mqtt; }
 
 result<std::string> node::found_cluster() const {
   const auto now = streams({});

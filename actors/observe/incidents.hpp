@@ -21,6 +21,7 @@ enum class incident_kind : uint8_t {
   connection_limit,
   line_refused,
   mqtt_left_out,
+  mqtt_store,
   acks_dropped,
   replication_refused,
   duplicate_server,

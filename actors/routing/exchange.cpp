@@ -14,6 +14,8 @@
 #include "protocol/json/writer.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/text.hpp"
+#include "protocol/mqtt/message_headers.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe::routing {
 
@@ -75,6 +77,18 @@ void exchange::join_cluster(const account_ptr& system) {
 }
 
 // -- the way there ---------------------------------------------------------------------------------
+
+/// MQTT subscriptions with QoS 1 and 2 get such a message from their account's session store.
+static void copy_for_mqtt_sessions(shard_actor& shard, message m, producer* from,
+                                   const request_chain& chain) {
+  if (m.subject.starts_with("$MQTT.")) return;
+  const std::string subject = std::string(mqtt::copy_prefix).append(m.subject);
+  m.subject = subject;
+  m.reply = {};
+  m.watch = nullptr;
+  m.trace = nullptr;
+  shard.publish(m, from, &chain);
+}
 
 bool exchange::serve(const account_links& importer, const service_import& import, const message& m,
                      producer* from, const request_chain* before) {
@@ -138,6 +152,8 @@ bool exchange::serve(const account_links& importer, const service_import& import
     if (imported_pulls::is_pull(*subject)) pulls_.add(number, importer.self.lock(), m.reply, home_.index());
   }
   const bool taken = shard.publish(there, from, &chain);
+  if (mqtt::flags_of(m.headers()).qos > 0) [[unlikely]]
+    copy_for_mqtt_sessions(shard, there, from, chain);
   if (!taken && number != token_bound) give_up(number, 503);
   if (events != token_bound && !m.trace->has_peers()) forget(events);
   return taken;

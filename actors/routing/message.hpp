@@ -50,6 +50,8 @@ struct message {
   bool by_service = false;
   /// An answer that has to go back over a gateway: only the links get it.
   bool is_diverted = false;
+  /// It comes from another account, by a stream import.
+  bool by_import = false;
   /// How long its publisher waits for slow readers.
   haste hurry = haste::none;
   /// As `wants_untaken`, where more than one party has to say so. Kept as `trace` is.

@@ -16,6 +16,7 @@
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/jetstream/api_subject.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/subject/private_subject.hpp"
@@ -194,7 +195,7 @@ bool shard_actor::publish_to_services(const message& m, uint64_t plain_targets, 
 }
 
 bool shard_actor::serve(const message& m, producer* from, const request_chain* chain) {
-  if (!exchange_ || is_private_subject(m.subject)) return false;
+  if (!exchange_ || is_private_subject(m.subject) || mqtt::is_channel_subject(m.subject)) return false;
   bool taken = false;
   const auto links = links_;  // a reload may come meanwhile
   links->imports.for_each_service(m.subject, [&](const service_import& import) {

@@ -140,9 +140,13 @@ bool account_access::denies(const routing::subscription& sub, const routing::mes
 
 bool account_access::passes_guard(const routing::subscription& sub, const routing::message& m) {
   if (denies(sub, m)) return false;
-  if (!m.reply.empty() && permissions_->tracks_replies())
-    permissions_->on_delivered(m.reply, client_.home().now());
+  allow_response(m.reply);
   return true;
+}
+
+void account_access::allow_response(std::string_view reply) {
+  if (!reply.empty() && permissions_ && permissions_->tracks_replies())
+    permissions_->on_delivered(reply, client_.home().now());
 }
 
 routing::subscription* account_access::subscribe(routing::subscriber& owner,

@@ -59,6 +59,8 @@ public:
   void withdraw_denied();
   bool may_publish(std::string_view subject);
   bool may_subscribe(std::string_view subject, std::string_view queue);
+  /// The client has got a request that names this subject for its answer; may be empty.
+  void allow_response(std::string_view reply);
   /// By `deny` alone, and without an effect.
   bool denies(const routing::subscription& sub, const routing::message& m) const;
   /// True also grants the right to answer `m`.

@@ -66,10 +66,8 @@ client_handle::behavior_type hub_client::behavior() {
         home().flush_later(*this);
       },
       [this](const close_one& what) {
-        if (what.reason != closed_reason::duplicate_client_id || !is_open())
-          return close(what.reason);
-        is_taken_over_ = true;
-        home().flush_later(*this);
+        if (what.reason == closed_reason::duplicate_client_id) close_taken_over();
+        else close(what.reason);
       },
       [this](const describe_query&) {
         auto answer = std::make_shared<observe::actor_snapshot>();
@@ -287,6 +285,12 @@ bool hub_client::read() {
     reads_wide_ =
         was_full && after.in_bytes - before.in_bytes > msgs * connection_io::wide_payload_bytes;
   return true;
+}
+
+void hub_client::close_taken_over() {
+  if (!is_open()) return close(closed_reason::duplicate_client_id);
+  is_taken_over_ = true;
+  home().flush_later(*this);
 }
 
 /// A client that reconnects may overtake its own last messages and its DISCONNECT.

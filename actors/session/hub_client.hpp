@@ -40,6 +40,8 @@ public:
   void start(bool is_refused);
   /// Ends the connection at the end of this turn.
   void close(closed_reason reason);
+  /// The same for a connection whose client id another one has: the input that waits still counts.
+  void close_taken_over();
   /// A reload: the hub's new policy, which lives until all sessions obey the next one.
   void obey(const node_policy& policy);
   /// Whether it obeys the hub's newest.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/routing/message_trace.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe {
 
@@ -29,12 +30,13 @@ private:
   routing::shard_actor& shard() { return exporter_->shard(session_.reactor); }
 
   bool deliver(routing::subscription& own, const routing::message& m) override {
-    if (m.by_service) return false;
+    if (m.by_service || mqtt::is_channel_subject(m.subject)) return false;
     if (primary_.max != 0 && primary_.delivered >= primary_.max) return false;
     const auto subject = import_.subject_here(m.subject);
     if (!subject) return false;
     routing::message here = m;
     here.subject = *subject;
+    here.by_import = true;
     std::string filter_there;
     if (m.trace) [[unlikely]] {
       m.trace->stream_exported(session_.shard->account().name, *subject);

@@ -1,4 +1,5 @@
 #include "http/endpoints/metrics.hpp"
+#include "http/endpoints/mqttz.hpp"
 
 #include "config/version.hpp"
 #include "http/endpoints/stream_metrics.hpp"
@@ -279,6 +280,7 @@ std::string render_metrics(const metrics_view& view, metrics_format format) {
   write_actors(w, view.actors);
   if (!view.cluster.name.empty()) write_routes(w, view.cluster);
   if (view.jetstream != nullptr) write_jetstream_metrics(w, *view.jetstream);
+  write_mqtt_metrics(w, view.mqtt);
   w.family("troupe_monitoring_requests", counter, "Requests for monitoring pages.");
   for (auto& [path, count] : view.requests)
     w.sample({{"path", path}}, count);

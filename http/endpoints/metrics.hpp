@@ -31,6 +31,7 @@ struct metrics_view {
   reload_outcomes reloads = {};
   const observe::jetstream_snapshot* jetstream = nullptr;
   const node_status* status = nullptr;
+  std::vector<observe::mqtt_account> mqtt = {};
 };
 
 std::string render_metrics(const metrics_view& view, metrics_format format = metrics_format::open_metrics);

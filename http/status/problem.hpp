@@ -61,6 +61,7 @@ enum class problem_kind : uint8_t {
   acks_dropped,
   line_refused,
   mqtt_left_out,
+  mqtt_store,
   descriptors_low,
   actor_restarted,
   log_lines_lost,

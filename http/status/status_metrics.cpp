@@ -45,6 +45,10 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
            "Deliveries, headers, retained messages and sessions that MQTT clients did not get.");
   for (const auto& [cause, count] : p.incidents[event::mqtt_left_out].totals)
     w.sample({{"cause", cause}}, count);
+  w.family("troupe_mqtt_store_troubles", metric_type::counter,
+           "Refusals, losses and waits of MQTT's session store and retained messages.");
+  for (const auto& [cause, count] : p.incidents[event::mqtt_store].totals)
+    w.sample({{"cause", cause}}, count);
   if (p.disk_bytes == 0) return;
   w.family("troupe_jetstream_disk_free_bytes", gauge, "Free space on the disk of the store.",
            "bytes");

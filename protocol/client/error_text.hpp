@@ -119,6 +119,7 @@ enum class closed_reason : uint8_t {
   kicked,
   proxy_not_trusted,
   proxy_required,
+  session_store_failure, // of MQTT; nats-server has no such reason
   count_,
 };
 
@@ -163,6 +164,7 @@ inline constexpr std::array closed_reason_texts{
     std::string_view{"Kicked"},
     std::string_view{"Proxy Not Trusted"},
     std::string_view{"Proxy Required"},
+    std::string_view{"Session Store Failure"},
 };
 static_assert(closed_reason_texts.size() == static_cast<size_t>(closed_reason::count_));
 static_assert(closed_reason_texts[static_cast<size_t>(closed_reason::kicked)] == "Kicked");

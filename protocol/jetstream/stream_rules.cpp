@@ -6,6 +6,7 @@
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/jetstream/session_stream_rules.hpp"
 #include "protocol/jetstream/source_rules.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
 #include "protocol/subject/transform.hpp"
@@ -292,6 +293,7 @@ bool is_asset_name(std::string_view name) {
 
 refusal check_stream_config(stream_config& config, const stream_rules_context& context) {
   if (refusal e = check_name_and_texts(config)) return e;
+  if (refusal e = check_session_stream(config)) return e;
   if (refusal e = check_limits(config, context.pedantic)) return e;
   if (refusal e = check_duplicate_window(config, context)) return e;
   if (refusal e = check_features(config, context.pedantic)) return e;
@@ -337,6 +339,8 @@ refusal check_stream_update(std::string_view name, stream_config& config,
   set_required_api_level(config);
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);
+  if (is_session_stream(*existing) != is_session_stream(config))
+    return invalid_config("the subject of the MQTT session store can not be changed");
   if (refusal e = check_fixed_fields(*existing, config)) return e;
   if (config.sealed) apply_seal(config);
   return check_storage(config, context, existing);

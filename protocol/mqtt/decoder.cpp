@@ -154,7 +154,8 @@ filter_request filter_packet::pop() {
   const uint8_t bits = has_options ? in.byte() : uint8_t{0};
   list = in.rest();
   return {filter,
-          {subscription_id, static_cast<uint8_t>(bits & 3), (bits & 4) != 0, (bits & 8) != 0}};
+          {subscription_id, static_cast<uint8_t>(bits & 3), (bits & 4) != 0, (bits & 8) != 0},
+          static_cast<retain_handling>(bits >> 4 & 3)};
 }
 
 flaw decode_disconnect(const frame& in, version level, disconnect_packet& out) {

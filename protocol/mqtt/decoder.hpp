@@ -41,9 +41,12 @@ struct subscription_options {
   bool retain_as_published = false;
 };
 
+enum class retain_handling : uint8_t { always, if_new, never };
+
 struct filter_request {
   std::string_view filter;
   subscription_options options;
+  retain_handling sends_retained = retain_handling::always;
 };
 
 /// SUBSCRIBE or UNSUBSCRIBE, with at least one filter.

@@ -42,12 +42,14 @@ std::optional<char> return_code_of(reason code) {
 
 } // namespace
 
-std::string encode_connack(version level, reason code, std::string_view properties) {
+std::string encode_connack(version level, reason code, std::string_view properties,
+                           bool is_session_present) {
+  const char flags = is_session_present ? 1 : 0;
   if (level == version::v5)
     return framed(packet_type::connack,
-                  std::string{'\0', static_cast<char>(code)} + with_length(properties));
+                  std::string{flags, static_cast<char>(code)} + with_length(properties));
   const std::optional<char> old_code = return_code_of(code);
-  return old_code ? framed(packet_type::connack, std::string{'\0', *old_code}) : std::string();
+  return old_code ? framed(packet_type::connack, std::string{flags, *old_code}) : std::string();
 }
 
 std::string encode_disconnect(reason code, std::string_view properties) {

@@ -12,9 +12,10 @@ namespace troupe::mqtt {
 
 inline constexpr std::string_view pingresp_packet{"\xD0\x00", 2};
 
-/// Without a present session. Empty where 3.1.1 has no return code for `code`: such a connection
+/// Empty where 3.1.1 has no return code for `code`: such a connection
 /// closes without a CONNACK. `properties` is a block without its length, here as below.
-std::string encode_connack(version level, reason code, std::string_view properties = {});
+std::string encode_connack(version level, reason code, std::string_view properties = {},
+                           bool is_session_present = false);
 
 /// Of MQTT 5; a server of 3.1.1 sends none.
 std::string encode_disconnect(reason code, std::string_view properties = {});

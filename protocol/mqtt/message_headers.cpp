@@ -22,6 +22,7 @@ constexpr std::string_view response_header = "Nmqtt-Response";
 constexpr std::string_view correlation_header = "Nmqtt-Correlation";
 constexpr std::string_view content_type_header = "Content-Type";
 constexpr std::string_view encoded_type_header = "Nmqtt-Content-Type";
+constexpr std::string_view message_id_header = "Nats-Msg-Id";
 constexpr std::string_view block_start = "NATS/1.0\r\nNmqtt-Pub:";
 
 bool is_control(char c) { return static_cast<uint8_t>(c) < ' ' || c == '\x7F'; }
@@ -40,15 +41,15 @@ bool is_plain_name(std::string_view name) {
     return is_letter(c) || is_digit(c)
            || std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
   };
-  return name == "Nats-Msg-Id"
+  return name == message_id_header
          || (!name.empty() && std::all_of(name.begin(), name.end(), is_token)
              && !begins_with(own_prefix) && !begins_with("Nats-")
              && !same_ignoring_case(name, content_type_header));
 }
 
-/// Without a blank, as nats-server writes its MQTT headers.
-void append_own_line(std::string& block, std::string_view key, std::string_view value) {
-  block.append(key).append(":").append(value).append(crlf);
+void append_encoded_pair(std::string& block, std::string_view name, std::string_view value) {
+  append_own_line(block, user_header,
+                  percent_encoded(name, needs_escape) + "=" + percent_encoded(value, needs_escape));
 }
 
 void append_line_of(std::string& block, const property& one) {
@@ -63,9 +64,7 @@ void append_line_of(std::string& block, const property& one) {
   case property_id::user_property:
     if (is_plain_name(one.data) && is_plain_value(one.value))
       return append_header_line(block, one.data, one.value);
-    return append_own_line(block, user_header,
-                           percent_encoded(one.data, needs_escape) + "="
-                               + percent_encoded(one.value, needs_escape));
+    return append_encoded_pair(block, one.data, one.value);
   default:
     return;
   }
@@ -127,6 +126,33 @@ void property_writer::add_line(const header_field& line) {
 }
 
 } // namespace
+
+void append_own_line(std::string& block, std::string_view key, std::string_view value) {
+  block.append(key).append(":").append(value).append(crlf);
+}
+
+std::string without_message_id(std::string_view block) {
+  if (!find_header(block, message_id_header)) return std::string(block);
+  std::string out(header_line);
+  header_cursor lines(block);
+  while (const auto line = lines.next()) {
+    if (line->key != message_id_header) append_own_line(out, line->key, line->value);
+    else append_encoded_pair(out, line->key, line->value);
+  }
+  return out.append(crlf);
+}
+
+std::string with_correlation(std::string_view block, std::string_view correlation) {
+  return add_header(remove_header(block, correlation_header), correlation_header, correlation);
+}
+
+std::optional<std::string_view> correlation_of(std::string_view block) {
+  return find_header(block, correlation_header);
+}
+
+std::string_view response_of(std::string_view block) {
+  return find_header(block, response_header).value_or("");
+}
 
 std::string_view plain_block(uint8_t qos) {
   static constexpr std::array<std::string_view, 3> blocks{"NATS/1.0\r\nNmqtt-Pub:0\r\n\r\n",

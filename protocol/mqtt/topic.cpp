@@ -125,6 +125,12 @@ std::optional<converted_filter> convert_filter(std::string_view filter, version 
   return out;
 }
 
+bool filter_matches(std::string_view filter, std::string_view subject) {
+  if (subject.starts_with('$') && hides_dollar_topics(filter)) return false;
+  const std::string_view parent = parent_of(filter);
+  return matches_filter(subject, filter) || (!parent.empty() && matches_filter(subject, parent));
+}
+
 std::string_view share_name_of(std::string_view queue) {
   if (!queue.starts_with(share_prefix)) return queue;
   queue.remove_prefix(share_prefix.size());

@@ -37,6 +37,14 @@ constexpr std::string_view parent_of(std::string_view subject) {
   return subject.ends_with(".>") ? subject.substr(0, subject.size() - 2) : std::string_view();
 }
 
+/// A filter whose first level is a wildcard matches no topic that begins with `$`.
+constexpr bool hides_dollar_topics(std::string_view filter) {
+  return filter == ">" || filter == "*" || filter.starts_with("*.");
+}
+
+/// Whether an MQTT subscription with the subject `filter` matches, its parent level included.
+bool filter_matches(std::string_view filter, std::string_view subject);
+
 /// The share name within a `converted_filter::queue`; any other queue name as it is.
 std::string_view share_name_of(std::string_view queue);
 

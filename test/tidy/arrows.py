@@ -17,7 +17,7 @@ ALLOWED = {
     "protocol/mqtt": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/compress": ["protocol"],
     "protocol/websocket": ["protocol/subject", "protocol/json", "protocol/headers"],
-    "protocol/jetstream": ["protocol/subject", "protocol/json", "protocol/headers"],
+    "protocol/jetstream": ["protocol/mqtt"],
     "protocol/raft": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/auth": ["protocol/subject", "protocol/json", "protocol/headers"],
     # Memory and intent. ALL_OF stands for a folder with everything below it.
@@ -40,7 +40,7 @@ ALLOWED = {
     "actors/cluster": ["actors/links", "actors/raft"],
     "actors/jetstream": ["actors/session", "actors/raft"],
     "actors/system": ["actors/session"],
-    "actors/mqtt": ["actors/session"],
+    "actors/mqtt": ["actors/jetstream"],
     "actors/node": ["actors/cluster", "actors/gateway", "actors/jetstream", "actors/leaf", "actors/mqtt",
                     "actors/system"],
     "actors/main": ["actors/node", "http"],

@@ -14,7 +14,7 @@ from .server import is_troupe, server_binary, wait_until
 
 CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK, UNSUBSCRIBE, UNSUBACK = range(1, 12)
 PINGREQ, PINGRESP, DISCONNECT = 12, 13, 14
-NO_LOCAL = 4
+NO_LOCAL, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW, NO_RETAINED = 4, 8, 16, 32
 # name: identifier and encoding (a struct format, or varint, text, bytes, pair)
 PROPERTIES = {
     "format": (0x01, "B"), "expiry": (0x02, "I"), "content_type": (0x03, "text"), "response": (0x08, "text"),
@@ -58,11 +58,12 @@ def properties(pairs):
     return varint(len(block)) + block
 
 
-def connect_packet(client_id="c", level=4, clean=True, keep_alive=0, user=None, password=None, will=None, props=()):
+def connect_packet(client_id="c", level=4, clean=True, keep_alive=0, user=None, password=None, will=None, props=(),
+                   will_retain=False):
     """`will`: topic, payload and QoS, and perhaps properties."""
     flags, tail = 2 if clean else 0, data(client_id)
     if will:
-        flags |= 4 | will[2] << 3
+        flags |= 4 | will[2] << 3 | will_retain << 5
         tail += properties((will[3] if len(will) > 3 else ()) if level == 5 else None) + data(will[0]) + data(will[1])
     for bit, text in ((128, user), (64, password)):
         if text is not None:
@@ -125,11 +126,12 @@ class Message:
     dup: bool = False
     props: list = dataclasses.field(default_factory=list)
     pid: int = dataclasses.field(default=0, compare=False)
+    retain: bool = False
 
 
 class MqttClient:
     def __init__(self, raw, level=4):
-        self.raw, self.level, self.offered = raw, level, {}
+        self.raw, self.level, self.offered, self.present = raw, level, {}, False
         self.pids = itertools.cycle(range(1, 65536))
 
     def send(self, bytes_):
@@ -157,10 +159,11 @@ class MqttClient:
         return self.send(connect_packet(f"c{next(_ids)}" if client_id is None else client_id, self.level, **options))
 
     def connack(self):
-        """Its code; `offered` has its properties."""
+        """Its code; `offered` has its properties, and `present` its flag."""
         body = self.expect(CONNACK)
         present, code = body.take(2)
-        assert not present
+        assert present <= (code == 0)
+        self.present = bool(present)
         if self.level == 5:
             self.offered = dict(body.properties())
         return code
@@ -206,7 +209,7 @@ class MqttClient:
         body, qos = Fields(bytes_), flags >> 1 & 3
         topic, pid = body.text(), body.number("H") if qos else 0
         props = body.properties() if self.level == 5 else []
-        return Message(topic, body.rest, qos, bool(flags & 8), props, pid)
+        return Message(topic, body.rest, qos, bool(flags & 8), props, pid, bool(flags & 1))
 
     def receive(self, ack=True):
         kind, flags, body = self.read()

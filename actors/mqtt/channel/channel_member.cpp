@@ -1,0 +1,258 @@
+#include "actors/mqtt/channel/channel_member.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/mqtt/channel/account_channel.hpp"
+#include "actors/mqtt/store/session_table.hpp"
+#include "protocol/mqtt/message_headers.hpp"
+
+namespace troupe::mqtt {
+
+channel_member::channel_member(account_channel& channel, member_id id, member_client& client)
+    : steps(channel, *this), channel_(channel), client_(&client), id_(id) {}
+
+channel_member::~channel_member() { drop_request(); }
+
+// -- attaching
+
+void channel_member::attach(attach_op request) {
+  request.member = id_;
+  request.since_ms = channel_.port().now() / std::chrono::milliseconds(1);
+  feed_ = request.feed;
+  request_ = std::make_unique<open_request>(open_request{std::move(request)});
+  if (!submit_request()) channel_.touch(*this);
+}
+
+bool channel_member::ask_for_session() {
+  if (request_) return true;
+  if (standing_ != standing::loose || !channel_.has_store()) {
+    standing_ = standing::loose; // the next SUBSCRIBE tries again
+    return false;
+  }
+  attach({.client_id = std::string(client_->mqtt_client_id()),
+          .kind = attach_kind::comes_late,
+          .creates = true,
+          .feed = feed_});
+  return true;
+}
+
+/// False: the channel is not ready. Requests do not pile up before a store that is away.
+bool channel_member::submit_request() {
+  if (channel_.has_no_store()) {
+    end_request({});
+    return true;
+  }
+  if (!channel_.takes_sessions()) return false;
+  attach_op& op = request_->op;
+  request_->may_move = op.kind != attach_kind::comes_late && channel_.has_go_sessions();
+  if (request_->may_move) op.feed.level = feed_.level = feed_level::nothing;
+  stores_will_ = op.will.has_value();
+  request_->number = channel_.submit(op);
+  return true;
+}
+
+void channel_member::on_answer(attach_answer answer) {
+  if (!request_ || request_->number == 0 || request_->answer) return;
+  standing_ = answer.is_kept ? standing::kept : standing::loose;
+  if (request_->op.kind == attach_kind::comes_late && !answer.is_kept)
+    standing_ = standing::refused;
+  else if (!answer.is_kept) stores_will_ = false;
+  attach_outcome outcome{answer.code, answer.is_kept, answer.was_present,
+                         std::move(answer.filters)};
+  const bool resumes = request_->op.kind == attach_kind::resumes;
+  if (!request_->may_move || !client_ || is_failure(answer.code) || (resumes && !answer.is_kept))
+    return end_request(std::move(outcome));
+  request_->answer = std::move(outcome);
+  request_->move = std::make_shared<go_session_move>(channel_.port(), channel_.api(),
+                                                     static_cast<move_target&>(*this),
+                                                     request_->op.client_id, resumes);
+  request_->move->start(channel_.domain());
+}
+
+void channel_member::end_request(attach_outcome outcome) {
+  const bool is_late = request_->op.kind == attach_kind::comes_late;
+  drop_request();
+  channel_.touch(*this);
+  if (!client_) return;
+  if (outcome.code == reason::session_taken_over)
+    return client_->on_session_lost(closed_reason::duplicate_client_id);
+  if (!is_late) client_->on_attached(std::move(outcome));
+  if (feed_.level == feed_level::nothing) set_level(feed_level::all);
+}
+
+void channel_member::drop_request() {
+  const std::unique_ptr<open_request> request = std::move(request_);
+  if (request && request->move) request->move->abandon();
+}
+
+void channel_member::on_welcome(uint64_t confirmed) {
+  if (is_kept()) ask_for_repetition();
+  else if (request_ && !request_->answer && request_->number != 0 && request_->number <= confirmed)
+    request_->number = channel_.submit(request_->op);
+}
+
+// -- a session of nats-server
+
+uint64_t channel_member::move_progress() const {
+  return request_ && request_->move ? request_->move->progress() : 0;
+}
+
+void channel_member::add_filter(const stored_filter& filter) {
+  ++request_->open_operations;
+  channel_.submit(filter_op{id_, filter}, *this, awaited_by::move);
+}
+
+void channel_member::add_message(const message_parts& message, uint8_t qos) {
+  ++request_->open_operations;
+  channel_.submit(keep_op{id_, qos, false, message}, *this, awaited_by::move);
+}
+
+/// nats-server asks for the permission at the release.
+void channel_member::add_unreleased(const message_parts& message, packet_id id) {
+  if (!client_->may_route(message.subject)) return;
+  steps.publish({.message = {message.subject, {}, message.headers, message.body},
+                 .qos = 2,
+                 .retain = flags_of(message.headers).retain,
+                 .once = id});
+}
+
+void channel_member::once_committed(std::function<void(bool)> then) {
+  request_->once_committed = std::move(then);
+  channel_.touch(*this);
+}
+
+void channel_member::on_moved(attach_outcome what) {
+  attach_outcome outcome = std::move(*request_->answer);
+  outcome.code = what.code;
+  outcome.was_present |= what.was_present;
+  outcome.released = std::move(what.released);
+  std::ranges::move(what.filters, std::back_inserter(outcome.filters));
+  end_request(std::move(outcome));
+}
+
+// -- deliveries
+
+void channel_member::on_delivery(const stored_delivery& what) {
+  has_more_first_ = what.how.has_more_first;
+  if (client_) client_->on_stored(what);
+}
+
+void channel_member::acknowledge(uint64_t serial, bool is_receipt) {
+  if (!is_kept()) return;
+  if (is_receipt) channel_.submit(ack_op{id_, serial, true}, *this, awaited_by::receipt, serial);
+  else channel_.submit(ack_op{id_, serial});
+}
+
+void channel_member::keep(const message_parts& retained, uint8_t qos) {
+  ++open_keeps_;
+  channel_.submit(keep_op{id_, qos, true, retained}, *this, awaited_by::own_message);
+}
+
+void channel_member::forget(const stored_filter& filter) {
+  if (is_kept()) channel_.submit(filter_op{id_, filter, true});
+}
+
+void channel_member::set_level(feed_level level) {
+  if (std::exchange(feed_.level, level) != level && is_kept()) channel_.submit(feed_op{id_, feed_});
+}
+
+void channel_member::ask_for_repetition() {
+  if (is_kept()) channel_.submit(feed_op{id_, feed_, true}, *this, awaited_by::renewal);
+}
+
+void channel_member::on_outcome(awaited_by who, uint64_t serial, reason code) {
+  if (who == awaited_by::step) return steps.on_outcome(code);
+  if (who == awaited_by::own_message) {
+    --open_keeps_;
+    has_more_first_ |= !is_failure(code);
+  }
+  if (who == awaited_by::move && request_) {
+    --request_->open_operations;
+    request_->is_whole &= !is_failure(code);
+  }
+  if (!client_) return;
+  if (code == reason::session_taken_over)
+    client_->on_session_lost(closed_reason::duplicate_client_id);
+  else if (who == awaited_by::receipt) client_->on_receipt_stored(serial);
+}
+
+// -- messages
+
+void channel_member::route(const routed_publish& message) {
+  if (client_) client_->route(message);
+  else channel_.port().publish({message.subject, message.headers, message.body}, message.reply);
+}
+
+std::string channel_member::inbox_for(std::string_view response, std::string_view correlation) {
+  if (!replies_) replies_ = std::make_unique<reply_table>();
+  return channel_.inbox_for(id_, replies_->add(response, correlation, channel_.port().now()));
+}
+
+bool channel_member::on_response(uint64_t number, const routing::message& m) {
+  const reply_table::request* const request = replies_ ? replies_->find(number) : nullptr;
+  if (!client_) return false;
+  if (!request) {
+    channel_.port().report("response",
+                           "an answer is not delivered, since its request is older than "
+                           "two minutes or than 1 MiB of later ones");
+    return false;
+  }
+  std::string payload = with_correlation(m.headers(), request->correlation);
+  routing::message answer = m;
+  answer.subject = request->subject;
+  answer.header_bytes = static_cast<int32_t>(payload.size());
+  answer.payload = payload.append(m.payload.substr(m.headers().size()));
+  answer.owner = nullptr;
+  answer.by_import = true; // no store has seen it
+  return client_->on_response(answer);
+}
+
+// -- the end
+
+void channel_member::part() {
+  client_ = nullptr;
+  replies_.reset();
+  if (request_ && (request_->number == 0 || request_->answer)) drop_request();
+}
+
+void channel_member::leave(bool keeps_will, uint32_t expiry_s) {
+  part();
+  keeps_will_ = keeps_will;
+  expiry_s_ = expiry_s;
+  has_left_ = true;
+  if (request_ || is_kept()) steps.detach();
+  channel_.on_left(*this);
+}
+
+bool channel_member::submit_detach() {
+  if (!is_kept()) return false;
+  standing_ = standing::loose;
+  channel_.submit(detach_op{id_, keeps_will_, expiry_s_}, *this, awaited_by::step);
+  return true;
+}
+
+void channel_member::on_reset() {
+  const bool was_asking = request_ && request_->number != 0;
+  if (!is_kept() && !was_asking && !steps.awaits_outcomes()) return;
+  if (was_asking && !is_kept()) stores_will_ = false;
+  standing_ = standing::loose;
+  open_keeps_ = 0;
+  drop_request();
+  if (steps.clear() > 0)
+    channel_.port().report(
+        "lost", "messages are not routed, since the session store has forgotten their connection");
+  if (client_) client_->on_session_lost(closed_reason::session_store_failure);
+}
+
+bool channel_member::advance() {
+  bool waits = request_ && request_->number == 0 && !submit_request();
+  waits |= steps.advance();
+  if (request_ && request_->once_committed && request_->open_operations == 0
+      && (steps.empty() || request_->op.kind != attach_kind::resumes))
+    std::exchange(request_->once_committed, nullptr)(request_->is_whole);
+  if (client_) client_->on_progress();
+  return waits;
+}
+
+} // namespace troupe::mqtt

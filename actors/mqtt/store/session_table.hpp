@@ -1,0 +1,72 @@
+// What the operations of channels and the passing time do to sessions. Pure.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "actors/mqtt/store/store_state.hpp"
+
+namespace troupe::mqtt {
+
+class session_table {
+public:
+  /// A session's record is written whole at each change.
+  static constexpr size_t most_filters = 4096;
+  /// For the holder of a session that another connection wants: its DISCONNECT and its last
+  /// acknowledgements may be on their way.
+  static constexpr int64_t takeover_patience_ms = 500;
+
+  explicit session_table(store_state& state) : s_(state) {}
+
+  /// `sent_ms`: see `parcel_head`.
+  reason apply(channel_peer& from, const operation& op, int64_t sent_ms);
+  /// Stores a message with QoS 1 or 2 if a subscription wants it.
+  reason take_message(const message_parts& message, reader_number origin, bool has_limit = true);
+  /// Its holder has gone. The session may end with that.
+  void detach(stored_session& session, bool keeps_will);
+  /// Of an absent client.
+  void end(stored_session& session);
+  /// Whether or not its client is there.
+  void remove(stored_session& session);
+  void publish_will(const message_parts& will, std::string_view user);
+
+  /// Bounds the expiry of all sessions. O(sessions) if it changes.
+  void limit_absence(uint32_t seconds);
+  std::optional<int64_t> expires_ms(const stored_session& session) const;
+  /// Call it when one of its times may have changed.
+  void schedule(stored_session& session);
+  int64_t next_due_ms() const { return due_.empty() ? INT64_MAX : due_.begin()->first; }
+  void advance(step_budget& budget);
+
+private:
+  reason on(stored_session* session, const publish_op& op);
+  reason on(stored_session& session, const ack_op& op);
+  reason on(stored_session& session, const release_op& op);
+  reason on(stored_session& session, const detach_op& op);
+  reason on(stored_session& session, const filter_op& op);
+  reason on(stored_session& session, const keep_op& op);
+  reason on(stored_session& session, const feed_op& op);
+
+  stored_session* find(std::string_view client_id);
+  void attach(channel_peer& from, const attach_op& op, int64_t age_ms);
+  void admit(channel_peer& from, const attach_op& op, int64_t since_ms);
+  void admit(const session_successor& next);
+  void confirm_attach(stored_session& session, const feed_terms& feed);
+  void take_back_shared(stored_session& session);
+  void send_will(stored_session& session);
+  /// Whether the encoded record fits; reports a refusal.
+  bool has_room(std::string_view what);
+
+  store_state& s_;
+  std::set<std::pair<int64_t, reader_number>> due_;
+  uint32_t longest_absence_s_ = never_expires;
+};
+
+/// Whether a filter that a peer or a record names can be subscribed.
+bool is_sound(const stored_filter& filter);
+/// The same for a message that is to be published or delivered.
+bool is_sound(const message_parts& message);
+
+} // namespace troupe::mqtt

@@ -1,0 +1,111 @@
+// The records of `$MQTT_store`. docs/storage-format.md has the bytes; a change needs a new version.
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/mqtt/store/store_wire.hpp"
+#include "protocol/jetstream/sequence.hpp"
+
+namespace troupe::mqtt {
+
+inline constexpr uint8_t record_version = 1;
+
+/// The letter is the record's subject in the stream. So the stream's index has seven subjects, and
+/// a removal needs no read.
+enum class record_kind : char {
+  message = 'm',
+  own_message = 'o',
+  will = 'w', // is being published
+  session = 's',
+  progress = 'p',
+  group = 'g',
+  channel = 'c',
+};
+
+/// Of a session or a shared subscription; never 0.
+using reader_number = uint64_t;
+
+struct message_record {
+  reader_number session = 0; // `message`: its publisher, if that has one; else its owner
+  uint8_t qos = 1;
+  bool retain = false; // of `own_message`
+  message_parts message{};
+};
+void fields(auto& io, message_record& x) { io(x.session, x.qos, x.retain, x.message); }
+
+class filter_list;
+struct shared_group;
+
+struct session_filter {
+  stored_filter what{};
+  stream_seq first{}; // older messages are not for it
+  // Not stored. Neither is set for QoS 0.
+  filter_list* list = nullptr;
+  shared_group* group = nullptr;
+};
+void fields(auto& io, session_filter& x) { io(x.what, x.first); }
+
+struct session_record {
+  reader_number number = 0;
+  std::string client_id{}, user{};
+  channel_id channel{};
+  member_id member{};               // 0: the client is absent
+  bool was_present = false;         // when that member came
+  int64_t came_ms = 0, left_ms = 0; // Unix time
+  uint32_t expiry_s = 0;
+  std::optional<stored_will> will{};
+  std::vector<session_filter> filters{};
+};
+void fields(auto& io, session_record& x) {
+  io(x.number, x.client_id, x.user, x.channel, x.member, x.was_present, x.came_ms, x.left_ms,
+     x.expiry_s, x.will, x.filters);
+}
+
+/// A delivery that the client has not finished.
+struct flight {
+  uint64_t key = 0;        // its serial
+  stream_seq seq{};        // 0: it is released, and needs its message no more
+  reader_number group = 0; // that has dealt it
+  uint32_t bytes = 0;      // not stored
+  uint8_t qos = 1;
+  uint8_t count = 1; // for `sequence_list`
+};
+
+struct progress_head {
+  reader_number number = 0;
+  stream_seq cursor{}, own_cursor{}; // it has passed the messages up to these
+  uint64_t last_serial = 0;
+  std::vector<packet_id> unreleased{}; // of its publishes with QoS 2, sorted
+};
+void fields(auto& io, progress_head& x) {
+  io(x.number, x.cursor, x.own_cursor, x.last_serial, x.unreleased);
+}
+
+/// Flights follow the head of a progress record up to its end, each relative to the one before.
+struct flight_step {
+  uint64_t serials = 0, distance = 0;
+  uint8_t qos = 1;
+  reader_number group = 0;
+};
+void fields(auto& io, flight_step& x) { io(x.serials, x.distance, x.qos, x.group); }
+
+struct group_record {
+  reader_number number = 0;
+  std::string subject{}, queue{};
+  stream_seq cursor{};
+  std::vector<stream_seq> returned{}; // by members that have left; the oldest last
+};
+void fields(auto& io, group_record& x) { io(x.number, x.subject, x.queue, x.cursor, x.returned); }
+
+struct channel_record {
+  channel_id id{};
+  outcomes done{}; // with the refusals that the channel may not have heard
+};
+void fields(auto& io, channel_record& x) { io(x.id, x.done); }
+
+} // namespace troupe::mqtt

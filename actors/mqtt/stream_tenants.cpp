@@ -1,0 +1,203 @@
+#include "actors/mqtt/stream_tenants.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "actors/jetstream/commit/commit_log.hpp"
+#include "actors/jetstream/stream/stream_bus.hpp"
+#include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/mqtt/retained/retained_core.hpp"
+#include "actors/mqtt/store/store_core.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "actors/session/client_hub.hpp"
+#include "protocol/jetstream/session_stream_rules.hpp"
+
+namespace troupe::mqtt {
+
+namespace {
+
+using jetstream::request_step;
+
+int64_t wall_ns_of(int64_t unix_ms) {
+  constexpr int64_t latest_ms = jetstream::never / jetstream::millisecond_ns;
+  return unix_ms >= latest_ms ? jetstream::never
+                              : std::max<int64_t>(unix_ms, 0) * jetstream::millisecond_ns;
+}
+
+/// The stream as a core sees it.
+class tenant_port final : public store_port {
+public:
+  explicit tenant_port(const jetstream::tenant_parts& stream) : s(stream) {}
+
+  void send(std::string_view subject, std::string_view headers, std::string_view body) override {
+    s.commits.after_messages().add(jetstream::answer_kind::only_if_committed, subject, headers,
+                                   body);
+  }
+  bool has_room(std::string_view record) override {
+    jetstream::incoming_message m{jetstream::message_origin::client, "m", {}, record};
+    return !s.core.check(m, nullptr, now_).has_value();
+  }
+  void report(std::string_view category, std::string text) override {
+    report_trouble(s.bus.account_name(), category, std::move(text));
+  }
+
+  store_turn begin_turn(int64_t now, bool is_reading) {
+    now_ = now;
+    const config::server_options& options =
+        *s.setup.tools->hubs.at(s.bus.reactor())->policy().options;
+    return {now,
+            s.commits.committed(),
+            options.max_payload,
+            options.mqtt.longest_absence_s(),
+            s.commits.takes_deliveries(),
+            is_reading};
+  }
+  request_step end_turn(const store_step& step) const {
+    s.commits.touch_readers(s.turns.home().now());
+    if (step.has_more) s.turns.next_turn();
+    return step.missing ? request_step{request_step::outcome::needs_read, *step.missing}
+                        : request_step{};
+  }
+  std::string subject(std::string_view token) const {
+    return store_prefix_of(s.setup.facts.domain).append(token);
+  }
+  /// A client chooses where its consumer delivers, so a delivery is no server's word.
+  jetstream::bus_subscriptions::handler from_servers(jetstream::bus_subscriptions::handler take) {
+    return [this, take = std::move(take)](const routing::message& m) {
+      if (!m.stream_subject.empty()) return;
+      take(m);
+      s.turns.soon();
+    };
+  }
+
+  const jetstream::tenant_parts s;
+
+private:
+  int64_t now_ = 0;
+};
+
+std::string_view body_of(const routing::message& m) { return m.payload.substr(m.headers().size()); }
+
+class store_tenant final : public jetstream::stream_tenant {
+public:
+  store_tenant(const jetstream::tenant_parts& stream, std::shared_ptr<node_board> board)
+      : port_(stream), board_(std::move(board)), life_(random_seed() | 1),
+        copy_queue_(copy_queue_of(life_)),
+        core_(stream.core.store(), port_, stream.setup.facts.domain, life_),
+        channels_(stream.bus, port_.from_servers([this](const routing::message& m) {
+          if (m.subject.ends_with(inquiry_token)) core_.on_inquiry(body_of(m), m.reply);
+          else core_.on_parcel(body_of(m));
+        }),
+                  stream.bus.queue()),
+        copies_(stream.bus, port_.from_servers([this](const routing::message& m) {
+          core_.on_copy({m.subject.substr(copy_prefix.size()), m.headers(), body_of(m)}, m.reply);
+        }),
+                copy_queue_) {
+    channels_.set_private({port_.subject(partition_token), port_.subject(inquiry_token)});
+    copies_.set_private({std::string(copy_prefix) + '>'});
+    stream.turns.soon();
+  }
+  ~store_tenant() override { board_->erase(this); }
+  store_tenant(const store_tenant&) = delete;
+  store_tenant& operator=(const store_tenant&) = delete;
+
+  bool shares_stream() const override { return false; }
+  request_step work(int64_t now, bool is_reading) override {
+    if (is_closed_) return {};
+    const store_step step = core_.work(port_.begin_turn(now, is_reading));
+    if (core_.take_changed()) port_.s.core.note_removals();
+    show(now);
+    return port_.end_turn(step);
+  }
+  int64_t next_due() const override {
+    return is_closed_ ? jetstream::never : std::min(wall_ns_of(core_.next_due_ms()), show_at_);
+  }
+  void flush() override {
+    core_.flush();
+    if (core_.take_changed()) port_.s.core.note_removals();
+  }
+  void close() override {
+    is_closed_ = true;
+    channels_.set({});
+    copies_.set({});
+    board_->erase(this);
+  }
+
+private:
+  /// At most ten times a second, and once more after the last turn.
+  void show(int64_t now) {
+    constexpr int64_t pause = 100 * jetstream::millisecond_ns;
+    if (now >= shown_at_ && now < shown_at_ + pause) {
+      show_at_ = shown_at_ + pause;
+      return;
+    }
+    shown_at_ = now;
+    show_at_ = jetstream::never;
+    observe::mqtt_account row;
+    row.name = port_.s.bus.account_name();
+    row.domain = port_.s.setup.facts.domain;
+    row.is_served_here = true;
+    row.store = core_.figures();
+    board_->set(this, std::move(row));
+  }
+
+  tenant_port port_;
+  std::shared_ptr<node_board> board_;
+  uint64_t life_;
+  std::string copy_queue_;
+  store_core core_;
+  jetstream::bus_subscriptions channels_, copies_;
+  int64_t shown_at_ = 0, show_at_ = jetstream::never;
+  bool is_closed_ = false;
+};
+
+class retained_tenant final : public jetstream::stream_tenant {
+public:
+  explicit retained_tenant(const jetstream::tenant_parts& stream)
+      : port_(stream), core_(stream.core, port_),
+        requests_(stream.bus, port_.from_servers([this](const routing::message& m) {
+          core_.on_request(body_of(m), m.reply);
+        }),
+                  stream.bus.queue()) {
+    requests_.set_private({port_.subject(pages_token)});
+    stream.turns.soon();
+  }
+
+  bool shares_stream() const override { return true; }
+  request_step work(int64_t now, bool is_reading) override {
+    is_reading_ = is_reading;
+    if (is_closed_) return {};
+    const store_step step = core_.work(port_.begin_turn(now, is_reading));
+    is_reading_ |= step.missing.has_value();
+    return port_.end_turn(step);
+  }
+  int64_t next_due() const override {
+    return is_closed_ || is_reading_ ? jetstream::never : wall_ns_of(core_.next_due_ms());
+  }
+  void flush() override {}
+  void close() override {
+    is_closed_ = true;
+    requests_.set({});
+  }
+
+private:
+  tenant_port port_;
+  retained_core core_;
+  jetstream::bus_subscriptions requests_;
+  bool is_closed_ = false, is_reading_ = false;
+};
+
+} // namespace
+
+jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board) {
+  return [board = std::move(board)](
+             const jetstream::tenant_parts& stream) -> std::unique_ptr<jetstream::stream_tenant> {
+    const stream_config& config = stream.core.config();
+    if (is_session_stream(config)) return std::make_unique<store_tenant>(stream, board);
+    if (config.name == retained_stream) return std::make_unique<retained_tenant>(stream);
+    return nullptr;
+  };
+}
+
+} // namespace troupe::mqtt
