@@ -309,16 +309,10 @@ class LeftOut(MqttCase):
         self.shows("no topic", '"odd.a+b"')
         self.server.wait_log("its subject is no valid topic")
 
-    def test_a_retained_message(self):
-        subscriber = self.subscriber("kept")
-        self.connected().publish("kept", b"x", retain=True)
-        self.assertEqual(subscriber.receive(), Message("kept", b"x"))
-        self.shows("retain", "not retained")
-
     def test_a_persistent_session(self):
         self.assertEqual(self.device().login("keeper", clean=False), 3)
         self.shows("session", '"keeper"')
-        self.server.wait_log("connect with a clean session")
+        self.server.wait_log("A persistent session needs JetStream, and JetStream is off: start with -js")
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ class Properties(Mqtt5Case):
         device = self.connected("", clean=False, props=[("session_expiry", 60)])
         self.assertEqual(len(device.offered.pop("assigned_id")), 22)
         self.assertEqual(device.offered, {"receive_maximum": 1024, "alias_maximum": 64, "packet_size": 1024 * 1024 - 25,
-                                          "retain_available": 0, "session_expiry": 0})
+                                          "session_expiry": 0})
 
     def test_properties_arrive_as_sent_and_as_headers(self):
         props = [("format", 1), ("content_type", "text/plain"), ("response", "back/here"), ("correlation", b"\0\xff"),
@@ -32,7 +32,15 @@ class Properties(Mqtt5Case):
         self.assertEqual(old.receive(), Message("p", b"x"))
         lines = ["NATS/1.0", "Nmqtt-Pub:1", "Nmqtt-Format:1", "Content-Type: text/plain", "Nmqtt-Response:back.here",
                  "Nmqtt-Correlation:AP8=", "k: 1", "k: 2", "Nats-Msg-Id: 7"]
-        nats.expect(hmsg("p", "1", "\r\n".join(lines) + "\r\n\r\n", "x", reply="back.here"))
+        got = nats.read_op()
+        inbox = got.split()[3].decode()
+        self.assertRegex(inbox, r"^_INBOX\.")
+        self.assertEqual(got, hmsg("p", "1", "\r\n".join(lines) + "\r\n\r\n", "x", reply=inbox))
+
+    def test_without_correlation_data_the_response_topic_is_the_reply_subject(self):
+        nats = self.client(headers=True).send("SUB q 1\r\n").fence()
+        self.connected().publish("q", b"x", props=[("response", "back/here")])
+        nats.expect(hmsg("q", "1", "NATS/1.0\r\nNmqtt-Pub:0\r\nNmqtt-Response:back.here\r\n\r\n", "x", reply="back.here"))
 
     def test_no_property_writes_a_header_of_its_choice(self):
         nats = self.client(headers=True).send("SUB sly 1\r\n").fence()

@@ -41,7 +41,6 @@ BAD = {
     "NUL": (publish("a\0b"), MALFORMED),
     "a surrogate": (publish(b"\xed\xa0\x80"), MALFORMED),
     "an overlong slash": (publish(b"a\xc0\xafb"), MALFORMED),
-    "RETAIN": (publish(retain=True), 0x9A),
     "alias 65": (publish(props=[("alias", 65)]), 0x94),
     "an alias that was not set": (publish("", [("alias", 1)]), VIOLATION),
     "a property twice": (publish(props=[("format", 1)] * 2), VIOLATION),
@@ -100,8 +99,9 @@ class BadInput(MqttCase):
         self.assertEqual(device.subscribe("$MQTT/#", "$MQTT/deliver/pubrel/x", "$NRG/T/#", "b+", "a#", "a/>/b"), [128] * 6)
         for topic in ("$MQTT/msgs/a", "$NRG/T/x", "$NRG/V/x", "_GR_/x"):
             device.publish(topic, qos=1)
+        nats.send("UNSUB 1\r\n").fence()
         device.subscribe("#", "+/msgs/a")
-        nats.send("UNSUB 1\r\nPUB $MQTT.msgs.a 0\r\n\r\n").fence()
+        nats.send("PUB $MQTT.msgs.a 0\r\n\r\n").fence()
         device.fence()
 
     def test_many_filters_in_a_packet_cost_one_line_and_little_time(self):

@@ -1,10 +1,12 @@
 """Each option of the mqtt block changes by a reload, while numbered NATS messages flow."""
 
+import time
 import unittest
 
-from harness import free_port
+from harness import free_port, wait_until
 from harness.certificates import client_context
 from harness.mqtt import MqttCase, mqtt_config, mqtt_port, troupe_only
+from harness.mqtt_store import HOUR, leave
 from harness.reload_case import ReloadOptionCase
 from harness.tls_case import CA, tls
 
@@ -113,6 +115,51 @@ class Block(MqttReloadCase):
             device = self.subscriber("a", options=2, server=t.server)
             t.reload(mqtt_config("downgrade_qos2_subscribe: true"))
             self.assertEqual(device.subscribe("b", options=2), [1])
+
+    def storing(self, option="", more="jetstream {}"):
+        return self.running(mqtt_config(option, more), "-sd", "{dir}")
+
+    def persistent(self, t):
+        return self.device(t.server).begin_login(clean=False, props=[HOUR])
+
+    def test_js_api_timeout(self):
+        with self.running(mqtt_config('js_domain: nowhere, js_api_timeout: "1h"')) as t:
+            t.reload(mqtt_config('js_domain: nowhere, js_api_timeout: "50ms"'))
+            began = time.monotonic()
+            self.assertEqual(self.persistent(t).connack(), 0x88)
+            self.assertLess(time.monotonic() - began, 4.9, "the default")
+
+    def test_js_domain(self):
+        here = "jetstream { domain: here }"
+        with self.storing('js_domain: nowhere, js_api_timeout: "50ms"', here) as t:
+            self.assertEqual(self.persistent(t).connack(), 0x88)
+            t.reload(mqtt_config("js_domain: here", here))
+            device = self.persistent(t)
+            self.assertEqual((device.connack(), device.offered.get("session_expiry")), (0, None))
+
+    def test_stream_replicas(self):
+        """One server cannot hold three, so it keeps no session."""
+        with self.storing() as t:
+            t.reload(mqtt_config("stream_replicas: 3", "jetstream {}"))
+            device = self.persistent(t)
+            self.assertEqual((device.connack(), device.offered["session_expiry"]), (0, 0))
+            wait_until(lambda: "cannot be created" in t.server.json("/mqttz")["accounts"][0].get("reason", ""), "the reason in /mqttz")
+
+    def expires(self, option):
+        """It caps new sessions, and ends one from before the reload."""
+        with self.storing() as t:
+            leave(self.connected("old", t.server, 4, clean=False))
+            self.assertEqual(len(t.server.json("/mqttz")["accounts"][0]["sessions"]), 1)
+            t.reload(mqtt_config(f'{option}: "1s"', "jetstream {}"))
+            device = self.persistent(t)
+            self.assertEqual((device.connack(), device.offered["session_expiry"]), (0, 1))
+            wait_until(lambda: not t.server.json("/mqttz?client_id=old")["accounts"][0]["sessions"], "the end of the old session")
+
+    def test_session_expiry(self):
+        self.expires("session_expiry")
+
+    def test_consumer_inactive_threshold(self):
+        self.expires("consumer_inactive_threshold")
 
 
 if __name__ == "__main__":

@@ -589,10 +589,9 @@ class NotBuilt(ReloadOptionCase):
     @troupe_only
     def test_all_of_them_at_once(self):
         base = "server_name: s\nsystem_account: S\naccounts { S { users: [{user: x, password: y}] } }\n"
-        config = base + 'mqtt { stream_replicas: 3 }\ndefault_js_domain { "$G": b }\n'
-        with self.running(base) as t:
-            t.reload(config)
-            t.reload(base + "ping_max: 3\n")
+        with self.running(base + "jetstream {}\n", "-sd", "{dir}") as t:
+            t.reload(base + "jetstream { meta_compact: 100, meta_compact_size: 1MB, meta_compact_sync: true }\n")
+            t.reload(base + "jetstream {}\nping_max: 3\n")
 
 
 if __name__ == "__main__":
