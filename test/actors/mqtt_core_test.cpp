@@ -66,13 +66,13 @@ TEST_CASE("mqtt core: packets wait for the login and for the client id", "[mqtt]
   s.claim = claim_outcome::too_soon;
   s.hear(mqtt_connect{.will_topic = "w"}.packet() + mqtt_publish({.topic = "early"}));
   s.pass(1min);
-  s.core.login_done({.ok = true}, s.now);
-  s.core.on_id_free(s.now);
+  s.core.login_done({.ok = true}, s.now());
+  s.core.on_id_free(s.now());
   s.pass(mqtt_core::takeover_pause);
   s.hear();
   CHECK_FALSE(s.core.reads(false));
   CHECK(s.sent.empty());
-  SECTION("the older connection ends") { s.core.on_id_free(s.now); }
+  SECTION("the older connection ends") { s.core.on_id_free(s.now()); }
   SECTION("it does not") { s.pass(mqtt_core::takeover_patience); }
   s.hear();
   CHECK(s.sent == std::vector{encode_connack(old, reason::success)});

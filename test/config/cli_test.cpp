@@ -22,7 +22,7 @@ parse_environment world() {
               return std::string("port: 5000\ndebug: true\nlogtime: true\nserver_name: file\n");
             if (path == "warn.conf") return std::string("ping_interval: 10\n");
             if (path == "bad.conf") return std::string("foo: 1\nport: x\n");
-            if (path == "later.conf") return std::string("jetstream: true\nmqtt { stream_replicas: 3 }\n");
+            if (path == "later.conf") return std::string("jetstream { meta_compact: 3 }\n");
             if (path == "syntax.conf") return std::string("port: {\n");
             if (path == "range.conf") return std::string("port: 99999999999999999999\n");
             if (path == "open.conf") return std::string("port: 1\nshield: up\n");
@@ -127,7 +127,7 @@ TEST_CASE("cli: -t tests the file", "[config]") {
   CHECK(run({"-c", "warn.conf"}).action == cli_action::run);
   auto later = run({"-t", "-c", "later.conf"});
   CHECK(later.action == cli_action::test_config);
-  CHECK(contains(later.diagnostics, "option \"mqtt.stream_replicas\" is not built yet"));
+  CHECK(contains(later.diagnostics, "option \"jetstream.meta_compact\" is not built yet"));
 }
 
 TEST_CASE("cli: version, help and the list of unbuilt options", "[config]") {
@@ -142,7 +142,7 @@ TEST_CASE("cli: version, help and the list of unbuilt options", "[config]") {
   CHECK(contains(run({"-h"}).output, "--allow_unsupported"));
   CHECK(contains(run({"--help_tls"}).output,
                  "TLS configuration is specified in the tls section of a configuration file"));
-  CHECK(contains(run({"--unsupported"}).output, "mqtt"));
+  CHECK(contains(run({"--unsupported"}).output, "jetstream.meta_compact"));
 }
 
 TEST_CASE("cli: signals name a process, a pid file or a prefix", "[config]") {

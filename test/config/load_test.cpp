@@ -130,13 +130,13 @@ TEST_CASE("load: an empty file is a warning", "[config]") {
 }
 
 TEST_CASE("load: options that are not built yet give a notice that names them", "[config]") {
-  auto out = loaded("shield: up\nmqtt { stream_replicas: 3 }\n", true);
+  auto out = loaded("shield: up\njetstream { meta_compact: 3 }\n", true);
   CHECK(out.to_string().empty());
   REQUIRE(out.notices.size() == 2);
   CHECK(out.notices[0].to_string()
         == "t.conf:1:0: option \"shield\" is not built yet: what it should protect is NOT protected");
   CHECK(out.notices[1].to_string()
-        == "t.conf:2:8: option \"mqtt.stream_replicas\" is not built yet and has no effect");
+        == "t.conf:2:13: option \"jetstream.meta_compact\" is not built yet and has no effect");
 }
 
 TEST_CASE("load: protection that is asked for but not built is an error", "[config]") {

@@ -253,6 +253,7 @@ const std::map<std::string, std::string> elsewhere{
     {"tls.verify_cert_and_check_known_urls", "refused for clients: load_tls_test.cpp"},
     {"tls.cert_store", "refused but on Windows: load_tls_test.cpp"},
     {"mqtt.consumer_replicas", "always warns: golden/judged.txt"},
+    {"mqtt.consumer_memory_storage", "has no effect: mqtt_options_test.cpp"},
     {"route_auth.token", "refused: golden/judged.txt"},
     {"route_auth.users", "refused: golden/judged.txt"},
     {"route_auth.auth_callout", "refused: golden/judged.txt"},

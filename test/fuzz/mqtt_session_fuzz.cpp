@@ -1,5 +1,5 @@
-// An MQTT session answers the same to its input in one piece and in any chunks. It sends only whole
-// packets, and routes nothing that would break a protocol line (the fixture traps on that).
+// An MQTT session answers the same to a turn's input in one piece and in any chunks. It sends only
+// whole packets, and routes nothing that would break a protocol line (the fixture traps on that).
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -20,7 +20,8 @@ auto answers(uint8_t choice, std::string_view in, size_t chunk) {
   if ((choice & 2) != 0)
     s.hear(test::mqtt_connect{level}.packet() + test::mqtt_subscribe(level, "#", 2));
   for (size_t at = 0; at < in.size() && !s.closed; at += chunk)
-    s.hear(in.substr(at, chunk));
+    s.read(in.substr(at, chunk));
+  s.account->settle();
   s.pass(std::chrono::seconds(31));
   s.shut();
   for (const std::string& packet : s.sent)

@@ -56,6 +56,7 @@ TEST_CASE("Every reason has its text in place", "[protocol][error_text]") {
   CHECK(to_text(closed_reason::duplicate_remote_leafnode)
         == "Duplicate Remote LeafNode Connection");
   CHECK(to_text(closed_reason::proxy_required) == "Proxy Required");
+  CHECK(to_text(closed_reason::session_store_failure) == "Session Store Failure");
   CHECK(to_text(closed_reason::count_) == "Unknown State");
 }
 
