@@ -95,7 +95,7 @@ string(JOIN "|" TROUPE_RISKY_MODULES
        attacks parser headers line_words ".*_hostile" monitor_requests proxy_protocol websocket claims
        cluster cluster_compression gateway leaf leaf_transport reload_links
        jetstream consumers mirrors backup disk_faults "store_.*"
-       replicas_failover private_subjects
+       replicas_failover private_subjects mqtt_retained mqtt_session_ends mqtt_store
        stop lifecycle failures)
 
 # The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,

@@ -2,6 +2,7 @@
 
 import shutil
 import tempfile
+from urllib.parse import quote
 
 from .jetstream import Asker
 from .mqtt import DISCONNECT, PUBACK, MqttCase, mqtt_config, packet, publish_packet, troupe_only
@@ -38,6 +39,10 @@ def publish_all(device, messages, retain=False):
         assert max(codes) < 128, codes
 
 
+def numbers(count, start=0):
+    return [str(n).encode() for n in range(start, count)]
+
+
 def payloads(device, count):
     return [device.receive().payload for _ in range(count)]
 
@@ -47,6 +52,7 @@ class StoreCase(MqttCase):
     """`jetstream` is in the block of that name; None leaves the block out."""
 
     jetstream = ""
+    level = 5
 
     @classmethod
     def store_config(cls, folder):
@@ -104,7 +110,7 @@ class StoreCase(MqttCase):
 
     def shown(self, client_id, **wanted):
         """Waits until /mqttz has the session with these members."""
-        return wait_until(lambda: [one for one in self.sessions(f"client_id={client_id}") if wanted.items() <= one.items()],
+        return wait_until(lambda: [one for one in self.sessions(f"client_id={quote(client_id)}") if wanted.items() <= one.items()],
                           f"the session {client_id} with {wanted}")[0]
 
     def figures(self, account="$G"):
@@ -112,8 +118,8 @@ class StoreCase(MqttCase):
         return one.get("store", {})
 
     def ended(self, client_id):
-        wait_until(lambda: all("store" in one and not one["sessions"] for one in self.server.json(f"/mqttz?client_id={client_id}")["accounts"]),
-                   f"the end of the session {client_id}")
+        page = f"/mqttz?client_id={quote(client_id)}"
+        wait_until(lambda: all("store" in one and not one["sessions"] for one in self.server.json(page)["accounts"]), f"the end of {client_id}")
 
     def asker(self, **connect):
         return Asker(self, self.server, **connect)
@@ -122,3 +128,14 @@ class StoreCase(MqttCase):
         """The answer to an update of the stream."""
         api = self.asker().api
         return api(f"STREAM.UPDATE.{stream}", api(f"STREAM.INFO.{stream}")["config"] | changes)
+
+    def tell(self, topic, *bodies, qos=1, **connect):
+        publisher = self.connected(**connect)
+        for body in bodies:
+            self.assertEqual(publisher.publish(topic, body, qos), 0)
+        leave(publisher)
+
+    def has_no_more(self, device, topic, **connect):
+        """The next message of the session is one that is published now."""
+        self.tell(topic, b"end", **connect)
+        self.assertEqual(device.receive().payload, b"end")
