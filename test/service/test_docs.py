@@ -26,7 +26,7 @@ from harness.peer import nats_tool  # noqa: E402
 
 CLI = nats_tool()
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
-STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub ")
+STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub (?!.* -c )")  # with a session (-c), its messages wait for it
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")
 
 
@@ -185,7 +185,7 @@ class Documents(unittest.TestCase):
                 ran[name] = Document(self, path).run()
         print(ran, file=sys.stderr)
         for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting",
-                    "mqtt"):
+                    "mqtt", "mqtt-sessions"):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):

@@ -2,6 +2,7 @@
 
 import asyncio
 import queue
+import tempfile
 import unittest
 
 import nats
@@ -15,23 +16,32 @@ from paho.mqtt.properties import Properties
 @troupe_only
 class Paho(unittest.IsolatedAsyncioTestCase):
     def setUp(self):
-        self.server = Server(config=mqtt_config())
-        self.addCleanup(self.server.stop)
+        self.store = self.enterContext(tempfile.TemporaryDirectory())
+        self.serve()
+        self.addCleanup(lambda: self.server.stop())
 
-    def device(self, protocol, pattern=None, will=None):
-        """A client that has connected and subscribed, and the queue of its messages."""
+    def serve(self):
+        self.server = Server("-js", "-sd", self.store, config=mqtt_config())
+
+    def device(self, protocol, pattern=None, will=None, session="", present=False):
+        """A client that has connected and subscribed, and the queue of its messages. `session`: the id of a persistent one."""
         events, messages = queue.Queue(), queue.Queue()
-        client = paho.Client(paho.CallbackAPIVersion.VERSION2, protocol=protocol, reconnect_on_failure=False)
-        client.on_connect = lambda _client, _data, _flags, code, _props: events.put(code)
+        clean = None if protocol == paho.MQTTv5 else not session
+        client = paho.Client(paho.CallbackAPIVersion.VERSION2, session, clean, protocol=protocol, reconnect_on_failure=False)
+        client.on_connect = lambda _client, _data, flags, code, _props: events.put((code, flags.session_present))
         client.on_subscribe = lambda _client, _data, _id, codes, _props: events.put(codes[0])
         client.on_message = lambda _client, _data, message: messages.put(message)
         if will:
             client.will_set(will, "gone", 1)
-        client.connect("127.0.0.1", mqtt_port(self.server))
+        options = {}
+        if session and protocol == paho.MQTTv5:
+            options = {"clean_start": False, "properties": Properties(PacketTypes.CONNECT)}
+            options["properties"].SessionExpiryInterval = 3600
+        client.connect("127.0.0.1", mqtt_port(self.server), **options)
         client.loop_start()
         self.addCleanup(client.loop_stop)
         self.addCleanup(client.disconnect)
-        self.assertEqual(events.get(timeout=DEADLINE), 0)
+        self.assertEqual(events.get(timeout=DEADLINE), (0, present))
         if pattern:
             client.subscribe(pattern, 2)
             self.assertEqual(events.get(timeout=DEADLINE), 2)
@@ -50,6 +60,37 @@ class Paho(unittest.IsolatedAsyncioTestCase):
         _, messages = self.device(paho.MQTTv311, "will")
         self.device(paho.MQTTv5, will="will")[0].socket().shutdown(2)
         self.assertEqual(messages.get(timeout=DEADLINE).payload, b"gone")
+
+    def publish(self, publisher, *message):
+        sent = publisher.publish(*message)
+        sent.wait_for_publish(DEADLINE)
+        self.assertTrue(sent.is_published())
+
+    def test_a_session_outlives_a_crash(self):
+        versions = (paho.MQTTv311, paho.MQTTv5)
+        for protocol in versions:
+            self.device(protocol, "orders/#", session=f"valve-{protocol}")[0].disconnect()
+        self.server.kill()
+        self.serve()
+        publisher, sent = self.device(paho.MQTTv5)[0], [(n, 1 + n // 20) for n in range(40)]
+        for n, qos in sent:
+            self.publish(publisher, "orders/7", str(n), qos)
+        self.server.kill()
+        self.serve()
+        for protocol in versions:
+            _, messages = self.device(protocol, session=f"valve-{protocol}", present=True)
+            got = [messages.get(timeout=DEADLINE) for _ in sent]
+            self.assertEqual([(int(m.payload), m.qos) for m in got], sent)
+
+    def test_retained_messages(self):
+        publisher, _ = self.device(paho.MQTTv311)
+        for topic, payload in (("state/a", "old"), ("state/b", "deleted"), ("state/a", "new"), ("state/b", "")):
+            self.publish(publisher, topic, payload, 1, True)
+        for protocol in (paho.MQTTv311, paho.MQTTv5):
+            _, messages = self.device(protocol, "state/+")
+            self.publish(publisher, "state/c", "live", 1)
+            got = [messages.get(timeout=DEADLINE) for _ in range(2)]
+            self.assertEqual([(m.topic, m.payload, m.retain) for m in got], [("state/a", b"new", True), ("state/c", b"live", False)])
 
     async def test_a_device_answers_a_nats_request(self):
         device, messages = self.device(paho.MQTTv5, "meter/7")
