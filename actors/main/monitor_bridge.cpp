@@ -239,7 +239,9 @@ std::vector<observe::mqtt_account> monitor_bridge::mqtt(const observe::mqtt_quer
 
 result<observe::actor_snapshot> monitor_bridge::actors(bool with_connections) {
   auto tree = node_.actors(with_connections);
-  if (!tree || monitor_port_ == 0) return tree;
+  if (!tree) return tree;
+  for (observe::actor_snapshot& one : node_.mqtt().actors()) tree->children.push_back(std::move(one));
+  if (monitor_port_ == 0) return tree;
   // It has a thread of its own; that it asks shows that it runs.
   observe::actor_snapshot monitor;
   monitor.kind = "monitor";

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <future>
+#include <tuple>
 #include <utility>
 
 #include "actors/mqtt/channel_actor.hpp"
@@ -41,7 +42,9 @@ account_channel* mqtt_service::channel_of(const routing::account_ptr& account, r
     const agent_handle handle =
         spawn_pinned<channel_actor, caf::lazy_init>(home, shared_from_this(), account);
     made = static_cast<channel_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
-    agents_.emplace(made, caf::actor_cast<caf::strong_actor_ptr>(handle));
+    agents_.emplace(made,
+                    running_agent{caf::actor_cast<caf::strong_actor_ptr>(handle), "mqtt channel",
+                                  account->name(), home.index(), steady_now()});
     ++open_channels_;
   }
   here.emplace(account.get(), made);
@@ -64,7 +67,9 @@ void mqtt_service::keep_retained(const routing::account_ptr& account) {
       drivers_.at(account->home()), shared_from_this(), account);
   const void* const made =
       static_cast<retained_keeper*>(caf::actor_cast<caf::abstract_actor*>(handle));
-  agents_.emplace(made, caf::actor_cast<caf::strong_actor_ptr>(handle));
+  agents_.emplace(made,
+                  running_agent{caf::actor_cast<caf::strong_actor_ptr>(handle), "retained memory",
+                                account->name(), account->home(), steady_now()});
   keepers_.emplace(account.get(), made);
   caf::anon_send(handle, agent_wake{});
 }
@@ -80,17 +85,33 @@ void mqtt_service::close_clients() {
   const std::lock_guard lock(mutex_);
   is_closing_ = true;
   for (const auto& [address, agent] : agents_)
-    caf::anon_send(caf::actor_cast<agent_handle>(agent), close_devices{});
+    caf::anon_send(caf::actor_cast<agent_handle>(agent.actor), close_devices{});
 }
 
 void mqtt_service::stop() {
   const std::lock_guard lock(mutex_);
   is_closing_ = true;
   for (const auto& [address, agent] : agents_)
-    caf::anon_send_exit(caf::actor_cast<agent_handle>(agent), caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(caf::actor_cast<agent_handle>(agent.actor),
+                        caf::exit_reason::user_shutdown);
 }
 
 // -- operators
+
+std::vector<observe::actor_snapshot> mqtt_service::actors() const {
+  std::vector<observe::actor_snapshot> all;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [address, agent] : agents_) {
+    observe::actor_snapshot& one = all.emplace_back();
+    one.kind = agent.kind;
+    one.name = one.kind + " of account " + agent.account;
+    one.state = is_closing_ ? "stopping" : "running";
+    one.uptime = steady_now() - agent.started;
+    one.reactor = agent.home;
+  }
+  std::ranges::sort(all, {}, [](const auto& one) { return std::tie(one.name, one.reactor); });
+  return all;
+}
 
 std::vector<observe::mqtt_account> mqtt_service::rows_for(const std::string& account) const {
   std::vector<observe::mqtt_account> rows = board_->read();

@@ -47,6 +47,8 @@ public:
   // -- operators; not on a reactor
 
   std::vector<observe::mqtt_account> report(const observe::mqtt_query& query) const;
+  /// The channels and retained memories, for /actorz.
+  std::vector<observe::actor_snapshot> actors() const;
   /// Closes its connection too. Returns what it has done.
   result<std::string> remove_session(const std::string& account,
                                      const std::string& client_id) const;
@@ -66,6 +68,14 @@ public:
   client_directory directory;
 
 private:
+  struct running_agent {
+    caf::strong_actor_ptr actor;
+    std::string_view kind;
+    std::string account;
+    reactor_index home = 0;
+    nanos started{};
+  };
+
   /// The answers of the accounts' stores, in their order; empty: there was none.
   std::vector<std::string> ask_stores(const std::vector<observe::mqtt_account>& accounts,
                                       const inquiry& what) const;
@@ -80,8 +90,8 @@ private:
   std::vector<std::map<const routing::account*, channel_actor*>> channels_;
   std::atomic<size_t> open_channels_{0};
 
-  std::mutex mutex_; // of the rest
-  std::map<const void*, caf::strong_actor_ptr> agents_;
+  mutable std::mutex mutex_; // of the rest
+  std::map<const void*, running_agent> agents_;
   std::map<const routing::account*, const void*> keepers_;
   bool is_closing_ = false;
 };

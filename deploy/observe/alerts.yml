@@ -346,6 +346,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: MQTT clients miss messages or parts of them"
           runbook_url: docs/troubleshooting.md#mqtt_left_out
+      - alert: TroupeMqttStore
+        expr: troupe_problems{kind="mqtt_store"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: MQTT sessions or retained messages are not stored or served"
+          runbook_url: docs/troubleshooting.md#mqtt_store
       - alert: TroupeDescriptorsLow
         expr: troupe_problems{kind="descriptors_low"} > 0
         for: 1m

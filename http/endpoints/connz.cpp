@@ -149,7 +149,7 @@ connections choose(const connz_options& options, const observe::connections_snap
   auto wanted = [&](const connection_snapshot& c) {
     return (options.cid == 0 || c.cid == options.cid)
            && (options.user.empty() || c.authorized_user == options.user)
-           && matches_search(options.search, {c.name, c.ip, c.authorized_user, c.account, c.name_tag, c.reason})
+           && matches_search(options.search, {c.name, c.ip, c.authorized_user, c.account, c.name_tag, c.reason, c.mqtt_client})
            && (options.mqtt_client.empty() || c.mqtt_client == options.mqtt_client);
   };
   if (options.state != connection_state::closed)

@@ -25,7 +25,7 @@ import { withQuery } from "./dom.js";
  * @typedef {Traffic & {cid: number, type: string, ip: string, port: number, name?: string, lang?: string, version?: string,
  *   account?: string, name_tag?: string, authorized_user?: string, issuer_key?: string, tls_version?: string, start: string,
  *   stop?: string, reason?: string, rtt: string, idle: string, uptime: string, pending_bytes: number, stalls?: number,
- *   subscriptions: number, subscriptions_list_detail?: Subscription[]}} Connection
+ *   subscriptions: number, mqtt_client?: string, subscriptions_list_detail?: Subscription[]}} Connection
  * @typedef {{acc: string, name: string, conns: number, leafnodes: number, num_subscriptions: number, slow_consumers: number,
  *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}}} Account
  * @typedef {{leader?: string, leader_since?: string, raft_group?: string,
@@ -42,6 +42,10 @@ import { withQuery } from "./dom.js";
  *   consumer_count: number}}} Stream
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
  *   reactor?: number, longest_turn?: string, uptime: string, children?: Actor[]}} Actor
+ * @typedef {{client_id: string, user?: string, connected: boolean, subscriptions: number, queued: number, in_flight: number,
+ *   left?: string, expires?: string}} Session
+ * @typedef {{connections: number, store_state?: string, reason?: string, retained_in_memory?: number, sessions: Session[],
+ *   store?: {sessions: number, connected: number, messages: number}}} Mqtt
  * @typedef {import("./dom.js").Values} Values
  */
 
@@ -65,6 +69,9 @@ export const routes = async () => (await get("routez")).routes;
 
 /** @returns {Promise<Account[]>} */
 export const accounts = async () => (await get("accstatz", { unused: 1 })).account_statz ?? [];
+
+/** Nothing if it has neither clients nor a store. @param {string | undefined} acc @returns {Promise<Mqtt | undefined>} */
+export const mqtt = async (acc) => (await get("mqttz", { acc })).accounts.find((/** @type {Mqtt} */ a) => a.store ?? a.store_state);
 
 /** @returns {Promise<Actor>} */
 export const actors = async () => (await get("actorz")).root;

@@ -3,7 +3,7 @@ import { isFollower, isUnserved, leaderOf } from "./api.js";
 import { bytes, count, moment, percent, whole } from "./format.js";
 
 /**
- * @import {Account, Actor, Connection, Consumer, Link, Peer, Replica, Route, Stream, Subscription, Traffic} from "./api.js"
+ * @import {Account, Actor, Connection, Consumer, Link, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
  * @import {Column} from "./table.js"
  * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number}} Subject
  */
@@ -27,7 +27,7 @@ const traffic = [
 /** @type {Column<Connection>[]} */
 const client = [
   { title: "Id", value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid }], order: "cid" },
-  { title: "Name", value: (c) => c.name ?? [c.lang, c.version].join(" ").trim(), to: (c) => ["connection", { cid: c.cid }] },
+  { title: "Name", value: (c) => c.name ?? c.mqtt_client ?? [c.lang, c.version].join(" ").trim(), to: (c) => ["connection", { cid: c.cid }] },
   { title: "Address", value: (c) => `${c.ip}:${c.port}` },
   { title: "Account", value: (c) => c.name_tag ?? c.account ?? "$G", to: (c) => ["account", { acc: c.account ?? "$G" }] },
   { title: "User", value: (c) => c.authorized_user },
@@ -65,6 +65,17 @@ export const subscriptions = [subject,
   { title: "Connection", value: (s) => s.cid, to: (s) => ["connection", { cid: s.cid }] },
   { title: "Sid", value: (s) => s.sid },
   { title: "Delivered", value: (s) => s.msgs, format: count },
+];
+
+/** @type {Column<Session>[]} */
+export const sessions = [
+  { title: "Client id", value: (s) => s.client_id },
+  { title: "User", value: (s) => s.user },
+  { title: "Queued", value: (s) => s.queued, format: whole },
+  { title: "In flight", value: (s) => s.in_flight, format: whole },
+  { title: "Subs", value: (s) => s.subscriptions, format: whole },
+  { title: "Away since", value: (s) => (s.connected ? "connected" : s.left && moment(s.left)) },
+  { title: "Expires", value: (s) => s.expires && moment(s.expires) },
 ];
 
 /** @type {Column<Account>[]} */

@@ -29,7 +29,7 @@ export async function connection(place) {
   return {
     nodes: [...top, heading("Client"), facts([
       ["State", c.stop ? `closed at ${moment(c.stop)}: ${c.reason}` : badge("open", "ok")],
-      ["Name", copyable(c.name)], ["Library", [c.lang, c.version].join(" ").trim()], ["Address", copyable(`${c.ip}:${c.port}`)],
+      ["Name", copyable(c.name)], ["MQTT client id", copyable(c.mqtt_client)], ["Library", [c.lang, c.version].join(" ").trim()], ["Address", copyable(`${c.ip}:${c.port}`)],
       ["Transport", c.type + (c.tls_version ? `, TLS ${c.tls_version}` : "")],
       ["Account", accountLink(acc)], ["User", copyable(c.authorized_user)], ["Issuer", copyable(c.issuer_key)],
       ["Connected", `${moment(c.start)} (${c.uptime})`], ["Idle", c.idle], ["Round trip", c.rtt],
@@ -40,10 +40,21 @@ export async function connection(place) {
   };
 }
 
+/** @param {api.Mqtt | undefined} mqtt */
+function sessionsOf(mqtt) {
+  if (!mqtt) return [];
+  const { store } = mqtt;
+  return [heading("MQTT"), facts([["Clients of this server", whole(mqtt.connections)],
+    ["Stored sessions", store ? `${whole(store.sessions)}, ${whole(store.connected)} connected` : `none: ${mqtt.reason}`],
+    ["Their messages", store && whole(store.messages)], ["Retained in memory", mqtt.retained_in_memory]]),
+  store && table(columns.sessions, mqtt.sessions),
+  store && store.sessions > mqtt.sessions.length && note("Listed are the sessions that hold the most messages.")];
+}
+
 /** @type {Load} */
 export async function account({ params: { acc = "$G" }, status }) {
-  const [all, clients, streams] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }),
-    api.clusterStreams(status, { acc })]);
+  const [all, clients, streams, mqtt] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }),
+    api.clusterStreams(status, { acc }), api.mqtt(acc)]);
   const a = all.find((one) => one.acc === acc);
   if (!a) return { nodes: [heading(`Account ${acc}`), note("This server has no such account.")] };
   return {
@@ -53,8 +64,8 @@ export async function account({ params: { acc = "$G" }, status }) {
       ["Published", volume(a.received.msgs, a.received.bytes)], ["Delivered", volume(a.sent.msgs, a.sent.bytes)],
       ["Slow consumers", a.slow_consumers]]),
     heading(clients.total > pageSize ? `First ${pageSize} connections` : "Connections"), table(columns.connections, clients.rows),
-    ...(streams.length > 0 ? [heading("Streams"), table(columns.streams, streams)] : [])],
-    pauseMs: status.connections + 10 * all.length + streamsPause(status) + streams.length,
+    ...(streams.length > 0 ? [heading("Streams"), table(columns.streams, streams)] : []), ...sessionsOf(mqtt)],
+    pauseMs: status.connections + 10 * all.length + streamsPause(status) + streams.length + (mqtt?.store?.sessions ?? 0) / 10,
   };
 }
 
