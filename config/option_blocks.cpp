@@ -338,7 +338,7 @@ constexpr option_row blocks[] = {
     {"mqtt", "js_domain", text, "", live, built, "JetStream domain of sessions and retained messages."},
     {"mqtt", "stream_replicas", integer, "0", live, built, "Replicas of new streams; 0: up to 3."},
     {"mqtt", "session_expiry", duration, "0", live, built,
-     "Time after which the session of an absent client ends; 0: never."},
+     "Troupe only: time after which the session of an absent client ends; 0: never."},
     {"mqtt", "consumer_replicas", integer, "0", live, ignored, "Has no effect."},
     {"mqtt", "consumer_memory_storage", boolean, "false", live, ignored, "Has no effect: sessions have no consumers."},
     {"mqtt", "consumer_inactive_threshold consumer_auto_cleanup", duration, "0", live, built,

@@ -52,6 +52,8 @@ channel_terms terms_of(const routing::account& account, const node_policy& polic
   else if (is_local) terms.outlook = has_share ? store_outlook::expected : store_outlook::none;
   else if (has_fallback || !named.empty()) terms.outlook = store_outlook::expected;
   else if (terms.is_linked) terms.outlook = store_outlook::possible;
+  terms.stores_wills = is_local || terms.outlook != store_outlook::expected
+                       || (options.leafnodes.port == 0 && options.leafnodes.remotes.empty());
   choose_replicas(terms, options, is_local, *service.node().census());
   return terms;
 }
@@ -88,7 +90,14 @@ void channel_actor::follow_terms() {
 
 nanos channel_actor::work() {
   if (!channel_) return nanos::max();
-  if (now() - checked_at_ >= std::chrono::seconds(1)) follow_terms();
+  if (now() - checked_at_ >= std::chrono::seconds(1)) {
+    follow_terms();
+    if (!channel_->has_clients()
+        && service_->node().accounts->find(account()->name()) != account()) {
+      retire();
+      return nanos::max();
+    }
+  }
   const bool has_more = channel_->work();
   show();
   if (!channel_->is_idle()) idle_since_ = now();

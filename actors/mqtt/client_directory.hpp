@@ -36,6 +36,8 @@ public:
 
   /// The id changes hands at once, but not twice within `pause`, and never to an earlier request.
   answer claim(const key& id, const request& by, nanos pause);
+  /// Its holder has closed, and only waits for its last messages: the next claim is no takeover.
+  void note_closed(const key& id);
   /// Does nothing if another connection has the id by now.
   void release(const key& id);
 
@@ -44,6 +46,7 @@ private:
     caf::weak_actor_ptr holder;
     nanos asked_at{};
     nanos taken_over_at = nanos::min();
+    bool is_closed = false;
   };
 
   std::mutex mutex_;

@@ -100,8 +100,10 @@ std::optional<message_view> delivery_core::view_of(const stored_delivery& what,
                                                    delivery& how, buffer*& owner) {
   const message_parts& from = what.message;
   // Another user may have resumed the session, and a reload may have taken a permission.
-  if (!context_.port.may_subscribe(from.subject, share_name_of(what.how.queue)))
+  if (!context_.port.may_subscribe(from.subject, share_name_of(what.how.queue))) {
+    if (!what.how.queue.empty()) context_.port.note_loss(loss::shared, from.subject);
     return std::nullopt;
+  }
   delivery_terms terms = subscriptions.terms_for(from.subject, what.how.queue);
   how = {nullptr,
          std::move(terms.subscription_ids),
@@ -113,18 +115,25 @@ std::optional<message_view> delivery_core::view_of(const stored_delivery& what,
   return view_of(from, {}, how, owner);
 }
 
-void delivery_core::deliver_stored(const stored_delivery& what,
+bool delivery_core::deliver_stored(const stored_delivery& what,
                                    const subscription_set& subscriptions, nanos now) {
   const uint64_t serial = what.how.serial;
-  if (serial <= last_stored_) return on_repetition(what, subscriptions);
+  if (serial <= last_stored_) {
+    if (what.how.is_repeat) on_repetition(what, subscriptions);
+    return what.how.is_repeat;
+  }
   last_stored_ = serial;
-  if (what.how.is_released) return begin_released(serial, packet_id_of(serial), now);
+  if (what.how.is_released) {
+    begin_released(serial, packet_id_of(serial), now);
+    return true;
+  }
   delivery how;
   buffer* owner = nullptr;
   const auto message = view_of(what, subscriptions, how, owner);
   const size_t bytes = message ? offer(*message, std::move(how), owner, now) : 0;
   if (bytes == 0) finish_stored(serial);
   if (held_) dequeued_bytes_ += static_cast<int64_t>(bytes);
+  return true;
 }
 
 void delivery_core::on_repetition(const stored_delivery& what,

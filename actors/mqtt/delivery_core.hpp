@@ -32,7 +32,8 @@ public:
   size_t deliver(const routing::message& m, delivery_terms& terms, nanos now);
   void deliver_retained(const message_parts& message, uint8_t qos, uint32_t subscription_id,
                         nanos now);
-  void deliver_stored(const stored_delivery& what, const subscription_set& subscriptions,
+  /// False: the store has used that serial before, as after a restore.
+  bool deliver_stored(const stored_delivery& what, const subscription_set& subscriptions,
                       nanos now);
   /// Sends the PUBREL of a delivery that another server has made.
   void release_foreign(packet_id id, nanos now);

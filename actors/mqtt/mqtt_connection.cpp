@@ -9,6 +9,7 @@
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/log_interval.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/nuid.hpp"
 
@@ -21,7 +22,7 @@ struct loss_words {
 };
 
 loss_words words_of(loss what) {
-  static constexpr std::array<loss_words, 6> all{{
+  static constexpr std::array<loss_words, 7> all{{
       {"no topic", "a message is not delivered, since its subject is no valid topic"},
       {"too large",
        "a message is not delivered, since it exceeds the client's Maximum Packet Size"},
@@ -29,6 +30,8 @@ loss_words words_of(loss what) {
       {"retained", "retained messages are not delivered, since JetStream does not answer"},
       {"session", "a session is not kept, since its account has no JetStream"},
       {"subscription", "a resumed session loses a subscription that its user may not have"},
+      {"shared",
+       "a message of a stored shared subscription is dropped, since its member may not have it"},
   }};
   return all[static_cast<size_t>(what)];
 }
@@ -104,6 +107,12 @@ claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
   return claim_outcome::awaited;
 }
 
+/// Its successor waits for the end of the actor.
+std::shared_ptr<void> mqtt_connection::lease_id() {
+  if (claimed_in_) shared_.service->directory.note_closed({claimed_in_, core_.client_id()});
+  return std::make_shared<caf::strong_actor_ptr>(ctrl());
+}
+
 void mqtt_connection::on_predecessor_down() {
   if (!client_.is_open()) return;
   client_.contained([this] {
@@ -165,7 +174,11 @@ bool mqtt_connection::publish(const routed_publish& message) {
 }
 
 void mqtt_connection::allow_response(std::string_view block) {
-  if (client_.access.is_restricted()) client_.access.allow_response(response_of(block));
+  if (!client_.access.is_restricted()) return;
+  // A NATS client may have written the header.
+  const std::string_view reply = response_of(block);
+  if (!is_reserved_reply(reply) && !reply.starts_with(internal_prefix))
+    client_.access.allow_response(reply);
 }
 
 void mqtt_connection::unsubscribe(std::span<routing::subscription* const> subs) {
@@ -229,7 +242,7 @@ int64_t mqtt_connection::unix_ms() const {
 }
 
 void mqtt_connection::note_loss(loss what, std::string_view subject) {
-  static std::array<observe::log_interval, 6> intervals;
+  static std::array<observe::log_interval, 7> intervals;
   const loss_words words = words_of(what);
   observe::incident event;
   event.kind = observe::incident_kind::mqtt_left_out;

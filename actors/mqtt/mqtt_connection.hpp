@@ -101,6 +101,7 @@ private:
   void connected(const connect_options& who) override { client_.login.connected(who); }
   void refused(const connect_options& who, const auth_outcome& outcome) override;
   claim_outcome claim_id(std::optional<nanos> first_asked_at) override;
+  std::shared_ptr<void> lease_id() override;
   std::string new_client_id() override;
   account_channel* channel() override {
     return shared_.service->channel_of(client_.access.shared_account(), home());

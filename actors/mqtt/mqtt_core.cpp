@@ -207,9 +207,11 @@ mqtt_core::taken mqtt_core::deliver(const routing::subscription& sub, const rout
   if (!subscriptions_.takes(static_cast<const subscription&>(*sub.owner), m, is_dollar_topic,
                             terms))
     return {};
-  if (terms.is_stored) {
-    if (!m.by_import && flags_of(m.headers()).qos > 0) return {0, true};
-    terms.qos = 1; // its session cannot remember a live delivery
+  if (terms.is_stored || terms.is_pending) {
+    // A message that a live subscription has to get may reach the store ahead of a new one.
+    const bool may_be_missed = !terms.is_stored && terms.is_live;
+    if (!m.by_import && !may_be_missed && flags_of(m.headers()).qos > 0) return {0, true};
+    terms.qos = may_be_missed ? 0 : 1; // its session cannot remember a live delivery
   }
   const size_t bytes = deliveries_.deliver(m, terms, now);
   return {bytes, bytes > 0};
@@ -301,8 +303,9 @@ void mqtt_core::attach(nanos now) {
                     .expiry_s = expiry_s_,
                     .feed = deliveries_.terms_for_store()};
   // A node that crashes publishes nothing, and only other nodes would be left to miss that.
-  const bool outlives_node = expiry_s_ > 0 || channel->port().terms().is_linked;
-  if (outlives_node) request.will = publishes_.will_to_store();
+  const channel_terms& terms = channel->port().terms();
+  if (terms.stores_wills && (expiry_s_ > 0 || terms.is_linked))
+    request.will = publishes_.will_to_store();
   request.creates = expiry_s_ > 0 || request.will;
   context_.member->attach(std::move(request));
 }
@@ -332,6 +335,7 @@ void mqtt_core::on_attached(attach_outcome outcome) {
     }
   }
   context_.is_durable = outcome.is_kept && !is_clean;
+  publishes_.resume(std::move(outcome.unreleased));
   for (const stored_filter& filter : outcome.filters) {
     if (subscriptions_.restore(filter)) continue;
     context_.port.note_loss(loss::subscription, filter.subject);
@@ -371,8 +375,10 @@ void mqtt_core::accept(const attach_outcome& outcome, nanos now) {
 // -- the channel
 
 void mqtt_core::on_stored(const stored_delivery& what) {
-  if (!is_closed_ && phase_ == phase::connected)
-    deliveries_.deliver_stored(what, subscriptions_, context_.port.now());
+  if (is_closed_ || phase_ != phase::connected) return;
+  if (!deliveries_.deliver_stored(what, subscriptions_, context_.port.now()))
+    end("The session store has gone back to an earlier state",
+        closed_reason::session_store_failure);
 }
 
 void mqtt_core::on_receipt_stored(uint64_t serial) {
@@ -393,10 +399,13 @@ void mqtt_core::on_filters_changed(const filter_change& change) {
   if (is_closed_) return;
   std::string codes = change.codes;
   for (const filter_change::edit& edit : change.edits) {
-    if (edit.removes || !is_failure(static_cast<reason>(codes[edit.place]))) continue;
-    const bool stays = context_.member->channel().lacks_store();
-    subscriptions_.unstore(edit.filter, stays);
-    if (stays) codes[edit.place] = static_cast<char>(edit.filter.options.qos);
+    if (edit.removes) continue;
+    if (is_failure(static_cast<reason>(codes[edit.place]))) {
+      const bool stays = context_.member->channel().lacks_store();
+      subscriptions_.unstore(edit.filter, stays);
+      if (stays) codes[edit.place] = static_cast<char>(edit.filter.options.qos);
+    }
+    subscriptions_.confirm(edit.filter);
   }
   context_.send(encode_filter_ack(context_.level, change.answer, change.id, std::move(codes)));
   if (change.wants_retained) retained_->on_subscribed();
@@ -440,14 +449,15 @@ void mqtt_core::on_channel_end(closed_reason why) {
   close(why, reason::success);
 }
 
-void mqtt_core::leave_channel(bool publishes_will) {
+void mqtt_core::leave_channel(bool was_accepted) {
   channel_member* const member = context_.member;
   if (member) member->part();
   const bool is_stored = member && member->stores_will();
-  if (publishes_will && !is_stored) publishes_.publish_will();
+  if (was_accepted && !is_stored) publishes_.publish_will();
   context_.member = nullptr;
   if (member)
-    member->leave(publishes_will && is_stored && publishes_.may_publish_will(), expiry_s_);
+    member->leave(was_accepted, was_accepted && is_stored && publishes_.may_publish_will(),
+                  expiry_s_, was_accepted ? context_.port.lease_id() : nullptr);
 }
 
 // -- time

@@ -118,7 +118,7 @@ private:
   void accept(const attach_outcome& outcome, nanos now);
   void on_attach_deadline(nanos now);
   void advance_retained(nanos now);
-  void leave_channel(bool publishes_will);
+  void leave_channel(bool was_accepted);
   flaw on_filters(const frame& in, nanos now);
   flaw on_disconnect(const frame& in);
   void fail(const flaw& what);

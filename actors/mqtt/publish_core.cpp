@@ -8,6 +8,7 @@
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/line_word.hpp"
+#include "protocol/mqtt/retained_format.hpp"
 #include "protocol/mqtt/sparkplug.hpp"
 #include "protocol/mqtt/topic.hpp"
 #include "protocol/subject/subject.hpp"
@@ -28,6 +29,11 @@ publish_core::extras& publish_core::more() {
   return *extras_;
 }
 
+void publish_core::resume(std::vector<packet_id> unreleased) {
+  std::ranges::sort(unreleased);
+  if (!unreleased.empty()) more().unreleased = std::move(unreleased);
+}
+
 flaw publish_core::on_publish(publish_packet& packet) {
   workspace& space = context_.space;
   std::string_view block;
@@ -35,7 +41,7 @@ flaw publish_core::on_publish(publish_packet& packet) {
     if (const flaw bad = resolve_alias(packet)) return bad;
   if (const flaw bad = convert(packet, space.subject, space.headers, block)) return bad;
   waits_for_acks_ = packet.qos > 0;
-  if (packet.qos == 2 && !context_.is_durable) {
+  if (packet.qos == 2) {
     std::vector<packet_id>& ids = more().unreleased;
     const auto place = std::ranges::lower_bound(ids, packet.id);
     if (place != ids.end() && *place == packet.id) return acknowledge(packet, reason::success);
@@ -195,11 +201,11 @@ bool publish_core::is_read_while_held(bool awaits_acks) const {
 }
 
 void publish_core::on_pubrel(packet_id id) {
-  if (context_.is_durable && context_.member) return context_.member->steps.release(id);
   std::vector<packet_id>& ids = more().unreleased;
   const auto found = std::lower_bound(ids.begin(), ids.end(), id);
   const bool is_known = found != ids.end() && *found == id;
   if (is_known) ids.erase(found);
+  if (context_.is_durable && context_.member) return context_.member->steps.release(id);
   context_.send(encoded_ack(context_.level, packet_type::pubcomp, id,
                             is_known ? reason::success : reason::packet_identifier_not_found)
                     .view());
@@ -224,6 +230,11 @@ flaw publish_core::keep_will(const publish_packet& packet) {
 std::optional<stored_will> publish_core::will_to_store() const {
   std::string subject = will_ ? will_->subject : std::string();
   if (!will_ || !is_allowed(subject, will_->headers.reply) || subject.empty()) return std::nullopt;
+  std::string longest =
+      retained_block(subject, will_->headers.block, true, {{}, context_.port.user_name()});
+  longest.append(expiry_line_bytes, ' ');
+  if (!context_.member->channel().port().terms().carries(longest, will_->payload))
+    return std::nullopt;
   return stored_will{std::move(subject), will_->headers.block, will_->payload, will_->delay_s,
                      will_->expiry_s};
 }

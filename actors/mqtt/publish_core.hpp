@@ -2,9 +2,9 @@
 // port.
 //
 // A message that needs the store or a stream goes to the channel's `step_queue`. One with QoS 2 is
-// routed at its PUBLISH; its packet id stays until PUBREL, here or in the store. A client that a
-// slow reader holds gets its acknowledgements later. It is still read meanwhile, within bounds,
-// since its own acknowledgements may be what that reader waits for.
+// routed at its PUBLISH; its packet id stays until PUBREL, here and in a stored session. A client
+// that a slow reader holds gets its acknowledgements later. It is still read meanwhile, within
+// bounds, since its own acknowledgements may be what that reader waits for.
 #pragma once
 
 #include <memory>
@@ -23,6 +23,8 @@ class publish_core {
 public:
   explicit publish_core(const session_context& context) : context_(context) {}
 
+  /// The packet ids that a resumed session has not released.
+  void resume(std::vector<packet_id> unreleased);
   flaw on_publish(publish_packet& packet);
   void on_pubrel(packet_id id);
   /// Sends a PUBACK, PUBREC or PUBCOMP whose turn has come.

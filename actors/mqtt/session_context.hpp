@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -29,7 +30,7 @@ enum class claim_outcome : uint8_t {
 };
 
 /// What a client did not get, or the server did not keep.
-enum class loss : uint8_t { no_topic, too_large, header, retained, session, subscription };
+enum class loss : uint8_t { no_topic, too_large, header, retained, session, subscription, shared };
 
 class session_port : public routing::subscriber {
 public:
@@ -54,6 +55,8 @@ public:
   virtual void refused(const connect_options& who, const auth_outcome& outcome) = 0;
   /// Takes the session's client id from any older connection. Never `too_soon` twice.
   virtual claim_outcome claim_id(std::optional<nanos> first_asked_at) = 0;
+  /// The connection closes. The next one with its client id waits while the result lives.
+  virtual std::shared_ptr<void> lease_id() { return nullptr; }
   virtual std::string new_client_id() = 0;
   /// Of its account; nullptr: the node stops.
   virtual account_channel* channel() = 0;

@@ -1,12 +1,14 @@
 #include "actors/mqtt/stream_tenants.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <string>
 #include <utility>
 
 #include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/mqtt/channel/api_calls.hpp"
 #include "actors/mqtt/retained/retained_core.hpp"
 #include "actors/mqtt/store/store_core.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -18,6 +20,8 @@ namespace troupe::mqtt {
 namespace {
 
 using jetstream::request_step;
+
+constexpr std::string_view will_token = "will.";
 
 int64_t wall_ns_of(int64_t unix_ms) {
   constexpr int64_t latest_ms = jetstream::never / jetstream::millisecond_ns;
@@ -33,6 +37,10 @@ public:
   void send(std::string_view subject, std::string_view headers, std::string_view body) override {
     s.commits.after_messages().add(jetstream::answer_kind::only_if_committed, subject, headers,
                                    body);
+  }
+  void retain(const message_parts& record, stream_seq will) override {
+    s.bus.post({std::string(record.subject), std::string(record.headers), std::string(record.body),
+                subject(will_token) + std::to_string(value(will))});
   }
   bool has_room(std::string_view record) override {
     jetstream::incoming_message m{jetstream::message_origin::client, "m", {}, record};
@@ -87,14 +95,16 @@ public:
         core_(stream.core.store(), port_, stream.setup.facts.domain, life_),
         channels_(stream.bus, port_.from_servers([this](const routing::message& m) {
           if (m.subject.ends_with(inquiry_token)) core_.on_inquiry(body_of(m), m.reply);
-          else core_.on_parcel(body_of(m));
+          else if (m.subject.ends_with(".0")) core_.on_parcel(body_of(m));
+          else on_pub_ack(m);
         }),
                   stream.bus.queue()),
         copies_(stream.bus, port_.from_servers([this](const routing::message& m) {
           core_.on_copy({m.subject.substr(copy_prefix.size()), m.headers(), body_of(m)}, m.reply);
         }),
                 copy_queue_) {
-    channels_.set_private({port_.subject(partition_token), port_.subject(inquiry_token)});
+    channels_.set_private({port_.subject(partition_token), port_.subject(inquiry_token),
+                           port_.subject(will_token) + '*'});
     copies_.set_private({std::string(copy_prefix) + '>'});
     stream.turns.soon();
   }
@@ -114,7 +124,7 @@ public:
     return is_closed_ ? jetstream::never : std::min(wall_ns_of(core_.next_due_ms()), show_at_);
   }
   void flush() override {
-    core_.flush();
+    core_.flush(port_.s.commits.committed());
     if (core_.take_changed()) port_.s.core.note_removals();
   }
   void close() override {
@@ -125,6 +135,16 @@ public:
   }
 
 private:
+  void on_pub_ack(const routing::message& m) {
+    const api_answer ack{json_value::read(reader_, body_of(m))};
+    if (ack.is_transient() || (ack.is_ok() && ack["domain"].text() != port_.s.setup.facts.domain))
+      return;
+    if (!ack.is_ok()) port_.report("retained", "a will is not retained: " + ack.why());
+    const std::string_view number = m.subject.substr(m.subject.rfind('.') + 1);
+    uint64_t seq = 0;
+    std::from_chars(number.data(), number.data() + number.size(), seq);
+    core_.on_will_retained(stream_seq{seq});
+  }
   /// At most ten times a second, and once more after the last turn.
   void show(int64_t now) {
     constexpr int64_t pause = 100 * jetstream::millisecond_ns;
@@ -148,6 +168,7 @@ private:
   std::string copy_queue_;
   store_core core_;
   jetstream::bus_subscriptions channels_, copies_;
+  json_reader reader_;
   int64_t shown_at_ = 0, show_at_ = jetstream::never;
   bool is_closed_ = false;
 };

@@ -24,7 +24,9 @@ bool accepts(const subscription& sub, const routing::message& m, bool is_dollar_
 
 void add_terms(const subscription& sub, delivery_terms& terms) {
   const subscription_options& options = sub.options;
-  terms.is_stored |= sub.is_stored;
+  terms.is_stored |= sub.is_stored && !sub.is_pending;
+  terms.is_pending |= sub.is_pending;
+  terms.is_live |= !sub.is_stored || sub.was_live;
   terms.qos = std::max(terms.qos, options.qos);
   terms.retain_as_published |= options.retain_as_published;
   if (options.id != 0)
@@ -81,6 +83,11 @@ reason subscription_set::subscribe(const filter_request& request, bool logs, fil
   const bool is_stored = options.qos > 0 && stores_subscriptions();
   const reason code = add(*filter, options, is_stored);
   if (is_failure(code)) return code;
+  if (!is_stored || !was_stored) {
+    subscription& sub = by_sid_.find(sid_of(*filter))->second;
+    sub.is_pending = is_stored;
+    sub.was_live = is_stored && !is_new;
+  }
   if (sends_retained) wants_retained->push_back(filter->subject);
   if (is_stored || was_stored || context_.is_durable)
     change.edits.push_back({change.codes.size(),
@@ -95,11 +102,18 @@ bool subscription_set::restore(const stored_filter& stored) {
          && !is_failure(add(filter, stored.options, stored.options.qos > 0));
 }
 
+void subscription_set::confirm(const stored_filter& filter) {
+  const auto entry = by_sid_.find(sid_of({filter.subject, filter.queue}));
+  if (entry != by_sid_.end()) entry->second.is_pending = entry->second.was_live = false;
+}
+
 void subscription_set::unstore(const stored_filter& filter, bool stays) {
   const auto entry = by_sid_.find(sid_of({filter.subject, filter.queue}));
   if (entry == by_sid_.end()) return;
-  if (stays) entry->second.is_stored = false;
-  else remove(entry);
+  subscription& sub = entry->second;
+  if (!stays && !sub.was_live) return remove(entry);
+  sub.is_stored = false;
+  if (!stays) sub.options.qos = 0;
 }
 
 reason subscription_set::check(const converted_filter& filter, bool logs) const {

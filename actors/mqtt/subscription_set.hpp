@@ -38,14 +38,15 @@ struct subscription final : routing::subscriber {
   bool is_literal = false;
   bool hides_dollar_topics = false; // its first level is a wildcard
   bool is_stored = false;           // its messages with QoS 1 and 2 come from the session store
+  bool is_pending = false, was_live = false; // the store has yet to confirm that
 };
 
 /// How a message goes to the client, by all subscriptions that match.
 struct delivery_terms {
   uint8_t qos = 0;
   bool retain_as_published = false;
-  std::string subscription_ids{}; // as properties
-  bool is_stored = false;
+  std::string subscription_ids{};                              // as properties
+  bool is_stored = false, is_pending = false, is_live = false; // any of them
 };
 
 class subscription_set {
@@ -61,7 +62,10 @@ public:
   filter_change handle(filter_packet packet, std::vector<std::string>* wants_retained);
   /// Of a session that is resumed. False: it is not allowed any more.
   bool restore(const stored_filter& filter);
-  /// The store has refused it: it stays as a live one, or goes.
+  /// The store has answered.
+  void confirm(const stored_filter& filter);
+  /// The store has refused it: it `stays` as a live one. If not, one that it was to replace has QoS
+  /// 0.
   void unstore(const stored_filter& filter, bool stays);
   void clear();
 

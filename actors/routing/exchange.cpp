@@ -81,7 +81,7 @@ void exchange::join_cluster(const account_ptr& system) {
 /// MQTT subscriptions with QoS 1 and 2 get such a message from their account's session store.
 static void copy_for_mqtt_sessions(shard_actor& shard, message m, producer* from,
                                    const request_chain& chain) {
-  if (m.subject.starts_with("$MQTT.")) return;
+  if (m.subject.starts_with("$MQTT.") || (m.trace && m.trace->only())) return;
   const std::string subject = std::string(mqtt::copy_prefix).append(m.subject);
   m.subject = subject;
   m.reply = {};
@@ -102,7 +102,7 @@ bool exchange::serve(const account_links& importer, const service_import& import
   if (!exporter || !subject) return false;
   shard_actor& shard = exporter->shard(home_.index());
   if (auto mapped = shard.map(*subject)) subject = std::move(mapped);
-  if (subject->empty()) return false;
+  if (subject->empty() || mqtt::is_channel_subject(*subject)) return false;
 
   message there = m;
   there.subject = *subject;

@@ -39,6 +39,8 @@ struct subscription_options {
   uint8_t qos = 0;
   bool no_local = false;
   bool retain_as_published = false;
+
+  bool operator==(const subscription_options&) const = default;
 };
 
 enum class retain_handling : uint8_t { always, if_new, never };

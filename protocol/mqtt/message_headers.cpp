@@ -118,7 +118,9 @@ void property_writer::add_line(const header_field& line) {
   } else if (key == format_header) {
     add({.id = payload_format, .number = value == "1" ? 1U : 0U});
   } else if (key == response_header) {
-    add_response(value);
+    // A NATS client may have written it, and cannot have such a reply subject.
+    if (value.starts_with("$JS.") || value.starts_with(internal_prefix)) leave_out();
+    else add_response(value);
   } else if (key == correlation_header) {
     if (const auto data = base64_decode(value)) add({.id = correlation_data, .data = *data});
     else leave_out();

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "actors/mqtt/store/session_table.hpp"
+#include "actors/mqtt/store/store_core.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
@@ -53,7 +53,7 @@ account_channel::account_channel(channel_port& port, channel_id id)
 // -- members
 
 channel_member& account_channel::join(member_client& client) {
-  if (finder_.verdict() != store_verdict::found) finder_.search(std::chrono::seconds(5));
+  if (finder_.verdict() != store_verdict::found) finder_.search(std::chrono::seconds(1));
   follow_verdict();
   const member_id id{++last_member_};
   channel_member& member =
@@ -143,7 +143,11 @@ void account_channel::copy(const message_parts& message) {
   copy_subject_.assign(copy_prefix).append(message.subject);
   if (!port_.has_interest(copy_subject_, store_queue_)) return;
   has_copied_ = true;
-  port_.publish({copy_subject_, without_message_id(message.headers), message.body},
+  const std::string headers = without_message_id(message.headers);
+  if (!port_.terms().carries(headers, message.body))
+    return port_.report("lost", "a message does not reach nats-server or other domains, since its "
+                                "headers make it exceed max_payload");
+  port_.publish({copy_subject_, headers, message.body},
                 has_store() ? subject_ + ".c" : std::string());
 }
 
@@ -255,7 +259,13 @@ void account_channel::take_parcel(std::string_view bytes) {
   if (news.what != channel_core::news::kind::welcome) return;
   store_queue_ = copy_queue_of(link_.life());
   take_outcomes(news.done);
+  // Of two requests for one session, the later one has to come last again.
+  std::vector<channel_member*> all;
+  all.reserve(members_.size());
   for (const auto& [id, member] : members_)
+    all.push_back(member.get());
+  std::ranges::sort(all, {}, &channel_member::id);
+  for (channel_member* member : all)
     member->on_welcome(link_.confirmed());
 }
 
@@ -330,11 +340,14 @@ void account_channel::follow_verdict() {
 }
 
 void account_channel::reset() {
+  // A store that has answered lately cannot have given the channel up, so it was deleted.
+  const bool has_published_wills =
+      port_.now() - link_.heard_at() >= std::chrono::seconds(store_core::longest_silence_s - 5);
   link_.reset();
   awaited_.clear();
   store_queue_.clear();
   for (const auto& [id, member] : members_) {
-    member->on_reset();
+    member->on_reset(has_published_wills);
     touch(*member);
   }
 }
@@ -351,6 +364,7 @@ bool account_channel::work() {
   }
   api_.expire(now);
   finder_.advance(now);
+  if (now >= next_search()) finder_.search({});
   if (!link_.is_open() || lacks_store() || now >= tick_at_) follow_verdict();
   const bool is_ready = takes_sessions() || (has_no_store() && has_memory_);
   if (now >= tick_at_ || (!was_ready_ && is_ready)) tick(now);
@@ -384,8 +398,15 @@ void account_channel::tick(nanos now) {
                        "$MQTT_store and the way to JetStream");
 }
 
+/// JetStream may come after the clients, and their messages need it from then on.
+nanos account_channel::next_search() const {
+  const bool may_come =
+      has_no_store() && has_clients() && port_.terms().outlook != store_outlook::none;
+  return may_come ? finder_.stale_at() : nanos::max();
+}
+
 nanos account_channel::next_due() const {
-  return std::min({link_.next_due(), api_.next_due(), finder_.next_due(),
+  return std::min({link_.next_due(), api_.next_due(), finder_.next_due(), next_search(),
                    ticking_.empty() && !is_troubled_ ? nanos::max() : tick_at_});
 }
 

@@ -52,6 +52,7 @@ public:
   bool is_idle() const { return members_.empty() && api_.is_idle(); }
   /// The last call.
   void end(closed_reason why);
+  bool has_clients() const { return connections_ > 0; }
   channel_status status() const;
 
   // -- for members and connections
@@ -72,6 +73,8 @@ public:
   /// Connections with waiting steps are not read; beyond that, messages are refused.
   bool is_congested() const { return held_bytes + link_.backlog_bytes() > congested_bytes; }
   bool is_overrun() const { return held_bytes + link_.backlog_bytes() > 8 * congested_bytes; }
+
+  bool has_many_leavers() const { return members_.size() - connections_ > 65'536; }
 
   /// Returns its number.
   uint64_t submit(const operation& op);
@@ -114,6 +117,7 @@ private:
   void take_notice(std::string_view hash, std::string_view json);
   void copy(const message_parts& message);
   void follow_verdict();
+  nanos next_search() const;
   void reset();
   void tick(nanos now);
   void advance_touched();

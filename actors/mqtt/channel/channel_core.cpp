@@ -78,7 +78,7 @@ channel_core::news channel_core::on_parcel(parcel in, std::string& keeper, nanos
     greet(now);
     return {};
   }
-  waiting_since_ = now;
+  waiting_since_ = heard_at_ = now;
   if (joining == parcel_joiner::outcome::waits) return {};
   ++answers_;
   heard_bytes_ += in.body.size();
@@ -96,7 +96,7 @@ channel_core::news channel_core::on_welcome(const parcel& in, nanos now) {
   sent_through_ = 0;
   confirm(body->done.through);
   sent_through_ = confirmed_;
-  waiting_since_ = now;
+  waiting_since_ = heard_at_ = now;
   return {news::kind::welcome, std::move(body->done)};
 }
 

@@ -52,6 +52,8 @@ public:
   bool is_known() const { return is_known_; }
   /// For how long it has waited without an answer.
   nanos silence(nanos now) const { return is_waiting_ ? now - waiting_since_ : nanos{}; }
+  /// When the store has last answered.
+  nanos heard_at() const { return heard_at_; }
   bool is_open() const { return phase_ == phase::open; }
   uint64_t confirmed() const { return confirmed_; }
   bool has_unconfirmed() const { return confirmed_ < last_; }
@@ -87,7 +89,7 @@ private:
   uint64_t last_ = 0, sealed_ = 0, sent_through_ = 0, confirmed_ = 0; // operations
   uint64_t answers_ = 0, heard_bytes_ = 0, told_bytes_ = 0;           // since the greeting
   parcel_joiner joiner_;
-  nanos sent_at_{}, waiting_since_{};
+  nanos sent_at_{}, waiting_since_{}, heard_at_{};
   uint32_t own_part_bytes_ = 0, part_bytes_ = 0;
   bool is_known_ = false, is_waiting_ = false;
 };

@@ -39,7 +39,8 @@ bool channel_member::ask_for_session() {
 
 /// False: the channel is not ready. Requests do not pile up before a store that is away.
 bool channel_member::submit_request() {
-  if (channel_.has_no_store()) {
+  const bool is_clean = request_->op.kind == attach_kind::starts_new && request_->op.expiry_s == 0;
+  if (is_clean ? channel_.lacks_store() : channel_.has_no_store()) {
     end_request({});
     return true;
   }
@@ -58,8 +59,10 @@ void channel_member::on_answer(attach_answer answer) {
   if (request_->op.kind == attach_kind::comes_late && !answer.is_kept)
     standing_ = standing::refused;
   else if (!answer.is_kept) stores_will_ = false;
-  attach_outcome outcome{answer.code, answer.is_kept, answer.was_present,
-                         std::move(answer.filters)};
+  if (is_kept() && feed_.level != request_->op.feed.level) channel_.submit(feed_op{id_, feed_});
+  attach_outcome outcome{answer.code, answer.is_kept, answer.was_present, std::move(answer.filters),
+                         std::move(answer.unreleased)};
+  is_new_ = !answer.was_present;
   const bool resumes = request_->op.kind == attach_kind::resumes;
   if (!request_->may_move || !client_ || is_failure(answer.code) || (resumes && !answer.is_kept))
     return end_request(std::move(outcome));
@@ -72,6 +75,7 @@ void channel_member::on_answer(attach_answer answer) {
 
 void channel_member::end_request(attach_outcome outcome) {
   const bool is_late = request_->op.kind == attach_kind::comes_late;
+  if (!is_kept()) publish_unstored_will();
   drop_request();
   channel_.touch(*this);
   if (!client_) return;
@@ -79,6 +83,18 @@ void channel_member::end_request(attach_outcome outcome) {
     return client_->on_session_lost(closed_reason::duplicate_client_id);
   if (!is_late) client_->on_attached(std::move(outcome));
   if (feed_.level == feed_level::nothing) set_level(feed_level::all);
+}
+
+/// The connection has left its will to a store that then does not take it.
+void channel_member::publish_unstored_will() {
+  if (!has_left_ || !keeps_will_ || !request_ || !request_->op.will) return;
+  stored_will& will = *request_->op.will;
+  if (will.expiry_s)
+    add_expiry(will.headers, channel_.port().unix_us() / 1000 + int64_t{*will.expiry_s} * 1000);
+  const publish_flags flags = flags_of(will.headers);
+  steps.publish({.message = {will.subject, {}, will.headers, will.body, true},
+                 .qos = flags.qos,
+                 .retain = flags.retain});
 }
 
 void channel_member::drop_request() {
@@ -110,7 +126,9 @@ void channel_member::add_message(const message_parts& message, uint8_t qos) {
 
 /// nats-server asks for the permission at the release.
 void channel_member::add_unreleased(const message_parts& message, packet_id id) {
-  if (!client_->may_route(message.subject)) return;
+  std::vector<packet_id>& known = request_->answer->unreleased;
+  if (std::ranges::find(known, id) != known.end() || !client_->may_route(message.subject)) return;
+  known.push_back(id);
   steps.publish({.message = {message.subject, {}, message.headers, message.body},
                  .qos = 2,
                  .retain = flags_of(message.headers).retain,
@@ -118,6 +136,7 @@ void channel_member::add_unreleased(const message_parts& message, packet_id id) 
 }
 
 void channel_member::once_committed(std::function<void(bool)> then) {
+  is_new_ = false; // nats-server's state is deleted next
   request_->once_committed = std::move(then);
   channel_.touch(*this);
 }
@@ -166,6 +185,9 @@ void channel_member::on_outcome(awaited_by who, uint64_t serial, reason code) {
   if (who == awaited_by::own_message) {
     --open_keeps_;
     has_more_first_ |= !is_failure(code);
+    if (code == reason::quota_exceeded)
+      channel_.port().report("retained", "a retained message does not reach a persistent session, "
+                                         "since the session store is full");
   }
   if (who == awaited_by::move && request_) {
     --request_->open_operations;
@@ -213,11 +235,22 @@ bool channel_member::on_response(uint64_t number, const routing::message& m) {
 void channel_member::part() {
   client_ = nullptr;
   replies_.reset();
-  if (request_ && (request_->number == 0 || request_->answer)) drop_request();
+  if (!request_ || (request_->number != 0 && !request_->answer)) return;
+  attach_op& op = request_->op;
+  if (request_->answer || op.kind != attach_kind::starts_new || op.expiry_s > 0
+      || channel_.has_many_leavers())
+    return drop_request();
+  // A clean connection has to end the old session, also if the store returns after it.
+  op.creates = false;
+  op.will.reset();
 }
 
-void channel_member::leave(bool keeps_will, uint32_t expiry_s) {
+void channel_member::leave(bool was_accepted, bool keeps_will, uint32_t expiry_s,
+                           std::shared_ptr<void> lease) {
   part();
+  if (steps.has_unrouted()) lease_ = std::move(lease);
+  was_accepted_ = was_accepted;
+  if (!was_accepted && request_ && request_->number == 0) drop_request();
   keeps_will_ = keeps_will;
   expiry_s_ = expiry_s;
   has_left_ = true;
@@ -228,18 +261,22 @@ void channel_member::leave(bool keeps_will, uint32_t expiry_s) {
 bool channel_member::submit_detach() {
   if (!is_kept()) return false;
   standing_ = standing::loose;
-  channel_.submit(detach_op{id_, keeps_will_, expiry_s_}, *this, awaited_by::step);
+  // A client that has had no CONNACK must not find a session present next time.
+  channel_.submit(detach_op{id_, keeps_will_, is_new_ && !was_accepted_ ? 0 : expiry_s_}, *this,
+                  awaited_by::step);
   return true;
 }
 
-void channel_member::on_reset() {
+void channel_member::on_reset(bool has_published_wills) {
   const bool was_asking = request_ && request_->number != 0;
   if (!is_kept() && !was_asking && !steps.awaits_outcomes()) return;
-  if (was_asking && !is_kept()) stores_will_ = false;
+  if (!has_published_wills || !is_kept()) stores_will_ = false;
   standing_ = standing::loose;
   open_keeps_ = 0;
+  const size_t unrouted = steps.clear();
+  publish_unstored_will();
   drop_request();
-  if (steps.clear() > 0)
+  if (unrouted > 0)
     channel_.port().report(
         "lost", "messages are not routed, since the session store has forgotten their connection");
   if (client_) client_->on_session_lost(closed_reason::session_store_failure);
@@ -251,6 +288,7 @@ bool channel_member::advance() {
   if (request_ && request_->once_committed && request_->open_operations == 0
       && (steps.empty() || request_->op.kind != attach_kind::resumes))
     std::exchange(request_->once_committed, nullptr)(request_->is_whole);
+  if (lease_ && !steps.has_unrouted()) lease_.reset();
   if (client_) client_->on_progress();
   return waits;
 }

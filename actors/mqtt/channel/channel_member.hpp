@@ -44,9 +44,9 @@ public:
   /// The reply subject for a request whose answer is to get this topic and correlation data.
   std::string inbox_for(std::string_view response, std::string_view correlation);
   /// The connection closes, and must not use the member after `leave`. A will for `steps` may
-  /// follow `part`.
+  /// follow `part`. `lease` is kept until all its messages are routed.
   void part();
-  void leave(bool keeps_will, uint32_t expiry_s);
+  void leave(bool was_accepted, bool keeps_will, uint32_t expiry_s, std::shared_ptr<void> lease);
 
   // -- for its steps
 
@@ -69,7 +69,7 @@ public:
   void on_welcome(uint64_t confirmed);
   bool on_response(uint64_t number, const routing::message& m);
   /// The store has forgotten the channel.
-  void on_reset();
+  void on_reset(bool has_published_wills);
   /// True: it wants ticks.
   bool advance();
   bool is_done() const { return has_left_ && steps.empty(); }
@@ -100,6 +100,7 @@ private:
 
   bool submit_request();
   void end_request(attach_outcome outcome);
+  void publish_unstored_will();
   void drop_request();
 
   account_channel& channel_;
@@ -107,10 +108,12 @@ private:
   const member_id id_;
   std::unique_ptr<open_request> request_;
   std::unique_ptr<reply_table> replies_;
+  std::shared_ptr<void> lease_;
   feed_terms feed_;
   uint32_t open_keeps_ = 0, expiry_s_ = 0;
   standing standing_ = standing::loose;
   bool stores_will_ = false, keeps_will_ = false;
+  bool is_new_ = false, was_accepted_ = false; // its session; its client
   bool has_more_first_ = false, has_left_ = false;
 };
 

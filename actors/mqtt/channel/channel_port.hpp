@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "actors/mqtt/store/store_wire.hpp"
 #include "actors/session/session_settings.hpp"
@@ -26,10 +27,18 @@ struct channel_terms {
   bool may_have_fewer = true;
   bool awaits_peers = false; // enough servers are known for `replicas`
   bool is_linked = false;
+  /// False if the store may lie beyond a leaf connection, whose permissions a will has to pass.
+  bool stores_wills = true;
   nanos patience = std::chrono::seconds(5);
   int64_t max_payload = 1 << 20;
   std::string node_hash{};
   std::string memory_domain{}; // under which this node's retained messages answer
+
+  /// A leaf connection closes at a message beyond max_payload, which added headers can cause.
+  bool carries(std::string_view headers, std::string_view body) const {
+    return !is_linked || max_payload < 0
+           || std::cmp_less_equal(headers.size() + body.size(), max_payload);
+  }
 };
 
 class channel_port {

@@ -41,13 +41,21 @@ struct filter_change {
   std::string codes;
   std::vector<edit> edits;
   bool wants_retained = false;
+
+  size_t bytes() const {
+    size_t sum = sizeof *this + codes.size();
+    for (const edit& one : edits)
+      sum += sizeof one + one.filter.subject.size() + one.filter.queue.size();
+    return sum;
+  }
 };
 
 struct attach_outcome {
   reason code = reason::success;
   bool is_kept = false, was_present = false;
   std::vector<stored_filter> filters{};
-  std::vector<packet_id> released{}; // by nats-server: the client waits for their PUBREL
+  std::vector<packet_id> unreleased{}; // of its publishes with QoS 2
+  std::vector<packet_id> released{};   // by nats-server: the client waits for their PUBREL
 };
 
 struct stored_delivery {

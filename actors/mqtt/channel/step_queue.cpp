@@ -30,6 +30,10 @@ bool step_queue::is_full() const {
              || channel_.is_congested());
 }
 
+bool step_queue::has_unrouted() const {
+  return std::ranges::any_of(steps_, [](const step& one) { return one.message != nullptr; });
+}
+
 bool step_queue::awaits_outcomes() const {
   return std::ranges::any_of(steps_, [](const step& one) { return one.open_operations > 0; });
 }
@@ -49,7 +53,7 @@ void step_queue::publish(const queued_publish& what) {
     return answer(answer_to(what), what.id, reason::quota_exceeded);
   }
   step next{step_kind::publish, answer_to(what), what.id, what.qos};
-  if (is_clear() && !what.retain && what.once == packet_id{} && channel_.has_store()
+  if (is_clear() && what.qos == 1 && !what.retain && channel_.has_store()
       && !channel_.awaits_copies()) [[likely]] {
     const message_parts parts{m.subject, m.headers, m.body};
     channel_.submit(publish_op{member_.id(), {}, parts}, member_, awaited_by::step);
@@ -80,6 +84,8 @@ void step_queue::answer(packet_type type, packet_id id, reason code) {
 void step_queue::release(packet_id id) { push({step_kind::release, packet_type::pubcomp, id}); }
 
 void step_queue::change(filter_change what) {
+  held_bytes_ += static_cast<uint32_t>(what.bytes());
+  channel_.held_bytes += what.bytes();
   push({.kind = step_kind::filters, .change = std::make_unique<filter_change>(std::move(what))});
 }
 
@@ -92,10 +98,7 @@ void step_queue::write(size_t place) {
   if (!one.message || is_failure(one.code)) return;
   held_publish& message = *one.message;
   const auto send = [&](uint8_t stream, std::string_view prefix, std::string_view headers) {
-    const channel_terms& terms = channel_.port().terms();
-    // A leaf connection closes at a message beyond max_payload.
-    if (terms.is_linked && terms.max_payload >= 0
-        && std::cmp_greater(headers.size() + message.body.size(), terms.max_payload))
+    if (!channel_.port().terms().carries(headers, message.body))
       return refuse_write(one, reason::packet_too_large, "its headers make it exceed max_payload");
     message.open_writes |= stream;
     const uint64_t ticket = (passed_ + place) << 10 | uint64_t{round_} << 2 | stream;
@@ -113,7 +116,7 @@ void step_queue::write(size_t place) {
 void step_queue::refuse_write(step& one, reason code, std::string why) {
   channel_.port().report("retained",
                          "a message is not stored in $MQTT_rmsgs or $MQTT_msgs: " + std::move(why));
-  if (one.answer != packet_type::reserved) one.code = code;
+  if (one.answer != packet_type::reserved && member_.has_client()) one.code = code;
 }
 
 void step_queue::on_written(uint64_t ticket, const api_answer& ack) {
@@ -162,7 +165,7 @@ bool step_queue::submit(size_t place) {
     one.open_operations = 1;
     return true;
   case step_kind::detach:
-    if (member_.is_attaching()) return false;
+    if (member_.is_attaching() || unrouted_ > 0) return false; // its will has to come last
     one.open_operations = member_.submit_detach() ? 1 : 0;
     return true;
   case step_kind::answer:
@@ -190,8 +193,8 @@ bool step_queue::submit_publish(size_t place) {
         member_, awaited_by::step);
     one.open_operations = 1;
   }
-  // Only the store knows whether a message with `once` is new.
-  if (message.once != packet_id{} || unrouted_ > 0) {
+  // One with QoS 2 would come twice if the store refused it, or this node failed before its commit.
+  if ((one.qos == 2 && one.open_operations > 0) || unrouted_ > 0) {
     ++unrouted_;
   } else {
     const uint8_t qos = one.qos;
@@ -230,9 +233,13 @@ void step_queue::on_outcome(reason code) {
 
 // -- the end of a step
 
+void step_queue::uncount(size_t bytes) {
+  held_bytes_ -= static_cast<uint32_t>(bytes);
+  channel_.held_bytes -= bytes;
+}
+
 std::unique_ptr<step_queue::held_publish> step_queue::take_message(step& one) {
-  held_bytes_ -= static_cast<uint32_t>(one.message->bytes());
-  channel_.held_bytes -= one.message->bytes();
+  uncount(one.message->bytes());
   return std::move(one.message);
 }
 
@@ -244,6 +251,7 @@ void step_queue::route(const held_publish& message, uint8_t qos) {
 
 void step_queue::finish(size_t place) {
   step one = std::move(steps_[place]);
+  if (one.change) uncount(one.change->bytes());
   if (one.message) {
     --unrouted_;
     const std::unique_ptr<held_publish> message = take_message(one);
@@ -282,8 +290,9 @@ bool step_queue::advance() {
 
 size_t step_queue::clear() {
   size_t unrouted = 0;
-  for (step& one : steps_)
-    if (one.message && take_message(one)) ++unrouted;
+  for (const step& one : steps_)
+    if (one.message) ++unrouted;
+  uncount(held_bytes_);
   passed_ += steps_.size();
   steps_.clear();
   written_ = submitted_ = answered_ = unrouted_ = 0;

@@ -31,6 +31,7 @@ public:
   /// No message waits to be routed, so the next one may go at once.
   bool is_clear() const { return submitted_ == steps_.size() && unrouted_ == 0; }
   bool is_full() const;
+  bool has_unrouted() const;
   bool awaits_outcomes() const;
 
   void publish(const queued_publish& what);
@@ -82,6 +83,7 @@ private:
   bool submit_publish(size_t place);
   bool submit_filters(step& one);
   void finish(size_t place);
+  void uncount(size_t bytes);
   std::unique_ptr<held_publish> take_message(step& one);
   void route(const held_publish& message, uint8_t qos);
   void refuse_write(step& one, reason code, std::string why);

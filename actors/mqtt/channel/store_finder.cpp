@@ -61,6 +61,7 @@ void store_finder::ask_account() {
 }
 
 void store_finder::on_account(const api_answer& answer) {
+  was_answered_ = answer.exists();
   if (answer.is(api_errc::not_enabled_for_account) || answer.is(api_errc::not_enabled))
     return decide(store_verdict::none, "the account has no JetStream: enable it there");
   if (!answer.exists() && verdict_ != store_verdict::found
@@ -68,6 +69,10 @@ void store_finder::on_account(const api_answer& answer) {
     return decide(store_verdict::none, port_.terms().why_none);
   if (!answer.is_ok()) return try_again(answer.why());
   const std::string_view domain = answer["domain"].text();
+  // Another domain behind a gateway answers too.
+  const channel_terms& terms = port_.terms();
+  if (terms.outlook == store_outlook::expected && !terms.domain.empty() && domain != terms.domain)
+    return try_again("JetStream of another domain answers");
   if (!domain.empty() && !(is_asset_name(domain) && is_line_word(domain)))
     return decide(store_verdict::none, "JetStream names a domain that is not valid");
   domain_ = domain;

@@ -27,6 +27,9 @@ public:
   void advance(nanos now);
   nanos next_due() const { return again_at_; }
 
+  /// When a search that has found no store is worth repeating.
+  nanos stale_at() const { return ended_at_ + std::chrono::seconds(was_answered_ ? 30 : 1); }
+
   store_verdict verdict() const { return verdict_; }
   bool is_searching() const { return is_searching_; }
   const std::string& domain() const { return domain_; }
@@ -54,7 +57,7 @@ private:
   nanos ended_at_{}, again_at_ = nanos::max();
   int64_t replicas_ = 1;
   unsigned failures_ = 0; // of this search
-  bool is_searching_ = false, has_go_consumers_ = false;
+  bool is_searching_ = false, was_answered_ = false, has_go_consumers_ = false;
 };
 
 } // namespace troupe::mqtt

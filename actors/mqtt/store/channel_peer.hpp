@@ -22,6 +22,8 @@ class store_port {
 public:
   /// Publishes once all that is staged has been committed.
   virtual void send(std::string_view subject, std::string_view headers, std::string_view body) = 0;
+  /// Publishes a record of `$MQTT_rmsgs`. Its PubAck is for `store_core::on_will_retained`.
+  virtual void retain(const message_parts& record, stream_seq will) = 0;
   /// Whether the limits of stream, account and disk let this record in.
   virtual bool has_room(std::string_view record) = 0;
   /// The category is one of a few constants.

@@ -86,7 +86,7 @@ void message_pool::pass(filter_list& list, listed_message& entry) {
 
 bool message_pool::work(int64_t now_ms, step_budget& budget) {
   expire(now_ms, budget);
-  if (dropped_ > 0 && dropped_ * 8 > messages_.size() + lists_.size()) sweep_lists();
+  if (dropped_ > 0 && dropped_ * 8 + 1024 > messages_.size() + lists_.size()) sweep_lists();
   for (filter_list* list : untidy_) {
     list->is_untidy_ = false;
     list->entries.tidy();

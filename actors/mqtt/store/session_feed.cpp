@@ -124,7 +124,7 @@ session_feed::halt session_feed::repeat_flights(stored_session& session) {
         .retain = message && message->retain,
         .is_repeat = true,
         .is_released = !message,
-        .has_more_first = !session.own.empty() || session.flights.first_from(one->key + 1),
+        .has_more_first = !session.own.empty(),
         .queue = group == s_.groups.end() ? std::string_view() : group->second.record.queue});
   }
   session.repeats_from = 0;

@@ -8,8 +8,6 @@
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/line_word.hpp"
 #include "protocol/mqtt/message_headers.hpp"
-#include "protocol/mqtt/retained_format.hpp"
-#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/mqtt/topic.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -140,6 +138,7 @@ reason session_table::on(stored_session& session, const feed_op& op) {
   if (op.repeats) {
     session.repeats_from = 1;
     s_.set_online(session, true);
+    if (session.successor) session.peer->answer(eviction{session.record.member});
   }
   s_.wake(session);
   return reason::success;
@@ -154,14 +153,18 @@ reason session_table::on(stored_session& session, const filter_op& op) {
   if (found == all.end()) {
     if (op.removes) return reason::success;
     s_.log.encode(op.filter);
-    if (all.size() >= most_filters) {
-      s_.port.report("filters", "a session is refused more than 4096 subscriptions");
+    size_t bytes = op.filter.subject.size() + op.filter.queue.size();
+    for (const session_filter& one : all)
+      bytes += one.what.subject.size() + one.what.queue.size();
+    if (all.size() >= most_filters || bytes > most_filter_bytes) {
+      s_.port.report("filters",
+                     "a session is refused more than 4096 subscriptions, or 256 KiB of them");
       return reason::quota_exceeded;
     }
     if (!has_room("subscriptions")) return reason::quota_exceeded;
   } else if (!op.removes && (found->what.options.qos == 0) == (op.filter.options.qos == 0)) {
-    found->what.options = op.filter.options;
-    s_.write_record(session);
+    if (std::exchange(found->what.options, op.filter.options) != op.filter.options)
+      s_.write_record(session);
     return reason::success;
   } else {
     s_.leave(session, *found);
@@ -188,10 +191,17 @@ void session_table::attach(channel_peer& from, const attach_op& op, int64_t age_
   // A request that has waited for the store must not undo a later CONNECT. Ages need no common
   // clock.
   const bool is_old = age_ms > takeover_patience_ms;
+  const session_successor* const next = session ? session->successor.get() : nullptr;
+  const bool follows_next = !next || next->since_ms <= since_ms
+                            || (next->channel == from.id() && next->request.member == op.member);
   if (session
-      && (op.kind == attach_kind::comes_late || (is_old && session->record.came_ms > since_ms)))
+      && (op.kind == attach_kind::comes_late
+          || (is_old && (session->record.came_ms > since_ms || !follows_next))))
     return from.answer(attach_answer{op.member, reason::session_taken_over});
-  if (!session || !session->is_online) return admit(from, op, since_ms);
+  // After a change of the leader, the holder's channel may be about to greet.
+  if (!session || !session->peer
+      || !(session->peer->is_greeted() || (session->peer->silent_s < 2 && !session->peer->is_lost)))
+    return admit(from, op, since_ms);
   int64_t until_ms = s_.now_ms + takeover_patience_ms;
   if (const std::unique_ptr<session_successor> before = std::move(session->successor)) {
     until_ms = std::min(until_ms, before->until_ms);
@@ -251,6 +261,7 @@ void session_table::confirm_attach(stored_session& session, const feed_terms& fe
   attach_answer answer{session.record.member, reason::success, true, session.record.was_present};
   for (const session_filter& filter : session.record.filters)
     answer.filters.push_back(filter.what);
+  answer.unreleased = session.progress.unreleased;
   session.peer->answer(std::move(answer));
   on(session, feed_op{session.record.member, feed, true});
 }
@@ -319,22 +330,8 @@ void session_table::send_will(stored_session& session) {
   if (!is_sound_will(will)) return;
   if (will.expiry_s) add_expiry(will.headers, s_.now_ms + int64_t{*will.expiry_s} * 1000);
   const message_parts message{will.subject, will.headers, will.body};
-  if (flags_of(will.headers).qos > 0) take_message(message, 0, false);
-  s_.log.encode(message_record{.message = message});
-  s_.wills.push_back(s_.log.append(record_kind::will));
-  publish_will(message, session.record.user);
-}
-
-void session_table::publish_will(const message_parts& will, std::string_view user) {
-  const publish_flags flags = flags_of(will.headers);
-  if (flags.retain)
-    s_.port.send(std::string(retained_prefix).append(will.subject),
-                 retained_block(will.subject, will.headers, will.body.empty(), {{}, user}),
-                 will.body);
-  s_.port.send(will.subject, will.headers, will.body);
-  if (flags.qos > 0)
-    s_.port.send(std::string(copy_prefix).append(will.subject), without_message_id(will.headers),
-                 will.body);
+  if (flags_of(will.headers).qos > 0) take_message(message, session.number, false);
+  wills_.publish(message, session.record);
 }
 
 // -- time

@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/mqtt/store/store_state.hpp"
+#include "actors/mqtt/store/will_outbox.hpp"
 
 namespace troupe::mqtt {
 
 class session_table {
 public:
   /// A session's record is written whole at each change.
-  static constexpr size_t most_filters = 4096;
+  static constexpr size_t most_filters = 4096, most_filter_bytes = size_t{256} * 1024;
   /// For the holder of a session that another connection wants: its DISCONNECT and its last
   /// acknowledgements may be on their way.
   static constexpr int64_t takeover_patience_ms = 500;
@@ -30,7 +30,8 @@ public:
   void end(stored_session& session);
   /// Whether or not its client is there.
   void remove(stored_session& session);
-  void publish_will(const message_parts& will, std::string_view user);
+  will_outbox& wills() { return wills_; }
+  const will_outbox& wills() const { return wills_; }
 
   /// Bounds the expiry of all sessions. O(sessions) if it changes.
   void limit_absence(uint32_t seconds);
@@ -60,6 +61,7 @@ private:
   bool has_room(std::string_view what);
 
   store_state& s_;
+  will_outbox wills_{s_};
   std::set<std::pair<int64_t, reader_number>> due_;
   uint32_t longest_absence_s_ = never_expires;
 };

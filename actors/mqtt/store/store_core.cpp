@@ -209,14 +209,11 @@ store_step store_core::work(const store_turn& turn) {
     for (const auto& [id, peer] : s_.peers)
       tell(parcel_kind::greet_again, id, 0);
   }
-  std::erase_if(s_.wills, [&](stream_seq seq) {
-    const bool has_left = seq <= turn.committed && s_.next_write_ms() <= s_.now_ms;
-    if (has_left) s_.messages.discard(seq, record_kind::will);
-    return has_left;
-  });
+  if (s_.next_write_ms() <= s_.now_ms) table_.wills().forget(turn.committed);
   step_budget for_time, for_inputs, for_feed, for_pool;
   table_.limit_absence(turn.longest_absence_s);
   table_.advance(for_time);
+  table_.wills().repeat(for_time);
   take_inputs(for_inputs);
   count_silence();
   detach_lost(for_time);
@@ -238,14 +235,16 @@ void store_core::end_turn() {
   }
 }
 
-void store_core::flush() {
-  if (!loader_) s_.write_all(true);
+void store_core::flush(stream_seq committed) {
+  if (loader_) return;
+  table_.wills().forget(committed);
+  s_.write_all(true);
 }
 
 int64_t store_core::next_due_ms() const {
   if (loader_) return INT64_MAX;
   const int64_t expiry_ms = s_.messages.next_expiry_ms();
-  return std::min({s_.next_write_ms(), table_.next_due_ms(),
+  return std::min({s_.next_write_ms(), table_.next_due_ms(), table_.wills().next_due_ms(),
                    expiry_ms == INT64_MAX ? expiry_ms : expiry_ms + 1,
                    s_.peers.empty() ? INT64_MAX : tick_ms_});
 }

@@ -47,10 +47,11 @@ public:
   /// A message on `$MQTT.msgs.>`; `message.subject` is what follows that prefix.
   void on_copy(const message_parts& message, std::string_view reply);
   void on_inquiry(std::string_view bytes, std::string_view reply);
+  void on_will_retained(stream_seq will) { table_.wills().on_retained(will); }
 
   store_step work(const store_turn& turn);
   /// Stages the changes that could wait.
-  void flush();
+  void flush(stream_seq committed = {});
   /// True once after each change of the stream.
   bool take_changed() { return s_.log.take_changed(); }
   int64_t next_due_ms() const;
@@ -77,6 +78,7 @@ private:
   void give_up(channel_peer& peer);
   void count_silence();
   void detach_lost(step_budget& budget);
+
   void end_turn();
 
   store_state s_;

@@ -97,9 +97,10 @@ bool store_loader::take_message(const storage::message_view& record, field_reade
     return false;
   const auto kind = static_cast<record_kind>(record.subject[0]);
   if (kind == record_kind::will) {
-    if (!is_header_block(found.message.headers)) return false;
-    table_.publish_will(found.message, {});
-    s_.wills.push_back(record.sequence);
+    std::string_view client_id;
+    in(client_id);
+    if (!in.is_ok() || !is_header_block(found.message.headers)) return false;
+    table_.wills().resume(record.sequence, found.message, client_id);
     return true;
   }
   const bool is_own = kind == record_kind::own_message;
@@ -140,6 +141,7 @@ bool store_loader::take_progress(stream_seq seq, field_reader& in) {
            stream_seq{storage::format::at_distance(value(one.seq), step.distance)}, step.group, 0,
            step.qos};
     found.flights.push(one);
+    s_.last_number = std::max(s_.last_number, one.group);
   }
   const reader_number number = found.head.number;
   s_.last_number = std::max(s_.last_number, number);

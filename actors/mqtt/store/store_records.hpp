@@ -20,7 +20,7 @@ inline constexpr uint8_t record_version = 1;
 enum class record_kind : char {
   message = 'm',
   own_message = 'o',
-  will = 'w', // is being published
+  will = 'w', // is being published; its client id follows the `message_record`
   session = 's',
   progress = 'p',
   group = 'g',

@@ -171,7 +171,7 @@ struct delivery_answer {
   uint8_t qos = 1;
   bool retain = false, is_repeat = false;
   bool is_released = false;    // a PUBREL, without a message
-  bool has_more_first = false; // repetitions or messages of `keep_op` follow
+  bool has_more_first = false; // messages of `keep_op` follow
   std::string_view queue{};    // of a shared subscription
 };
 void fields(auto& io, delivery_answer& x) {
@@ -185,9 +185,10 @@ struct attach_answer {
   bool is_kept = false; // the store has a session for it
   bool was_present = false;
   std::vector<stored_filter> filters{};
+  std::vector<packet_id> unreleased{}; // of its publishes with QoS 2
 };
 void fields(auto& io, attach_answer& x) {
-  io(x.member, x.code, x.is_kept, x.was_present, x.filters);
+  io(x.member, x.code, x.is_kept, x.was_present, x.filters, x.unreleased);
 }
 
 /// Another connection wants the session.
