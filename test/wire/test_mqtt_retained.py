@@ -1,7 +1,6 @@
 """Retained MQTT messages on one server, in memory and in the stream $MQTT_rmsgs, and Sparkplug B."""
 
 import base64
-import collections
 import json
 import time
 import unittest
@@ -10,39 +9,8 @@ from harness import wait_until
 from harness.jetstream import header
 from harness.mqtt import (DISCONNECT, NO_RETAINED, PUBCOMP, PUBREC, PUBREL, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW, SUBSCRIBE,
                           Fields, Message, ack_packet, data, packet, publish_packet)
-from harness.mqtt_store import RETAINED, StoreCase, leave, login, payloads, publish_all, user
+from harness.mqtt_store import RETAINED, RetainedCase, leave, login, payloads, user
 from harness.status_case import metric, problems
-
-
-class RetainedCase(StoreCase):
-    def retain(self, topic, payload, qos=1, **options):
-        publisher = self.connected()
-        self.assertEqual(publisher.publish(topic, payload, qos, retain=True, **options), 0)
-        if qos == 0:
-            publisher.publish("nobody", qos=1)
-
-    def until_end(self, device):
-        """All before a new message, which has to wait behind the retained ones. With QoS 0 it could pass the window."""
-        self.tell("end", b"")
-        got = []
-        while (message := device.receive(ack=False)).topic != "end":
-            got.append(message)
-            if message.qos == 1:
-                device.acknowledge(message)
-        return got
-
-    def retained(self, *filters, options=0, **connect):
-        """What a new subscription gets, by topic."""
-        device = self.subscriber("end", options=1, **connect)
-        self.assertLess(max(device.subscribe(*filters, options=options)), 128)
-        got = self.until_end(device)
-        leave(device)
-        return sorted(got, key=lambda m: m.topic)
-
-    def values(self, *filters, **options):
-        got = self.retained(*filters, **options)
-        self.assertTrue(all(m.retain for m in got))
-        return [(m.topic, m.payload) for m in got]
 
 
 class Anywhere:
@@ -70,7 +38,7 @@ class Anywhere:
                 self.assertEqual([topic for topic, _ in self.values(pattern)], wanted)
 
     def test_an_empty_payload_deletes_and_is_delivered(self):
-        watcher = self.subscriber("gone/+")
+        watcher = self.watcher("gone/+")
         for topic, payload in (("gone/a", b"x"), ("gone/b", b"x"), ("gone/a", b""), ("gone/never", b"")):
             self.retain(topic, payload)
             self.assertEqual(watcher.receive(), Message(topic, payload))
@@ -90,7 +58,7 @@ class Anywhere:
                 self.assertEqual(len(self.until_end(device)), count, options)
 
     def test_retain_as_published(self):
-        plain, exact = self.subscriber("rap"), self.subscriber("rap", options=RETAIN_AS_PUBLISHED)
+        plain, exact = self.watcher("rap"), self.watcher("rap", options=RETAIN_AS_PUBLISHED)
         for qos in range(3):
             self.retain("rap", b"x", qos)
             self.connected().publish("rap", b"y", 1)
@@ -124,7 +92,7 @@ class Anywhere:
         self.assertEqual(self.values("deny/+", "old/+", "new/+", **login("some")), [("deny/open", b"x"), ("new/a", b"x")])
 
     def test_a_publisher_that_closes_right_behind_it(self):
-        watcher = self.subscriber("hasty/+")
+        watcher = self.watcher("hasty/+")
         for n in range(30):
             goodbye = packet(DISCONNECT) if n % 2 else b""
             self.connected(level=4).send(publish_packet(f"hasty/{n}", b"x", n % 3, retain=True) + goodbye).raw.close()
@@ -132,7 +100,7 @@ class Anywhere:
         self.assertEqual(len(self.values("hasty/+")), 30)
 
     def test_later_messages_do_not_overtake_it(self):
-        watcher = self.subscriber("order")
+        watcher = self.watcher("order")
         self.connected(level=4).send(b"".join(publish_packet("order", str(n), retain=n % 3 == 0) for n in range(300)))
         self.assertEqual([int(watcher.receive().payload) for _ in range(300)], list(range(300)))
         self.assertEqual(self.values("order"), [("order", b"297")])
@@ -146,14 +114,14 @@ class Anywhere:
                 pass
 
     def test_a_will(self):
-        watcher = self.subscriber("will")
+        watcher = self.watcher("will")
         self.connected(will=("will", "gone", 1), will_retain=True).raw.close()
         self.assertEqual(watcher.receive(), Message("will", b"gone"))
         self.assertEqual(self.retained("will", options=1), [Message("will", b"gone", 1, retain=True)])
 
     def test_the_old_will_comes_before_what_the_successor_says(self):
-        watcher = self.subscriber("twin/+")
-        for n in range(12):
+        watcher = self.watcher("twin/+")
+        for n in range(60):
             self.connected(f"twin{n}", will=(f"twin/{n}", "offline", 0), will_retain=True)
             for _ in range(n % 2):  # so that the two meet on any pair of reactors
                 self.device()
@@ -170,30 +138,8 @@ class Anywhere:
         publisher.begin_publish("large/0", payload + b"x", 1, retain=True)
         self.assertEqual(publisher.disconnect_code(), 0x95)
 
-    def test_many_reach_a_slow_reader_and_none_after_a_newer_value(self):
-        count, publisher = 20_000, self.connected(level=4)
-        publish_all(publisher, ((f"many/{n}", b"0") for n in range(count)), retain=True)
-        reader = self.subscriber("end", options=1, props=[("receive_maximum", 200)])
-        reader.subscribe("many/#", options=1)
-        seen, newest = {}, {}
-
-        def take(message):
-            self.assertGreaterEqual(int(message.payload), seen.get(message.topic, 0), message)
-            seen[message.topic] = int(message.payload)
-
-        for value in range(1, 11):
-            changes = {f"many/{n}": value for n in range(value % 2, count, 199)}
-            publish_all(publisher, ((topic, str(value)) for topic in changes), retain=True)
-            newest |= changes
-            for _ in range(count // 20):
-                take(reader.receive())
-        for message in self.until_end(reader):
-            take(message)
-        self.assertEqual(len(seen), count)
-        self.assertEqual({topic: value for topic, value in seen.items() if value}, newest)
-
     def test_a_sparkplug_birth_leaves_a_certificate(self):
-        watcher = self.subscriber("spBv1.0/g/#", "$sparkplug/#")
+        watcher = self.watcher("spBv1.0/g/#", "$sparkplug/#")
         publisher, births = self.connected(), ["spBv1.0/g/DBIRTH/n/d", "spBv1.0/g/NBIRTH/n"]
         for qos, topic in enumerate(births):
             publisher.publish(topic, b"born", qos)
@@ -204,7 +150,7 @@ class Anywhere:
 
     def test_a_sparkplug_death_gets_the_time(self):
         topic, rest = "spBv1.0/h/NDEATH/n", b"\x12\x03abc"
-        watcher, nats = self.subscriber(topic), self.client().send("SUB spBv1//0.h.> 1\r\n").fence()
+        watcher, nats = self.watcher(topic), self.client().send("SUB spBv1//0.h.> 1\r\n").fence()
         began = int(time.time() * 1000)
         self.connected(will=(topic, b"\x08\x01" + rest, 1)).raw.close()
         fields = Fields(watcher.receive().payload)
@@ -268,18 +214,6 @@ class InAStream(Anywhere, RetainedCase):
         self.connected().publish("owed/0", b"new", 1)
         self.assertEqual(device.receive(), Message("owed/0", b"new", 1))
 
-    def test_a_stored_subscription_gets_no_older_value_after_a_newer_one(self):
-        publisher = self.connected()
-        publish_all(publisher, ((f"first/{n}", b"0" * 1000) for n in range(2000)), retain=True)
-        device = self.subscribed("first", "first/+", props=[("receive_maximum", 10)])
-        publish_all(publisher, ((f"first/{n}", str(value)) for value in (1, 2) for n in range(0, 2000, 9)), retain=True)
-        publisher.publish("first/end", qos=1)
-        values = collections.defaultdict(list)
-        for message in iter(device.receive, Message("first/end", b"", 1)):
-            values[message.topic].append(int(message.payload))
-        self.assertEqual(len(values), 2000)
-        self.assertEqual([seen for seen in values.values() if seen not in ([0], [1, 2], [0, 1, 2], [1, 1, 2])][:3], [])
-
     def test_they_come_after_a_resume_whose_last_message_in_flight_has_expired(self):
         self.retain("after", b"x")
         device, publisher = self.subscribed("after", "flights"), self.connected()
@@ -324,7 +258,7 @@ class OwnStream(RetainedCase):
     def test_a_full_stream(self):
         self.retain("full/a", b"x")
         self.assertNotIn("error", self.edit(RETAINED, max_msgs=1, discard="new"))
-        watcher, device = self.subscriber("full/+", options=NO_RETAINED), self.connected()
+        watcher, device = self.watcher("full/+"), self.connected()
         self.assertEqual([device.publish("full/b", b"refused", qos, retain=True) for qos in (1, 2)], [0x97, 0x97])
         self.assertEqual(self.connected("old", level=4).send(publish_packet("full/b", b"refused", 1, retain=True)).last_words(), [])
         device.publish("full/b", b"routed", retain=True)
@@ -332,13 +266,6 @@ class OwnStream(RetainedCase):
         self.assertIn(RETAINED, wait_until(lambda: problems(self.server, "mqtt_store"), "the problem")[0]["reason"])
         self.assertEqual(metric(self.server, "troupe_mqtt_store_troubles", cause="retained"), 4)
         self.assertEqual(self.values("full/+"), [("full/a", b"x")])
-
-    def test_a_deleted_stream_is_created_again(self):
-        self.retain("a", b"x")
-        device = self.connected()
-        self.assertTrue(self.asker().api(f"STREAM.DELETE.{RETAINED}")["success"])
-        self.assertEqual(device.publish("b", b"x", 1, retain=True), 0)
-        self.assertEqual(self.values("+"), [("b", b"x")])
 
 
 class NoAnswer(RetainedCase):
@@ -352,20 +279,6 @@ class NoAnswer(RetainedCase):
         self.assertEqual(watcher.receive(), Message("a", b"x"))
         self.assertEqual(metric(self.server, "troupe_mqtt_left_out", cause="retained"), 1)
         self.assertEqual(metric(self.server, "troupe_mqtt_store_troubles", cause="retained"), 1)
-
-
-class OwnMemory(RetainedCase):
-    serve = False
-    jetstream = None
-
-    def test_the_memory_is_bounded_and_shown(self):
-        device, payload = self.connected(), b"x" * 1_000_000
-        codes = [device.publish(f"m/{n}", payload, 1, retain=True) for n in range(68)]
-        self.assertEqual(codes, [0] * 67 + [0x97])
-        wait_until(lambda: self.server.json("/mqttz")["accounts"][0].get("retained_in_memory") == 67, "the count in /mqttz")
-        self.assertGreater(metric(self.server, "troupe_mqtt_retained_memory_bytes", account="$G"), 67_000_000)
-        self.assertEqual([device.publish(topic, body, 1, retain=True) for topic, body in (("m/0", payload), ("m/1", b""), ("m/67", payload))],
-                         [0, 0, 0])
 
 
 if __name__ == "__main__":

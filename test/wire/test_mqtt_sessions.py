@@ -186,13 +186,14 @@ class Subscriptions(StoreCase):
         self.tell("again", b"x", qos=2)
         self.assertEqual(device.receive().qos, 0)
 
-    def test_subscribing_again_with_qos_0_keeps_the_queue(self):
+    def test_subscribing_again_with_qos_0_drops_the_queue(self):
         device = self.subscribed("lower", "lower", props=[("receive_maximum", 1)])
         self.tell("lower", *numbers(3))
         first = device.receive(ack=False)
         self.assertEqual(device.subscribe("lower"), [0])
         device.acknowledge(first)
-        self.assertEqual(payloads(device, 2), numbers(3, 1))
+        self.shown("lower", queued=0, in_flight=0)
+        self.has_no_more(device, "lower")
 
     def test_unsubscribe_drops_the_queue_and_lasts(self):
         device = self.subscribed("less", "less/a/#", "less/b", props=[("receive_maximum", 1)])
@@ -357,6 +358,12 @@ class Accounts(StoreCase):
         device.receive(ack=False)
         leave(device)
         self.has_no_more(self.resumed("flying", **login("less")), "p/open", **login("a"))
+
+    def test_a_shared_message_that_its_member_may_not_see_is_counted(self):
+        device = self.subscribed("member", "$share/g/p/+", **login("less"))
+        self.tell("p/secret", b"x", **login("a"))
+        self.has_no_more(device, "p/open", **login("a"))
+        self.assertEqual(metric(self.server, "troupe_mqtt_left_out", cause="shared"), 1)
 
     def test_a_mapping_comes_before_the_store(self):
         self.absent("mapped", "old", "new", **login("a"))

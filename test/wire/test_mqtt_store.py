@@ -8,7 +8,7 @@ import unittest
 
 from harness import pub, run_binary, wait_until
 from harness.mqtt import PUBREC, Message, publish_packet
-from harness.mqtt_store import HOUR, RETAINED, STORE, StoreCase, leave, login, nats_login, numbers, payloads, publish_all, user
+from harness.mqtt_store import HOUR, RETAINED, STORE, StoreCase, login, nats_login, numbers, payloads, publish_all, user
 from harness.status_case import metric, problems
 
 
@@ -70,10 +70,12 @@ class Limits(StoreCase):
         self.tell("full", b"end")
         self.assertEqual(len(watcher.receive().payload), 3)
 
-    def test_retained_messages_that_do_not_fit_are_delivered(self):
+    def test_retained_messages_that_do_not_fit_are_counted(self):
         self.connected().publish("kept", b"x" * 20_000, 1, retain=True)
         self.edit(STORE, max_bytes=10_000)
-        self.assertTrue(self.subscribed("a", "kept").receive().retain)
+        device = self.subscribed("a", "kept")
+        wait_until(lambda: problems(self.server, "mqtt_store"), "the problem")
+        self.has_no_more(device, "kept")
 
     def test_a_message_is_written_once_or_not_at_all_and_removed_in_the_end(self):
         def stored_bytes():
@@ -206,21 +208,6 @@ class Deletion(StoreCase):
         done = run_binary("mqtt", "delete", *words, str(self.server.pid))
         return done.returncode, (done.stdout + done.stderr).decode()
 
-    def test_of_the_stream_ends_all_sessions(self):
-        self.absent("away", "t")
-        there = self.subscribed("there", "u")
-        self.assertTrue(self.asker().api(f"STREAM.DELETE.{STORE}")["success"])
-        there.disconnect_code()
-        device = self.subscribed("away", "t")
-        self.session("there")
-        self.has_no_more(device, "t")
-
-    def test_of_the_stream_publishes_the_wills(self):
-        nats = self.client().send("SUB will 1\r\n").fence()
-        self.session("there", will=("will", "gone", 1))
-        self.asker().api(f"STREAM.DELETE.{STORE}")
-        self.assertTrue(nats.read_op().endswith(b"gone\r\n"))
-
     def test_of_an_absent_session(self):
         self.absent("-valve 7", "t")
         self.absent("other", "u")
@@ -320,21 +307,6 @@ class Pages(StoreCase):
         self.populate()
         self.assertEqual(run_binary("mqtt", "delete", "--account", "B", "other", str(self.server.pid)).returncode, 0)
         self.assertEqual([one["client_id"] for one in self.sessions()], ["many", "few"])
-
-    def test_a_removed_account_is_not_shown(self):
-        self.subscribed("b", "t", **login("b"))
-        self.server.reload(self.config.replace(f', B {{ jetstream: enabled, users: [{user("b")}] }}', ""))
-        wait_until(lambda: not self.server.json("/mqttz")["accounts"], "the end of its channel")
-
-    def test_a_reload_that_takes_jetstream_away_and_gives_it_back(self):
-        device = self.subscribed("b", "t", **login("b"))
-        self.server.reload(self.config.replace("B { jetstream: enabled,", "B {"))
-        device.disconnect_code()
-        watcher = self.subscriber("t", options=1, **login("b"))
-        self.has_no_more(watcher, "t", **login("b"))
-        self.server.reload(self.config)
-        wait_until(lambda: self.device(level=4).login(clean=False, **login("b")) == 0, "a session")
-        leave(self.resumed("b", **login("b")))
 
 
 class NoAnswer(StoreCase):

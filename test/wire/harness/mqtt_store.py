@@ -5,7 +5,7 @@ import tempfile
 from urllib.parse import quote
 
 from .jetstream import Asker
-from .mqtt import DISCONNECT, PUBACK, MqttCase, mqtt_config, packet, publish_packet, troupe_only
+from .mqtt import DISCONNECT, NO_RETAINED, PUBACK, MqttCase, mqtt_config, packet, publish_packet, troupe_only
 from .server import Server, wait_until
 
 STORE, RETAINED = "$MQTT_store", "$MQTT_rmsgs"
@@ -139,3 +139,38 @@ class StoreCase(MqttCase):
         """The next message of the session is one that is published now."""
         self.tell(topic, b"end", **connect)
         self.assertEqual(device.receive().payload, b"end")
+
+
+class RetainedCase(StoreCase):
+    def retain(self, topic, payload, qos=1, **options):
+        publisher = self.connected()
+        self.assertEqual(publisher.publish(topic, payload, qos, retain=True, **options), 0)
+        if qos == 0:
+            publisher.publish("nobody", qos=1)
+
+    def watcher(self, *filters, options=0):
+        """It gets new messages only, however late its subscription would have been served."""
+        return self.subscriber(*filters, options=options | NO_RETAINED)
+
+    def until_end(self, device):
+        """All before a new message, which has to wait behind the retained ones. With QoS 0 it could pass the window."""
+        self.tell("end", b"")
+        got = []
+        while (message := device.receive(ack=False)).topic != "end":
+            got.append(message)
+            if message.qos == 1:
+                device.acknowledge(message)
+        return got
+
+    def retained(self, *filters, options=0, **connect):
+        """What a new subscription gets, by topic."""
+        device = self.subscriber("end", options=1, **connect)
+        self.assertLess(max(device.subscribe(*filters, options=options)), 128)
+        got = self.until_end(device)
+        leave(device)
+        return sorted(got, key=lambda m: m.topic)
+
+    def values(self, *filters, **options):
+        got = self.retained(*filters, **options)
+        self.assertTrue(all(m.retain for m in got))
+        return [(m.topic, m.payload) for m in got]
