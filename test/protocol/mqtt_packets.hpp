@@ -29,14 +29,15 @@ struct mqtt_connect {
   uint16_t keep_alive_s = 0;
   std::string properties{};
   std::optional<std::string> will_topic{};
-  bool clean_start = true;
+  bool clean_start = true, will_retain = false;
 
   std::string packet() const {
     const bool is_new = level == mqtt::version::v5;
     std::string body;
     mqtt::append_data(body, "MQTT");
     body +=
-        {static_cast<char>(level), static_cast<char>((will_topic ? 4 : 0) | (clean_start ? 2 : 0))};
+        {static_cast<char>(level),
+         static_cast<char>((will_retain ? 32 : 0) | (will_topic ? 4 : 0) | (clean_start ? 2 : 0))};
     mqtt::append_number(body, keep_alive_s, 2);
     if (is_new) mqtt::append_varint(body, properties.size());
     mqtt::append_data(body.append(properties), client_id);
