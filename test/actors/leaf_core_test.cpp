@@ -39,6 +39,16 @@ leaf::remote_core remote_at(const std::vector<std::string>& texts, bool shuffles
 
 } // namespace
 
+TEST_CASE("leaf: the MQTT store of a domain is asked on its own side of a border", "[leaf]") {
+  leaf::leaf_permissions permissions;
+  CHECK(permissions.may_send("$MQTT.store._.0", {}));
+  permissions.set_border({.api = true, .own_api = {}, .own_store = "$MQTT.store.own."});
+  CHECK_FALSE(permissions.may_send("$MQTT.store._.0", {}));
+  CHECK_FALSE(permissions.may_send("$MQTT.store.own.0", {}));
+  CHECK(permissions.may_send("$MQTT.store.other.0", {}));
+  CHECK(permissions.may_send("$MQTT.node.1", {}));
+}
+
 TEST_CASE("leaf core: each wait has its limit", "[leaf]") {
   leaf_pair p;
   SECTION("for CONNECT and for the first INFO") {
