@@ -306,7 +306,8 @@ void mqtt_core::attach(nanos now) {
   const channel_terms& terms = channel->port().terms();
   if (terms.stores_wills && (expiry_s_ > 0 || terms.is_linked))
     request.will = publishes_.will_to_store();
-  request.creates = expiry_s_ > 0 || request.will;
+  // A successor on another node waits for a session's detach, which follows its will.
+  request.creates = expiry_s_ > 0 || (terms.is_linked && packet.will);
   context_.member->attach(std::move(request));
 }
 

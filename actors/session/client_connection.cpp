@@ -5,6 +5,7 @@
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
 #include "protocol/subject/subject.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe {
 
@@ -131,6 +132,9 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   if (m.trace) [[unlikely]] return deliver_traced(sub, m);
   if (!client_.is_open()) return false;
   if (m.origin == this && !core_.echo()) return false;
+  // Parcels carry messages of any subject, which no permission could tell apart.
+  if (m.subject[0] == '$' && mqtt::is_channel_subject(m.subject)) [[unlikely]]
+    return false;
   outbox& box = client_.io.out();
   if (client_.pacing.drops(box.pending()) || !client_.access.admits_delivery(sub, m)) return false;
   ++sub.delivered;

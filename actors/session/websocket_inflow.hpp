@@ -30,6 +30,7 @@ public:
   ~websocket_inflow();
 
   void begin(bool compression, bool masked = true) { reader_ = websocket::frame_reader(masked, compression); }
+  void refuse_text() { reader_.refuse_text(); }
   /// Takes from the front of `in` and fills `out`.
   event take(std::string_view& in, room_cursor& out);
   /// Output waits for room, although all input was used.

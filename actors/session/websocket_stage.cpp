@@ -179,6 +179,7 @@ bool stage::judge() {
   if (verdict.is == upgrade_outcome::kind::upgraded) {
     facts_ = std::move(verdict.facts);
     inflow_.begin(facts_.compression, !facts_.no_masking);
+    if (facts_.mqtt) inflow_.refuse_text();
     std::string().swap(request_);
     upgraded_ = true;
     return true;

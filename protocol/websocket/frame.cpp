@@ -185,6 +185,7 @@ bool frame_reader::check(unsigned char b0, unsigned char b1) {
     if (compressed) return no("control frame must not be compressed");
     return true;
   }
+  if (op == static_cast<uint8_t>(opcode::text) && !takes_text_) return no("MQTT needs binary frames");
   if (op >= 3) return no("unknown opcode " + std::to_string(op));
   if (op == 0) return final_ || compressed ? no("invalid continuation frame") : true;
   return final_ ? true : no("new message started before final frame for previous message was received");

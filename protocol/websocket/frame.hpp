@@ -60,6 +60,8 @@ public:
 
   /// `masked`: frames must be masked, as those of all clients. `compression`: was agreed.
   frame_reader(bool masked, bool compression) : masked_(masked), compression_(compression) {}
+  /// As MQTT demands.
+  void refuse_text() { takes_text_ = false; }
 
   /// Looks at the front of `in`, takes headers and control frames; `used` says how many bytes. For
   /// `payload`, that is what stands before it.
@@ -96,6 +98,7 @@ private:
   uint8_t opcode_ = 0;
   bool masked_;
   bool compression_;
+  bool takes_text_ = true;
   bool in_frame_ = false;     // a header was read and payload follows
   bool final_ = true;         // the data frame is its message's last
   bool compressed_ = false;   // the message is

@@ -5,6 +5,7 @@
 #include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::jetstream {
@@ -136,7 +137,7 @@ void bus_subscriptions::follow_imports(const std::string& filter, routing::subsc
 }
 
 bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {
-  if (bus_.is_sending()) return false;
+  if (bus_.is_sending() || (!is_private_ && mqtt::is_channel_subject(m.subject))) return false;
   if (m.trace != nullptr) [[unlikely]] {
     if (on_traced_) on_traced_(m);
     if (m.trace->only()) return true; // or the publisher would get "no responders"

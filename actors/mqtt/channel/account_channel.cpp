@@ -114,6 +114,7 @@ void account_channel::end(closed_reason why) {
   if (members_.empty()) link_.say_goodbye();
   last_found_ = nullptr;
   members_.clear();
+  ending_leases_.clear();
 }
 
 // -- output
@@ -293,6 +294,7 @@ void account_channel::take_answers(std::string_view bytes) {
       take_outcomes(*done);
     } else if (auto* attached = std::get_if<attach_answer>(&next)) {
       if (channel_member* member = find(attached->member)) member->on_answer(std::move(*attached));
+      else if (attached->is_kept) submit(detach_op{attached->member});
     } else if (const channel_member* member = find(std::get<eviction>(next).member)) {
       if (member->client()) member->client()->on_session_lost(closed_reason::duplicate_client_id);
     }
@@ -353,6 +355,7 @@ void account_channel::reset() {
 }
 
 bool account_channel::work() {
+  ending_leases_.clear();
   const nanos now = port_.now();
   for (size_t bytes = 0; !inputs_.empty() && bytes < input_bytes_per_turn;) {
     const received next = std::move(inputs_.front());
@@ -371,7 +374,7 @@ bool account_channel::work() {
   was_ready_ = is_ready;
   advance_touched();
   link_.flush(now);
-  return !inputs_.empty() || !touched_.empty();
+  return !inputs_.empty() || !touched_.empty() || !ending_leases_.empty();
 }
 
 void account_channel::tick(nanos now) {

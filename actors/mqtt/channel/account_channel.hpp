@@ -49,7 +49,7 @@ public:
   void on_new_terms();
   void close_clients(closed_reason why);
   /// No member is left, and nothing is under way.
-  bool is_idle() const { return members_.empty() && api_.is_idle(); }
+  bool is_idle() const { return members_.empty() && api_.is_idle() && ending_leases_.empty(); }
   /// The last call.
   void end(closed_reason why);
   bool has_clients() const { return connections_ > 0; }
@@ -91,6 +91,8 @@ public:
   /// Its `advance` is called in this turn.
   void touch(channel_member& member);
   void on_left(channel_member& member);
+  /// In the next turn, when the messages of this one have left for other reactors.
+  void end_lease(std::shared_ptr<void> lease) { ending_leases_.push_back(std::move(lease)); }
 
   size_t held_bytes = 0; // in the steps of its members
 
@@ -134,6 +136,7 @@ private:
   std::set<std::pair<uint64_t, member_id>> by_hash_;
   std::vector<member_id> touched_;
   std::set<member_id> ticking_;
+  std::vector<std::shared_ptr<void>> ending_leases_;
   std::deque<awaited_outcome> awaited_;
   std::deque<received> inputs_;
   size_t input_bytes_ = 0;

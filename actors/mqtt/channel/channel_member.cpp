@@ -273,12 +273,9 @@ void channel_member::on_reset(bool has_published_wills) {
   if (!has_published_wills || !is_kept()) stores_will_ = false;
   standing_ = standing::loose;
   open_keeps_ = 0;
-  const size_t unrouted = steps.clear();
+  steps.start_over();
   publish_unstored_will();
   drop_request();
-  if (unrouted > 0)
-    channel_.port().report(
-        "lost", "messages are not routed, since the session store has forgotten their connection");
   if (client_) client_->on_session_lost(closed_reason::session_store_failure);
 }
 
@@ -288,7 +285,7 @@ bool channel_member::advance() {
   if (request_ && request_->once_committed && request_->open_operations == 0
       && (steps.empty() || request_->op.kind != attach_kind::resumes))
     std::exchange(request_->once_committed, nullptr)(request_->is_whole);
-  if (lease_ && !steps.has_unrouted()) lease_.reset();
+  if (lease_ && !steps.has_unrouted()) channel_.end_lease(std::move(lease_));
   if (client_) client_->on_progress();
   return waits;
 }

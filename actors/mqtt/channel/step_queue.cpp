@@ -72,8 +72,7 @@ void step_queue::publish(const queued_publish& what) {
   if (what.retain)
     next.message->retained_headers = retained_block(m.subject, m.headers, m.body.empty(),
                                                     {channel_.port().terms().node_hash, what.user});
-  held_bytes_ += static_cast<uint32_t>(next.message->bytes());
-  channel_.held_bytes += next.message->bytes();
+  count(next.message->bytes());
   push(std::move(next));
 }
 
@@ -84,8 +83,7 @@ void step_queue::answer(packet_type type, packet_id id, reason code) {
 void step_queue::release(packet_id id) { push({step_kind::release, packet_type::pubcomp, id}); }
 
 void step_queue::change(filter_change what) {
-  held_bytes_ += static_cast<uint32_t>(what.bytes());
-  channel_.held_bytes += what.bytes();
+  count(what.bytes());
   push({.kind = step_kind::filters, .change = std::make_unique<filter_change>(std::move(what))});
 }
 
@@ -179,8 +177,10 @@ bool step_queue::submit_publish(size_t place) {
   const held_publish& message = *one.message;
   const bool is_retained = !message.retained_headers.empty();
   if (place >= written_ ? is_retained || one.qos > 0 : message.open_writes != 0) {
-    // A client that waits for an acknowledgement can wait on.
-    if (!is_overdue_ || (one.qos > 0 && member_.has_client())) return false;
+    // A client that waits for an acknowledgement can wait on. The repetition of a message with
+    // `once` would not be written.
+    if (!is_overdue_ || message.once != packet_id{} || (one.qos > 0 && member_.has_client()))
+      return false;
     if (is_retained) refuse_write(one, reason::unspecified_error, "JetStream does not answer");
   }
   if (is_failure(one.code)) {
@@ -232,6 +232,11 @@ void step_queue::on_outcome(reason code) {
 }
 
 // -- the end of a step
+
+void step_queue::count(size_t bytes) {
+  held_bytes_ += static_cast<uint32_t>(bytes);
+  channel_.held_bytes += bytes;
+}
 
 void step_queue::uncount(size_t bytes) {
   held_bytes_ -= static_cast<uint32_t>(bytes);
@@ -286,6 +291,18 @@ bool step_queue::advance() {
   answered_ -= std::min(answered_, finished);
   if (steps_.empty()) std::vector<step>().swap(steps_);
   return submitted_ < steps_.size();
+}
+
+void step_queue::start_over() {
+  std::vector<step> kept;
+  for (step& one : steps_)
+    if (one.message && one.answer == packet_type::reserved && one.message->once == packet_id{})
+      kept.push_back({.kind = step_kind::publish, .qos = one.qos, .message = take_message(one)});
+  clear();
+  for (step& one : kept) {
+    count(one.message->bytes());
+    push(std::move(one));
+  }
 }
 
 size_t step_queue::clear() {

@@ -48,6 +48,8 @@ public:
   void on_tick(nanos now);
   /// True: it waits for the channel or a stream, and wants ticks.
   bool advance();
+  /// The store has forgotten the channel: only the messages stay that no client repeats.
+  void start_over();
   /// Returns the number of messages that were never routed.
   size_t clear();
 
@@ -83,6 +85,7 @@ private:
   bool submit_publish(size_t place);
   bool submit_filters(step& one);
   void finish(size_t place);
+  void count(size_t bytes);
   void uncount(size_t bytes);
   std::unique_ptr<held_publish> take_message(step& one);
   void route(const held_publish& message, uint8_t qos);

@@ -132,7 +132,7 @@ void message_pool::sweep_lists() {
   for (auto& [subject, list] : lists_) {
     for (listed_message& entry : list.entries.all())
       if (entry.count != 0 && !find(stream_seq{entry.key})) list.entries.end(entry);
-    list.entries.tidy();
+    list.entries.compact();
   }
 }
 

@@ -45,7 +45,10 @@ public:
   void tidy() {
     while (head_ < items_.size() && items_[head_].count == 0)
       ++head_;
-    if (ended_ * 2 <= items_.size()) return;
+    if (ended_ * 2 > items_.size()) compact();
+  }
+  void compact() {
+    if (ended_ == 0) return;
     std::erase_if(items_, [](const T& one) { return one.count == 0; });
     head_ = ended_ = 0;
     if (items_.capacity() > 4 * items_.size() + 4) items_.shrink_to_fit();

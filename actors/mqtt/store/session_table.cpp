@@ -183,20 +183,27 @@ stored_session* session_table::find(std::string_view client_id) {
   return found == s_.by_client_id.end() ? nullptr : found->second;
 }
 
+/// A request that has waited for the store must not undo a later CONNECT. Ages need no common
+/// clock, and the members of a channel are numbered in their order.
+bool session_table::is_outdated(const stored_session& session, channel_id from, const attach_op& op,
+                                int64_t age_ms) const {
+  const auto is_later = [&](channel_id channel, member_id member, int64_t since_ms) {
+    if (channel == from && member != member_id{}) return member > op.member;
+    return age_ms > takeover_patience_ms && since_ms > s_.now_ms - age_ms;
+  };
+  const session_record& record = session.record;
+  const session_successor* const next = session.successor.get();
+  return op.kind == attach_kind::comes_late
+         || is_later(record.channel, record.member, record.came_ms)
+         || (next && is_later(next->channel, next->request.member, next->since_ms));
+}
+
 void session_table::attach(channel_peer& from, const attach_op& op, int64_t age_ms) {
   if (op.member == member_id{} || (op.will && !is_sound_will(*op.will)))
     return from.answer(attach_answer{op.member, reason::unspecified_error});
   const int64_t since_ms = s_.now_ms - age_ms;
   stored_session* const session = find(op.client_id);
-  // A request that has waited for the store must not undo a later CONNECT. Ages need no common
-  // clock.
-  const bool is_old = age_ms > takeover_patience_ms;
-  const session_successor* const next = session ? session->successor.get() : nullptr;
-  const bool follows_next = !next || next->since_ms <= since_ms
-                            || (next->channel == from.id() && next->request.member == op.member);
-  if (session
-      && (op.kind == attach_kind::comes_late
-          || (is_old && (session->record.came_ms > since_ms || !follows_next))))
+  if (session && is_outdated(*session, from.id(), op, age_ms))
     return from.answer(attach_answer{op.member, reason::session_taken_over});
   // After a change of the leader, the holder's channel may be about to greet.
   if (!session || !session->peer
@@ -206,7 +213,7 @@ void session_table::attach(channel_peer& from, const attach_op& op, int64_t age_
   if (const std::unique_ptr<session_successor> before = std::move(session->successor)) {
     until_ms = std::min(until_ms, before->until_ms);
     const auto peer = s_.peers.find(before->channel);
-    if (peer != s_.peers.end()
+    if (peer != s_.peers.end() && peer->second.greeting() == before->greeting
         && (before->channel != from.id() || before->request.member != op.member))
       peer->second.answer(attach_answer{before->request.member, reason::session_taken_over});
   }
@@ -269,7 +276,7 @@ void session_table::confirm_attach(stored_session& session, const feed_terms& fe
 // -- going
 
 reason session_table::on(stored_session& session, const detach_op& op) {
-  session.record.expiry_s = op.expiry_s;
+  session.record.expiry_s = op.expiry_s.value_or(session.record.expiry_s);
   detach(session, op.keeps_will);
   return reason::success;
 }

@@ -51,6 +51,8 @@ private:
   reason on(stored_session& session, const feed_op& op);
 
   stored_session* find(std::string_view client_id);
+  bool is_outdated(const stored_session& session, channel_id from, const attach_op& op,
+                   int64_t age_ms) const;
   void attach(channel_peer& from, const attach_op& op, int64_t age_ms);
   void admit(channel_peer& from, const attach_op& op, int64_t since_ms);
   void admit(const session_successor& next);

@@ -116,7 +116,7 @@ void fields(auto& io, attach_op& x) {
 struct detach_op {
   member_id member{};
   bool keeps_will = false;
-  uint32_t expiry_s = 0;
+  std::optional<uint32_t> expiry_s{}; // nothing: as it is
 };
 void fields(auto& io, detach_op& x) { io(x.member, x.keeps_will, x.expiry_s); }
 
