@@ -1,6 +1,6 @@
 // The load of bench/mqtt: publishers and subscribers of MQTT 3.1.1 on one topic, in one thread.
 //
-//   troupe-mqtt-load PORT PUBLISHERS SUBSCRIBERS QOS SECONDS
+//   troupe-mqtt-load PORT PUBLISHERS SUBSCRIBERS QOS SECONDS clean|persistent
 //
 // It prints "ready" once all have subscribed, waits for a line, and then prints the deliveries.
 #include <netinet/in.h>
@@ -77,7 +77,7 @@ struct device {
   }
 };
 
-device connect_device(uint16_t port, size_t number) {
+device connect_device(uint16_t port, size_t number, bool is_clean) {
   device one{::socket(AF_INET, SOCK_STREAM, 0)};
   const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
   const int on = 1;
@@ -85,6 +85,7 @@ device connect_device(uint16_t port, size_t number) {
   if (::connect(one.fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
     throw std::runtime_error("cannot connect");
   std::string body("\0\4MQTT\4\2\0\0", 10);
+  if (!is_clean) body[7] = 0;
   append_data(body, "load" + std::to_string(number));
   one.ask(packet_type::connect, body);
   return one;
@@ -122,8 +123,9 @@ uint64_t run(std::vector<device>& all, size_t publishers, uint8_t qos, load_cloc
 } // namespace
 
 int main(int count, char** arguments) try {
-  if (count != 6)
-    throw std::runtime_error("usage: troupe-mqtt-load PORT PUBLISHERS SUBSCRIBERS QOS SECONDS");
+  if (count != 7)
+    throw std::runtime_error(
+        "usage: troupe-mqtt-load PORT PUBLISHERS SUBSCRIBERS QOS SECONDS clean|persistent");
   const size_t publishers = std::stoul(arguments[2]), subscribers = std::stoul(arguments[3]);
   const auto qos = static_cast<uint8_t>(std::stoul(arguments[4]));
   if (publishers == 0 || publishers > most_ahead / 2 || subscribers == 0 || qos > 1)
@@ -133,7 +135,8 @@ int main(int count, char** arguments) try {
   subscription += static_cast<char>(qos);
   std::vector<device> all;
   for (size_t i = 0; i < publishers + subscribers; ++i) {
-    all.push_back(connect_device(static_cast<uint16_t>(std::stoul(arguments[1])), i));
+    all.push_back(connect_device(static_cast<uint16_t>(std::stoul(arguments[1])), i,
+                                 std::string_view(arguments[6]) == "clean"));
     if (i >= publishers) all.back().ask(packet_type::subscribe, subscription);
   }
   std::cout << "ready" << std::endl;
