@@ -17,18 +17,16 @@ using namespace troupe::mqtt;
 
 class channel_under_test {
 public:
-  explicit channel_under_test(version level) : level_(level) {
+  explicit channel_under_test(version level) {
     s_.account->node.forward = [this](const routed_publish& m) {
       answer(m);
       return true;
     };
-    s_.hear(test::mqtt_connect{
-        .level = level,
-        .properties =
-            level == version::v5 ? test::mqtt_properties({{property_id::session_expiry, 60}}) : "",
-        .will_topic = "w",
-        .clean_start = false}
-                .packet());
+    s_.pass(std::chrono::seconds(1)); // its first search has had no answer
+    test::mqtt_connect hello{.level = level, .will_topic = "w", .clean_start = false};
+    if (level == version::v5) append_property(hello.properties, {property_id::session_expiry, 60});
+    s_.hear(hello.packet());
+    if (greeting_ == 0) __builtin_trap();
   }
   ~channel_under_test() { s_.account->node.forward = nullptr; }
   channel_under_test(const channel_under_test&) = delete;
@@ -36,6 +34,7 @@ public:
 
   void take_step(uint8_t kind, std::string_view bytes) {
     const std::string own = subject_of(channel_id{1});
+    welcomes_ = kind < 128;
     if (kind % 6 == 0) tell(own, head(parcel_kind::answers, ++answers_).append(bytes));
     else if (kind % 6 == 1) tell(own, bytes);
     else if (kind % 6 == 2) tell(last_reply_.empty() ? own : last_reply_, bytes);
@@ -49,10 +48,9 @@ public:
     s_.shut();
     for (const std::string& packet : s_.sent) {
       frame whole;
-      publish_packet m;
       if (read_frame(packet, SIZE_MAX, whole) || whole.bytes != packet.size()) __builtin_trap();
       if (whole.type == packet_type::publish
-          && (decode_publish(whole, level_, m) || m.topic.find_first_of("+#") != m.topic.npos))
+          && wire_reader(whole.body).data().find_first_of("+#") != std::string_view::npos)
         __builtin_trap();
     }
   }
@@ -65,22 +63,22 @@ private:
   void tell(std::string_view subject, std::string_view body) {
     s_.account->node.deliver({subject, {}, {}, body});
   }
-  /// JetStream has both streams, and the store welcomes each greeting.
+  /// JetStream has both streams, and the store welcomes a greeting unless the step says no.
   void answer(const routed_publish& m) {
     if (m.subject.starts_with("$JS."))
       return tell(m.reply, R"({"streams":["$MQTT_store","$MQTT_rmsgs"]})");
     if (m.reply.starts_with(channel_prefix)) last_reply_ = m.reply;
     const auto in = m.subject == "$MQTT.store._.0" ? read_parcel(m.body) : std::nullopt;
-    if (!in || in->head.kind != parcel_kind::hello) return;
+    if (!welcomes_ || !in || in->head.kind != parcel_kind::hello) return;
     greeting_ = in->head.greeting;
     answers_ = 0;
     tell(subject_of(in->head.channel),
          head(parcel_kind::welcome, 0) + encode_fields(welcome_body{1 << 20}));
   }
 
-  const version level_;
   std::string last_reply_;
   uint64_t greeting_ = 0, answers_ = 0;
+  bool welcomes_ = true;
   test::mqtt_session s_{{.outlook = store_outlook::expected,
                          .api_prefix = "$JS.API.",
                          .is_linked = true,
