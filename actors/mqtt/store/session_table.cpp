@@ -17,13 +17,6 @@ namespace {
 
 constexpr size_t longest_stored_subject = 65'000;
 
-bool is_sound_will(const stored_will& will) {
-  return is_sound(message_parts{will.subject, will.headers, will.body})
-         && is_header_block(will.headers) && is_line_word(will.subject)
-         && is_valid_publish_subject(will.subject) && !will.subject.starts_with(internal_prefix)
-         && !is_reserved_subject(will.subject, true);
-}
-
 } // namespace
 
 bool is_sound(const stored_filter& filter) {
@@ -36,6 +29,12 @@ bool is_sound(const stored_filter& filter) {
 bool is_sound(const message_parts& message) {
   return !message.subject.empty() && message.subject.size() <= longest_stored_subject
          && (message.headers.empty() || is_header_block(message.headers));
+}
+
+bool is_sound_will(const message_parts& will) {
+  return is_sound(will) && is_header_block(will.headers) && is_line_word(will.subject)
+         && is_valid_publish_subject(will.subject) && !will.subject.starts_with(internal_prefix)
+         && !is_reserved_subject(will.subject, true);
 }
 
 reason session_table::apply(channel_peer& from, const operation& op, int64_t sent_ms) {
@@ -199,7 +198,8 @@ bool session_table::is_outdated(const stored_session& session, channel_id from, 
 }
 
 void session_table::attach(channel_peer& from, const attach_op& op, int64_t age_ms) {
-  if (op.member == member_id{} || (op.will && !is_sound_will(*op.will)))
+  if (op.member == member_id{}
+      || (op.will && !is_sound_will({op.will->subject, op.will->headers, op.will->body})))
     return from.answer(attach_answer{op.member, reason::unspecified_error});
   const int64_t since_ms = s_.now_ms - age_ms;
   stored_session* const session = find(op.client_id);
@@ -334,7 +334,7 @@ void session_table::remove(stored_session& session) {
 
 void session_table::send_will(stored_session& session) {
   stored_will will = *std::exchange(session.record.will, std::nullopt);
-  if (!is_sound_will(will)) return;
+  if (!is_sound_will({will.subject, will.headers, will.body})) return;
   if (will.expiry_s) add_expiry(will.headers, s_.now_ms + int64_t{*will.expiry_s} * 1000);
   const message_parts message{will.subject, will.headers, will.body};
   if (flags_of(will.headers).qos > 0) take_message(message, session.number, false);

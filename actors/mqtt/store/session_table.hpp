@@ -72,5 +72,7 @@ private:
 bool is_sound(const stored_filter& filter);
 /// The same for a message that is to be published or delivered.
 bool is_sound(const message_parts& message);
+/// The store publishes a will, so it needs a subject that a client could have.
+bool is_sound_will(const message_parts& will);
 
 } // namespace troupe::mqtt

@@ -99,7 +99,7 @@ bool store_loader::take_message(const storage::message_view& record, field_reade
   if (kind == record_kind::will) {
     std::string_view client_id;
     in(client_id);
-    if (!in.is_ok() || !is_header_block(found.message.headers)) return false;
+    if (!in.is_ok() || !is_sound_will(found.message)) return false;
     table_.wills().resume(record.sequence, found.message, client_id);
     return true;
   }
