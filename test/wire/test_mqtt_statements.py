@@ -13,7 +13,7 @@ from harness.mqtt import (CONNACK, CONNECT, DISCONNECT, PINGREQ, PINGRESP, PUBAC
                           UNSUBACK, UNSUBSCRIBE, Message, MqttClient, ack_packet, connect_packet, data, packet, properties, publish_packet,
                           varint)
 from harness.mqtt_store import RetainedCase, StoreCase, leave, login, numbers, payloads, user
-from harness.websocket import BINARY, WebSocketCase, WebSocketClient
+from harness.websocket import BINARY, TEXT, WebSocketCase, WebSocketClient, frame
 
 STATEMENTS = {"mqtt_statements_3.txt": 141, "mqtt_statements_5.txt": 251}
 TEST_NAME = r"test_\w+\.\w+\.test_\w+"
@@ -468,6 +468,13 @@ class OverWebSocket(StoreCase):
         self.assertEqual(device.send(both[:1]).send(both[1:-1]).send(both[-1:]).connack(), 0)
         self.assertEqual([device.read()[0] for _ in range(2)], [PINGRESP] * 2)
         self.assertEqual({opcode for opcode, *_ in device.raw.frames}, {BINARY})
+
+    @cases(persistent=[False])
+    def test_a_text_frame_closes(self, name):
+        device = self.browser()
+        self.assertEqual(device.login(name), 0)
+        device.raw.send_bytes(frame(publish_packet("t", qos=1, props=() if self.level == 5 else None), TEXT) + frame(packet(DISCONNECT)))
+        self.assertNotIn(PUBACK, dict(device.last_words()))
 
 
 if __name__ == "__main__":

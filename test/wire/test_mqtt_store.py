@@ -168,21 +168,20 @@ class Guards(StoreCase):
                 self.assertEqual(device.subscribe(topic), [0x87])
                 self.assertEqual(self.device().login(will=(topic, "x", 1)), 0x87)
 
-    def test_jetstream_does_not_publish_there_for_them(self):
+    def test_consumers_do_not_deliver_there(self):
         nats = self.asker()
-        for n, subject in enumerate(("$MQTT.store._.forged", "$MQTT.node.1", "$MQTT.open")):
-            with self.subTest(subject):
-                watcher, is_open = self.client().send(f"SUB {subject} 1\r\n").fence(), n == 2
-                nats.create(f"push{n}")
-                consumer = nats.api(f"CONSUMER.CREATE.push{n}", {"stream_name": f"push{n}", "config": {"deliver_subject": subject}})
-                self.assertEqual("error" not in consumer, is_open)
-                nats.api(f"STREAM.CREATE.again{n}", {"name": f"again{n}", "republish": {"src": f"again{n}", "dest": subject}})
-                for _ in range(2):  # the first republish has left before the second PubAck
-                    nats.ask(f"again{n}", "x")
-                self.assertEqual(bool(watcher.read_to_fence()), is_open)
+        nats.create("push")
+        for subject in ("$MQTT.store._.forged", "$MQTT.node.1", "$MQTT.open"):
+            consumer = nats.api("CONSUMER.CREATE.push", {"stream_name": "push", "config": {"deliver_subject": subject}})
+            self.assertEqual("error" not in consumer, subject == "$MQTT.open", subject)
 
-    def test_a_subscriber_takes_nothing_from_the_store(self):
-        self.client().send("SUB $MQTT.> 1\r\nSUB $MQTT.> q 2\r\n").fence()
+    def test_subscribers_and_streams_get_nothing_of_a_channel(self):
+        nats = self.asker()
+        self.assertNotIn("error", nats.api("STREAM.CREATE.spy", {"name": "spy", "subjects": ["$MQTT.node.>"], "no_ack": True}))
+        watcher = self.client().send("SUB $MQTT.> 1\r\nSUB $MQTT.> q 2\r\n").fence()
+        self.tell("elsewhere", b"x")
+        watcher.fence()
+        self.assertEqual(nats.api("STREAM.INFO.spy")["state"]["messages"], 0)
 
 
 class Imports(StoreCase):
@@ -196,9 +195,8 @@ class Imports(StoreCase):
         self.absent("s", "t", **login("a"))
         self.tell("t", b"x", **login("a"))
         self.assertEqual(importer.read_op().split()[1], b"a.t")
-        exporter = self.client(**nats_login("a")).send("SUB $MQTT.store._.forged 1\r\n").fence()
-        importer.send(pub("in._.forged", "x")).read_to_fence()
-        exporter.fence()
+        asking = self.client(headers=True, no_responders=True, **nats_login("b")).send("SUB answer 1\r\n")
+        self.assertIn(b"NATS/1.0 503", asking.send(pub("in._.sessions", "\1\0\1\0", "answer")).read_op())
 
 
 class Deletion(StoreCase):
