@@ -242,6 +242,8 @@ TEST_CASE_METHOD(store_with_session,
       {"m", record_of(message_record{.qos = 3, .message = {"t"}})},
       {"m", record_of(message_record{.message = {"t", "no block"}})},
       {"w", record_of(message_record{.message = {"t"}}) + encode_fields(std::string("a"))},
+      {"w", record_of(message_record{.message = {"$MQTT.store._.0", plain_block(0)}})
+                + encode_fields(std::string("a"))},
       {"s", record_of(session_record{.number = 1, .client_id = "same number"})},
       {"s", record_of(session_record{.number = 9, .client_id = "a"})},
       {"s", record_of(session_record{.number = 9, .client_id = "b", .filters = {{{"a b"}}}})},
@@ -257,6 +259,7 @@ TEST_CASE_METHOD(store_with_session,
   CHECK(s.stream->totals().messages == good);
   fail_over();
   CHECK(s.reports == texts{"damaged"});
+  CHECK(s.published.empty());
   s.submit(mqtt_store::request(2, "a"));
   CHECK(bodies() == texts{"kept"});
   CHECK(s.submit(ack_op{second, 1}) == reason::success);
