@@ -15,6 +15,7 @@
 namespace troupe::mqtt::sim {
 
 using namespace std::chrono_literals;
+using troupe::test::nanos;
 using troupe::test::rare_path;
 
 struct wire_message {
