@@ -16,6 +16,7 @@ namespace troupe::mqtt {
 namespace {
 
 constexpr nanos channel_idle_life = std::chrono::seconds(30);
+constexpr nanos terms_check_every = std::chrono::seconds(1);
 constexpr int64_t usual_store_replicas = 3;
 
 void choose_replicas(channel_terms& terms, const config::server_options& options, bool is_local,
@@ -78,6 +79,7 @@ void channel_actor::follow_terms() {
   if (policy == policy_ && rules == rules_ && census == census_) return;
   policy_ = std::move(policy);
   rules_ = std::move(rules);
+  if (census != census_ && channel_) channel_->on_new_census();
   census_ = std::move(census);
   const channel_terms before = std::exchange(terms_, terms_of(*account(), *policy_, *service_));
   // The streams of such an API are in another account, where no parcel of this one arrives.
@@ -90,7 +92,7 @@ void channel_actor::follow_terms() {
 
 nanos channel_actor::work() {
   if (!channel_) return nanos::max();
-  if (now() - checked_at_ >= std::chrono::seconds(1)) {
+  if (now() - checked_at_ >= terms_check_every) {
     follow_terms();
     if (!channel_->has_clients()
         && service_->node().accounts->find(account()->name()) != account()) {
@@ -102,7 +104,10 @@ nanos channel_actor::work() {
   show();
   if (!channel_->is_idle()) idle_since_ = now();
   else if (is_closing_ || now() - idle_since_ >= channel_idle_life) retire();
-  return has_more ? now() : std::min(channel_->next_due(), idle_since_ + channel_idle_life);
+  if (has_more) return now();
+  return std::min(channel_->next_due(), channel_->awaits_jetstream()
+                                            ? checked_at_ + terms_check_every
+                                            : idle_since_ + channel_idle_life);
 }
 
 void channel_actor::show() {

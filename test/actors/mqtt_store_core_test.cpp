@@ -166,7 +166,10 @@ TEST_CASE_METHOD(store_with_session,
   s.leave(2);
   s.pass(1s);
   CHECK(published_on("$MQTT.rmsgs.w") == 2);
+  const bool stops_in_order = GENERATE(false, true);
+  if (stops_in_order) s.core->flush(s.stream->totals().last);
   fail_over();
+  CHECK(published_on("w") == (stops_in_order ? 1 : 2));
   CHECK(published_on("$MQTT.rmsgs.w") == 3);
   SECTION("by its stream") { s.core->on_will_retained(s.retained_will); }
   SECTION("or until its client is back") { s.submit(mqtt_store::request(3, "b")); }

@@ -47,6 +47,14 @@ class Limits(StoreCase):
         self.assertNotIn("error", self.edit(STORE, max_bytes=100_000))
         self.refuses_and_recovers()
 
+    def test_a_will_that_does_not_fit_reaches_those_who_are_there(self):
+        self.absent("away", "full")
+        self.edit(STORE, max_bytes=100_000)
+        self.fill()
+        watcher = self.subscriber("full")
+        self.connected(will=("full", "w" * 500, 2)).raw.reset()
+        self.assertEqual(watcher.receive().payload, b"w" * 500)
+
     def test_of_the_account(self):
         self.server.stop()
         self.config += f'no_auth_user: a, accounts {{ A {{ jetstream {{ max_file: 100000 }}, users: [{user("a")}] }} }}'

@@ -343,8 +343,9 @@ void account_channel::follow_verdict() {
 
 void account_channel::reset() {
   // A store that has answered lately cannot have given the channel up, so it was deleted.
-  const bool has_published_wills =
-      port_.now() - link_.heard_at() >= std::chrono::seconds(store_core::longest_silence_s - 5);
+  const bool has_published_wills = link_.was_silent_for(
+      std::chrono::seconds(store_core::longest_silence_s) - channel_core::heartbeat_every,
+      port_.now());
   link_.reset();
   awaited_.clear();
   store_queue_.clear();

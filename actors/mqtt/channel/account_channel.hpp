@@ -47,6 +47,10 @@ public:
   nanos next_due() const;
   /// The configuration has changed.
   void on_new_terms();
+  /// Other servers have come or gone.
+  void on_new_census() { finder_.expect_change(); }
+  /// It has clients, and JetStream may yet come.
+  bool awaits_jetstream() const { return next_search() != nanos::max(); }
   void close_clients(closed_reason why);
   /// No member is left, and nothing is under way.
   bool is_idle() const { return members_.empty() && api_.is_idle() && ending_leases_.empty(); }

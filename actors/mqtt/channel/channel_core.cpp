@@ -78,6 +78,10 @@ channel_core::news channel_core::on_parcel(parcel in, std::string& keeper, nanos
     greet(now);
     return {};
   }
+  if (now - heard_at_ > 2 * heartbeat_every) {
+    gap_ = now - heard_at_;
+    gap_ended_at_ = now;
+  }
   waiting_since_ = heard_at_ = now;
   if (joining == parcel_joiner::outcome::waits) return {};
   ++answers_;
@@ -97,6 +101,7 @@ channel_core::news channel_core::on_welcome(const parcel& in, nanos now) {
   confirm(body->done.through);
   sent_through_ = confirmed_;
   waiting_since_ = heard_at_ = now;
+  gap_ = {};
   return {news::kind::welcome, std::move(body->done)};
 }
 

@@ -52,8 +52,11 @@ public:
   bool is_known() const { return is_known_; }
   /// For how long it has waited without an answer.
   nanos silence(nanos now) const { return is_waiting_ ? now - waiting_since_ : nanos{}; }
-  /// When the store has last answered.
-  nanos heard_at() const { return heard_at_; }
+  /// Whether it has had no answer for so long, or has lately ended such a silence with an answer
+  /// that may be an old one.
+  bool was_silent_for(nanos span, nanos now) const {
+    return now - heard_at_ >= span || (gap_ >= span && now - gap_ended_at_ < span);
+  }
   bool is_open() const { return phase_ == phase::open; }
   uint64_t confirmed() const { return confirmed_; }
   bool has_unconfirmed() const { return confirmed_ < last_; }
@@ -90,6 +93,8 @@ private:
   uint64_t answers_ = 0, heard_bytes_ = 0, told_bytes_ = 0;           // since the greeting
   parcel_joiner joiner_;
   nanos sent_at_{}, waiting_since_{}, heard_at_{};
+  nanos gap_{},
+      gap_ended_at_{}; // the last one between two answers that was longer than two heartbeats
   uint32_t own_part_bytes_ = 0, part_bytes_ = 0;
   bool is_known_ = false, is_waiting_ = false;
 };

@@ -248,7 +248,7 @@ void channel_member::part() {
 void channel_member::leave(bool was_accepted, bool keeps_will, uint32_t expiry_s,
                            std::shared_ptr<void> lease) {
   part();
-  if (steps.has_unrouted()) lease_ = std::move(lease);
+  if (steps.has_unrouted() && !channel_.has_many_leavers()) lease_ = std::move(lease);
   was_accepted_ = was_accepted;
   if (!was_accepted && request_ && request_->number == 0) drop_request();
   keeps_will_ = keeps_will;

@@ -260,7 +260,8 @@ void step_queue::finish(size_t place) {
   if (one.message) {
     --unrouted_;
     const std::unique_ptr<held_publish> message = take_message(one);
-    if (!is_failure(one.code)) route(*message, one.qos);
+    const bool is_will = one.answer == packet_type::reserved && message->once == packet_id{};
+    if (!is_failure(one.code) || is_will) route(*message, one.qos); // nobody repeats that
   }
   member_client* const client = member_.client();
   if (!client) return;

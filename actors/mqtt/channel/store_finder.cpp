@@ -61,7 +61,7 @@ void store_finder::ask_account() {
 }
 
 void store_finder::on_account(const api_answer& answer) {
-  was_answered_ = answer.exists();
+
   if (answer.is(api_errc::not_enabled_for_account) || answer.is(api_errc::not_enabled))
     return decide(store_verdict::none, "the account has no JetStream: enable it there");
   if (!answer.exists() && verdict_ != store_verdict::found
@@ -141,6 +141,8 @@ void store_finder::decide(store_verdict verdict, std::string why) {
   is_searching_ = false;
   ended_at_ = port_.now();
   if (verdict == store_verdict::found) return;
+  stale_after_ =
+      std::clamp<nanos>(2 * stale_after_, std::chrono::milliseconds(250), std::chrono::seconds(60));
   streams_.clear();
   has_go_consumers_ = false;
 }

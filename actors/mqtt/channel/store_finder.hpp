@@ -24,11 +24,13 @@ public:
   /// Begins a search, unless one is under way or has ended within `pause`. The last verdict holds
   /// meanwhile.
   void search(nanos pause);
+  /// Other servers have come or gone, so the next search is due soon.
+  void expect_change() { stale_after_ = {}; }
   void advance(nanos now);
   nanos next_due() const { return again_at_; }
 
   /// When a search that has found no store is worth repeating.
-  nanos stale_at() const { return ended_at_ + std::chrono::seconds(was_answered_ ? 30 : 1); }
+  nanos stale_at() const { return ended_at_ + stale_after_; }
 
   store_verdict verdict() const { return verdict_; }
   bool is_searching() const { return is_searching_; }
@@ -57,7 +59,8 @@ private:
   nanos ended_at_{}, again_at_ = nanos::max();
   int64_t replicas_ = 1;
   unsigned failures_ = 0; // of this search
-  bool is_searching_ = false, was_answered_ = false, has_go_consumers_ = false;
+  nanos stale_after_{};
+  bool is_searching_ = false, has_go_consumers_ = false;
 };
 
 } // namespace troupe::mqtt

@@ -238,6 +238,7 @@ void store_core::end_turn() {
 void store_core::flush(stream_seq committed) {
   if (loader_) return;
   table_.wills().forget(committed);
+  table_.wills().mark_routed(committed);
   s_.write_all(true);
 }
 

@@ -50,7 +50,7 @@ public:
   void on_will_retained(stream_seq will) { table_.wills().on_retained(will); }
 
   store_step work(const store_turn& turn);
-  /// Stages the changes that could wait.
+  /// The last call: stages the changes that could wait.
   void flush(stream_seq committed = {});
   /// True once after each change of the stream.
   bool take_changed() { return s_.log.take_changed(); }

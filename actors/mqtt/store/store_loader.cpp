@@ -100,7 +100,7 @@ bool store_loader::take_message(const storage::message_view& record, field_reade
     std::string_view client_id;
     in(client_id);
     if (!in.is_ok() || !is_sound_will(found.message)) return false;
-    table_.wills().resume(record.sequence, found.message, client_id);
+    table_.wills().resume(record.sequence, found.message, client_id, found.retain);
     return true;
   }
   const bool is_own = kind == record_kind::own_message;

@@ -33,7 +33,7 @@ using reader_number = uint64_t;
 struct message_record {
   reader_number session = 0; // `message`: its publisher, if that has one; else its owner
   uint8_t qos = 1;
-  bool retain = false; // of `own_message`
+  bool retain = false; // of `own_message`; a `will` is routed, and only to be retained
   message_parts message{};
 };
 void fields(auto& io, message_record& x) { io(x.session, x.qos, x.retain, x.message); }

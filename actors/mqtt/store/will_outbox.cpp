@@ -15,7 +15,7 @@ will_outbox::retained_will* will_outbox::enter(stream_seq seq, const message_par
   retained_will& one = unconfirmed_[seq];
   one = {std::string(retained_prefix).append(will.subject),
          retained_block(will.subject, will.headers, will.body.empty(), {{}, user}),
-         std::string(will.body), std::string(client_id)};
+         std::string(will.body), std::string(client_id), std::string(will.headers)};
   return &one;
 }
 
@@ -29,9 +29,10 @@ void will_outbox::publish(const message_parts& will, const session_record& of) {
   send_live(will);
 }
 
-void will_outbox::resume(stream_seq seq, const message_parts& will, std::string_view client_id) {
+void will_outbox::resume(stream_seq seq, const message_parts& will, std::string_view client_id,
+                         bool is_routed) {
   if (enter(seq, will, client_id, {})) repeats_.emplace_back(s_.now_ms, seq);
-  send_live(will);
+  if (!is_routed) send_live(will);
 }
 
 void will_outbox::send_live(const message_parts& will) {
@@ -63,6 +64,17 @@ void will_outbox::repeat(step_budget& budget) {
     budget.spend(one.body.size() / 1024);
     s_.port.retain({one.subject, one.headers, one.body}, seq);
     repeats_.emplace_back(s_.now_ms + repeat_ms, seq);
+  }
+}
+
+void will_outbox::mark_routed(stream_seq committed) {
+  for (const auto& [seq, one] : std::exchange(unconfirmed_, {})) {
+    if (seq > committed) continue;
+    const message_parts will{std::string_view(one.subject).substr(retained_prefix.size()),
+                             one.live_headers, one.body};
+    stream_seq record = seq;
+    s_.log.encode(message_record{.retain = true, .message = will})(one.client_id);
+    s_.log.replace(record, record_kind::will);
   }
 }
 

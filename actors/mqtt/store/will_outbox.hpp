@@ -23,17 +23,21 @@ public:
 
   void publish(const message_parts& will, const session_record& of);
   /// Of a record that is loaded.
-  void resume(stream_seq seq, const message_parts& will, std::string_view client_id);
+  void resume(stream_seq seq, const message_parts& will, std::string_view client_id,
+              bool is_routed);
   /// The stream has taken or refused it.
   void on_retained(stream_seq seq);
   void repeat(step_budget& budget);
   /// Discards the records of those that have left with their commit.
   void forget(stream_seq committed);
+  /// The store ends in order: its successor need only retain those that have left.
+  void mark_routed(stream_seq committed);
   int64_t next_due_ms() const { return repeats_.empty() ? INT64_MAX : repeats_.front().first; }
 
 private:
   struct retained_will {
     std::string subject, headers, body, client_id;
+    std::string live_headers;
     unsigned repeats = 0;
   };
 
