@@ -13,7 +13,7 @@ target_link_libraries(troupe-load PRIVATE OpenSSL::SSL)
 
 add_executable(troupe-mqtt-load mqtt_load/main.cpp)
 target_link_libraries(troupe-mqtt-load PRIVATE troupe_protocol)
-add_executable(troupe-mqtt-crowd mqtt_load/crowd.cpp)
+add_executable(troupe-mqtt-crowd mqtt_crowd/main.cpp)
 target_link_libraries(troupe-mqtt-crowd PRIVATE troupe_protocol OpenSSL::SSL)
 
 # One executable per bench/micro/*_bench.cpp, when Google Benchmark is there. Those that include

@@ -46,6 +46,8 @@ public:
       : address_{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}}, all_(devices),
         stays_(at_once >= devices),
         tls_(has_tls ? SSL_CTX_new(TLS_client_method()) : nullptr, SSL_CTX_free) {
+    // With P-384, which some systems prefer, this one thread would be slower than the server.
+    if (tls_) SSL_CTX_set1_groups_list(tls_.get(), "X25519");
     while (dialed_ < std::min(at_once, devices))
       dial(dialed_++);
   }
