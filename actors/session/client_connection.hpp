@@ -15,6 +15,7 @@ namespace troupe {
 
 class client_connection final : public pinned<client_handle::base>,
                                 public routing::subscriber,
+                                public routing::producer,
                                 private client_protocol,
                                 private client_port {
 public:
@@ -33,6 +34,12 @@ public:
     client_.report.trace_egress(sub, m, why);
   }
   client_id id() const override { return client_.report.id(); }
+
+  // producer: a message names its `origin` as a subscriber
+  routing::requester_text describe_requester(const routing::requester_view& how) const override {
+    return client_.describe_requester(how);
+  }
+  void pause_for_link(reactor_index target) override { client_.pause_for_link(target); }
 
 protected:
   behavior_type make_behavior() override { return client_.behavior(); }
