@@ -44,7 +44,7 @@ ucred credentials_of_peer(int fd) {
 result<std::string> run_command(int fd, const command_listener::command& command) {
   constexpr int patience_ms = 2000;
   if (!command.is_cluster_order) return command.run({});
-  std::string argument(command_answer_max, '\0');
+  std::string argument(command.longest_argument + 1, '\0');
   pollfd waiting{fd, POLLIN, 0};
   ::poll(&waiting, 1, patience_ms);
   const ssize_t size = ::recv(fd, argument.data(), argument.size(), MSG_DONTWAIT);

@@ -33,6 +33,7 @@ public:
     std::function<result<std::string>(const std::string& argument)> run;
     /// It needs an argument, and its error `io_failed` means that a part may be done.
     bool is_cluster_order = false;
+    size_t longest_argument = 1023;
   };
 
   ~command_listener() { stop(); }

@@ -192,13 +192,14 @@ void process_windows::start_background() {
     return node_.order_cluster(verb::rescue, stream == all_streams_argument ? "" : stream);
   };
   const auto raise = [this](const std::string&) { return node_.order_cluster(verb::raise_level, {}); };
+  constexpr size_t account_and_client_id_max = 32 * 1024;
   const auto remove = [this](const std::string& names) {
     const size_t end = std::min(names.find('\0'), names.size());
     return node_.mqtt().remove_session(names.substr(0, end), names.substr(std::min(end + 1, names.size())));
   };
   const auto listening = commands_.start(
       {{"reload", reload}, {"found", found}, {"rescue", rescue, true}, {"raise-level", raise, true},
-       {std::string(delete_session_command), remove, true}});
+       {std::string(delete_session_command), remove, true, account_and_client_id_max}});
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
   try {
