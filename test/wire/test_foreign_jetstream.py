@@ -45,12 +45,13 @@ class Case(GatewayCase, StreamCase):
         c.send("SUB answer 1\r\n").fence()
         c.send(pub("$JS.API.STREAM.NAMES", "", "answer") * 50)
         answers = [c.read_op() for _ in range(50)]
-        c.send("SUB end 2\r\n").fence()
+        end = f"end.{server.port}"  # no earlier client's subscription may stand in for this one
+        c.send(f"SUB {end} 2\r\n").fence()
         for other in others:
             asker = Asker(self, other)
             asker.ask("$JS.API.STREAM.NAMES")
-            wait_until(lambda asker=asker: not asker.c.send(pub("end", "", "_INBOX.a.0")).read_to_fence(), "the way to the client")
-            while (op := c.read_op()).split()[1] != b"end":
+            wait_until(lambda asker=asker: not asker.c.send(pub(end, "", "_INBOX.a.0")).read_to_fence(), "the way to the client")
+            while (op := c.read_op()).split()[1] != end.encode():
                 answers.append(op)
         return [json.loads(Asker.parts(op)[1]).get("streams") for op in answers]
 

@@ -118,6 +118,7 @@ class Handover(ReplicaCase):
         for node in self.others(leader):
             node.server.signal(signal.SIGSTOP)
         a.c.send(pub("$JS.API.STREAM.LEADER.STEPDOWN.S", ""))
+        leader.server.wait_log("hands the lead over on request")  # a publish can overtake the request
         wait_until(lambda: a.c.send(pub("s.a", "x")) and "handover_failed" in leader.problems(), "the problem")
         leader.server.wait_log("during a change of its leader")
 

@@ -364,6 +364,7 @@ void stream_replica::stop_leading() {
 std::optional<api_error> stream_replica::step_down(const stream_placement& wanted) {
   raft::node_id to{};
   if (auto why = choose_successor({member_, port_, tools_}, wanted, to)) return why;
+  log::info("{}: this replica hands the lead over on request", label_of(s_.setup));
   handover_.request(to);
   return std::nullopt;
 }
