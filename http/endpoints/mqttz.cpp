@@ -81,7 +81,6 @@ std::string render_mqttz(const std::vector<observe::mqtt_account>& accounts) {
 }
 
 void write_mqtt_metrics(metrics_writer& w, const std::vector<observe::mqtt_account>& accounts) {
-  if (accounts.empty()) return;
   const auto shown = std::span(accounts).first(std::min(accounts.size(), metrics_accounts_max));
   w.family("troupe_mqtt_connections", metric_type::gauge, "MQTT clients of this server.");
   for (const observe::mqtt_account& one : shown)
