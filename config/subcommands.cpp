@@ -60,7 +60,8 @@ std::vector<subcommand> make_subcommands() {
       {"mqtt",
        "delete <client id> [<pid>|<pid file>]",
        "Delete a stored MQTT session and its messages",
-       "A connected client is closed, and its will is published. /mqttz lists the sessions. Any server "
+       "A connected client is closed, and its will is published. /mqttz lists the sessions. Any "
+       "server "
        "of the cluster will do. Write -- before a client id that begins with a dash.\n"
        "Exit code: 0 deleted, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--account", "<name>", "The session's account (default: $G)")},

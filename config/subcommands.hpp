@@ -32,8 +32,8 @@ inline constexpr std::string_view top_orders =
 /// A call of reload, cluster, mqtt, status or top.
 struct operator_command {
   std::string name;
-  std::string target;       // a pid, a pid file or an address; empty: the default
-  std::string verb, stream; // of `cluster`
+  std::string target;                    // a pid, a pid file or an address; empty: the default
+  std::string verb, stream;              // of `cluster`
   std::string client_id, account = "$G"; // of `mqtt`
   bool help = false, json = false, all = false;
   std::string ca_file, sort = "pending";

@@ -46,9 +46,9 @@ private:
 
 /// How much of JetStream stays on its own side of a connection.
 struct domain_border {
-  bool api = false;     // $JS.API.>, $KV.>, $OBJ.>, and the MQTT store without a domain
-  bool cluster = false; // $JSC.> and $NRG.>
-  std::string own_api;  // "$JS.<domain>.API.": never sent; empty: none
+  bool api = false;        // $JS.API.>, $KV.>, $OBJ.>, and the MQTT store without a domain
+  bool cluster = false;    // $JSC.> and $NRG.>
+  std::string own_api;     // "$JS.<domain>.API.": never sent; empty: none
   std::string own_store{}; // "$MQTT.store.<domain>.": likewise
 
   bool operator==(const domain_border&) const = default;

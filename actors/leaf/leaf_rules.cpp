@@ -6,9 +6,9 @@
 #include "actors/session/node_context.hpp"
 #include "config/load.hpp"
 #include "protocol/host_port.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/documents.hpp"
 #include "protocol/service_url.hpp"
-#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe::leaf {
 namespace {

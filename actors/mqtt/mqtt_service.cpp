@@ -135,6 +135,7 @@ mqtt_service::ask_stores(const std::vector<observe::mqtt_account>& accounts,
     std::promise<std::vector<std::string>> done;
   };
   std::vector<std::pair<routing::account_ptr, std::string>> targets;
+  targets.reserve(accounts.size());
   for (const observe::mqtt_account& row : accounts)
     targets.emplace_back(row.state == "none" ? nullptr : node_->accounts->find(row.name),
                          store_prefix_of(row.domain).append(inquiry_token));

@@ -135,7 +135,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"mqtt_left_out", "warning", "times",
      "Change the subject, the header or the setting that the reason names."},
     {"mqtt_store", "warning", "times",
-     "See `/mqttz` for the sessions that hold the most messages, and `nats stream info '$MQTT_store'` "
+     "See `/mqttz` for the sessions that hold the most messages, and `nats stream info "
+     "'$MQTT_store'` "
      "for its leader and limits."},
     {"descriptors_low", "warning", "",
      "Raise `LimitNOFILE` or `ulimit -n` and restart, or lower `max_connections`."},

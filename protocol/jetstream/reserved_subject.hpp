@@ -8,8 +8,9 @@
 
 namespace troupe {
 
-/// True for the API, acks, advisories, MQTT's channels and the replies of services and gateways. A message from the
-/// server to one of them would bypass the permissions of the user who chose the destination.
+/// True for the API, acks, advisories, MQTT's channels and the replies of services and gateways. A
+/// message from the server to one of them would bypass the permissions of the user who chose the
+/// destination.
 inline bool is_forbidden_destination(std::string_view subject) {
   if (subject.starts_with("_R_.") || subject.starts_with("_GR_.")) return true;
   if (mqtt::is_channel_subject(subject)) return true;

@@ -50,7 +50,7 @@ struct stream_tools {
   std::int64_t max_payload = 1 << 20;
   std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
   std::shared_ptr<cluster_tools> cluster; // nullptr: the node cannot join a JetStream cluster
-  tenant_factory make_tenant; // may be empty
+  tenant_factory make_tenant;             // may be empty
 };
 
 /// Of a replicated stream.
