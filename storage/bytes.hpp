@@ -36,9 +36,13 @@ void put_fixed(std::string& out, T value) {
 
 /// 7 bits to a byte, the lowest first; the eighth is set in all bytes but the last.
 inline void put_number(std::string& out, uint64_t n) {
+  if (n < 0x80) return out.push_back(static_cast<char>(n));
+  char bytes[10];
+  size_t size = 0;
   for (; n >= 0x80; n >>= 7)
-    out += static_cast<char>(n | 0x80);
-  out += static_cast<char>(n);
+    bytes[size++] = static_cast<char>(n | 0x80);
+  bytes[size++] = static_cast<char>(n);
+  out.append(bytes, size);
 }
 
 inline std::optional<uint64_t> take_number(std::string_view& bytes) {

@@ -169,7 +169,7 @@ void delivery_core::begin_released(uint64_t serial, packet_id id, nanos now) {
 
 // -- the window
 
-size_t delivery_core::offer(const message_view& message, delivery how, buffer* owner, nanos now) {
+size_t delivery_core::offer(const message_view& message, delivery&& how, buffer* owner, nanos now) {
   publish_head head = head_of(message, how);
   const size_t bytes = head.packet_bytes();
   if (bytes > max_packet_bytes_) {
@@ -227,7 +227,7 @@ publish_head delivery_core::head_of(const message_view& message, const delivery&
 
 /// MQTT 5 repeats nothing on a live connection, and the store has its own messages. So only live
 /// ones of 3.1.1 need a copy.
-void delivery_core::begin(publish_head& head, const message_view& message, delivery how,
+void delivery_core::begin(publish_head& head, const message_view& message, delivery&& how,
                           nanos now) {
   if (context_.level == version::v5 || how.stored != 0) how.message = nullptr;
   else if (!how.message) how.message = context_.space.keep(message);

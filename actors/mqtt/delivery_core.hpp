@@ -80,13 +80,13 @@ private:
                                       delivery& how, buffer*& owner);
   publish_head head_of(const message_view& message, const delivery& how);
   /// Returns the bytes that it has added to the backlog; 0: it is too large.
-  size_t offer(const message_view& message, delivery how, buffer* owner, nanos now);
+  size_t offer(const message_view& message, delivery&& how, buffer* owner, nanos now);
   void on_repetition(const stored_delivery& what, const subscription_set& subscriptions);
   std::optional<message_view> view_of(const stored_delivery& what,
                                       const subscription_set& subscriptions, delivery& how,
                                       buffer*& owner);
   void use_alias(publish_head& head);
-  void begin(publish_head& head, const message_view& message, delivery how, nanos now);
+  void begin(publish_head& head, const message_view& message, delivery&& how, nanos now);
   void begin_released(uint64_t serial, packet_id id, nanos now);
   void write(publish_head head, std::string_view payload, buffer* owner);
   void send_pubrel(packet_id id, reason code = reason::success) const;

@@ -33,6 +33,9 @@ public:
   static constexpr uint32_t id_count = 32'768;
 
   struct in_flight {
+    in_flight(delivery&& sent, std::chrono::nanoseconds now, uint64_t number, packet_id with)
+        : what(std::move(sent)), sent_at(now), serial(number), id(with) {}
+
     delivery what;
     std::chrono::nanoseconds sent_at{};
     uint64_t serial = 0; // of the live deliveries before it
@@ -49,21 +52,22 @@ public:
     return flying_.size() < std::min<size_t>(most, id_count) && kept_bytes_ < most_bytes;
   }
   /// There must be room. `serial` counts the ids that the session has used.
-  packet_id begin(delivery what, std::chrono::nanoseconds now, uint64_t& serial) {
+  packet_id begin(delivery&& what, std::chrono::nanoseconds now, uint64_t& serial) {
     if (const uint64_t stored = what.stored; stored != 0)
-      return flying_.emplace_back(in_flight{std::move(what), now, serial, packet_id_of(stored)}).id;
+      return flying_.emplace_back(std::move(what), now, serial, packet_id_of(stored)).id;
     // A delivery that stays unacknowledged keeps its id when the others have gone round.
     while (!flying_.empty() && serial - flying_.front().serial >= id_count
            && find(id_of(serial)) != end())
       ++serial;
     kept_bytes_ += what.bytes();
-    flying_.push_back({std::move(what), now, serial, id_of(serial)});
+    flying_.emplace_back(std::move(what), now, serial, id_of(serial));
     return id_of(serial++);
   }
   /// Its PUBLISH has left on an earlier connection.
   void begin_released(uint64_t stored, packet_id id, std::chrono::nanoseconds now,
                       uint64_t serial) {
-    flying_.push_back({{nullptr, {}, 2, false, false, stored}, now, serial, id, false, true});
+    flying_.emplace_back(delivery{nullptr, {}, 2, false, false, stored}, now, serial, id)
+        .is_released = true;
   }
   in_flight* find_stored(uint64_t stored) {
     const auto found = std::ranges::find_if(
@@ -75,6 +79,8 @@ public:
   }
   /// Searches from the oldest, which clients acknowledge first.
   place find(packet_id id) {
+    if (!flying_.empty() && flying_.front().id == id) [[likely]]
+      return flying_.begin();
     return std::find_if(flying_.begin(), flying_.end(),
                         [id](const in_flight& one) { return one.id == id; });
   }
@@ -93,7 +99,7 @@ public:
   }
 
   size_t queued_bytes() const { return queued_bytes_; }
-  void queue(delivery what) { queued_bytes_ += queue_.emplace_back(std::move(what)).bytes(); }
+  void queue(delivery&& what) { queued_bytes_ += queue_.emplace_back(std::move(what)).bytes(); }
   /// There must be `queued_bytes`.
   delivery take_queued() {
     delivery next = std::move(queue_.front());
