@@ -52,17 +52,23 @@ public:
       dial(dialed_++);
   }
 
-  /// Returns how many sessions were present.
+  /// Returns how many sessions were present. The latest event comes first: in their order, each
+  /// device would wait for thousands of others, and all would miss the server's deadline.
   size_t run(crowd_clock::time_point end) {
-    std::array<epoll_event, 256> events{};
+    std::vector<epoll_event> events(all_.size());
+    std::vector<size_t> ready;
     while (done_ < all_.size()) {
       const crowd_clock::time_point now = crowd_clock::now();
       if (now > end) throw std::runtime_error("only " + std::to_string(done_) + " devices are in");
       for (; !again_.empty() && again_.front().first <= now; again_.pop_front())
         dial(again_.front().second);
-      const int ready = ::epoll_wait(poll_, events.data(), events.size(), 100);
-      for (int i = 0; i < ready; ++i)
-        advance(events[static_cast<size_t>(i)].data.u64);
+      const int count = ::epoll_wait(poll_, events.data(), static_cast<int>(events.size()),
+                                     ready.empty() ? 100 : 0);
+      for (int i = 0; i < count; ++i)
+        ready.push_back(events[static_cast<size_t>(i)].data.u64);
+      if (ready.empty()) continue;
+      advance(ready.back());
+      ready.pop_back();
     }
     return present_;
   }
@@ -72,7 +78,7 @@ private:
     int fd = -1;
     std::unique_ptr<SSL, decltype(&SSL_free)> tls{nullptr, SSL_free};
     std::string heard;
-    bool has_greeted = false;
+    bool has_greeted = false, is_in = false;
   };
 
   void dial(size_t number) {
@@ -120,6 +126,7 @@ private:
   }
   void advance(size_t number) {
     device& one = all_[number];
+    if (one.fd < 0 || one.is_in) return;
     const ssize_t outcome = talk(one, number);
     if (outcome <= 0 && waits(one, outcome)) return;
     if (outcome <= 0 || one.heard[3] != 0 || one.heard[answer_bytes - 1] != 1) {
@@ -129,6 +136,7 @@ private:
       return;
     }
     ++done_;
+    one.is_in = true;
     present_ += one.heard[2] != 0 ? 1U : 0U;
     if (stays_) ::epoll_ctl(poll_, EPOLL_CTL_DEL, one.fd, nullptr);
     else hang_up(one);
