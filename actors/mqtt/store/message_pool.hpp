@@ -44,6 +44,8 @@ public:
   sequence_list<listed_message> entries;
   /// The readers that a new message wakes.
   std::map<reader_number, list_reader*> awake;
+  /// While the store loads: the first sequence that each reader needs.
+  std::vector<stream_seq> starts;
 
 private:
   friend class message_pool;

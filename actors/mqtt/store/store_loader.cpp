@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <stdexcept>
+#include <utility>
 
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/subject/subject.hpp"
@@ -26,6 +27,8 @@ bool store_loader::advance(step_budget& budget) {
       if (!budget) return false;
       match(messages_.front());
     }
+    for (filter_list* list : std::exchange(lists_, {}))
+      std::vector<stream_seq>().swap(list->starts);
     phase_ = phase::resuming;
     done_ = 0;
   }
@@ -160,6 +163,11 @@ bool store_loader::take_group(stream_seq seq, field_reader& in) {
 
 // -- from records to lists
 
+void store_loader::add_start(filter_list& list, stream_seq first) {
+  if (list.starts.empty()) lists_.push_back(&list);
+  list.starts.push_back(first);
+}
+
 void store_loader::link(stored_session& session) {
   if (auto found = progress_.extract(session.number)) {
     session.progress = std::move(found.mapped().head);
@@ -170,8 +178,7 @@ void store_loader::link(stored_session& session) {
     ++holds_[one.seq];
   for (session_filter& filter : session.record.filters) {
     s_.join(session, filter);
-    if (filter.list)
-      starts_[filter.list].push_back(value(std::max(filter.first, session.progress.cursor + 1)));
+    if (filter.list) add_start(*filter.list, std::max(filter.first, session.progress.cursor + 1));
   }
   const auto peer = s_.peers.find(session.record.channel);
   if (session.record.member != member_id{} && peer != s_.peers.end()
@@ -183,12 +190,12 @@ void store_loader::end_linking() {
   for (const auto& [number, found] : progress_)
     s_.messages.discard(found.at, record_kind::progress);
   for (auto& [number, group] : s_.groups) {
-    starts_[group.list].push_back(value(group.record.cursor) + 1);
+    add_start(*group.list, group.record.cursor + 1);
     for (const stream_seq seq : group.record.returned)
       ++holds_[seq];
   }
-  for (auto& [list, starts] : starts_)
-    std::ranges::sort(starts);
+  for (filter_list* list : lists_)
+    std::ranges::sort(list->starts);
 }
 
 void store_loader::match(found_message& message) {
@@ -203,8 +210,7 @@ void store_loader::match(found_message& message) {
     }
   } else {
     for (filter_list* list : s_.messages.match(message.subject)) {
-      const std::vector<uint64_t>& starts = starts_[list];
-      const auto readers = std::ranges::upper_bound(starts, what.key) - starts.begin();
+      const auto readers = std::ranges::upper_bound(list->starts, seq) - list->starts.begin();
       if (readers == 0) continue;
       list->entries.push({what.key, static_cast<uint32_t>(readers)});
       ++what.count;

@@ -45,6 +45,7 @@ private:
   bool take_session(stream_seq seq, field_reader& in);
   bool take_progress(stream_seq seq, field_reader& in);
   bool take_group(stream_seq seq, field_reader& in);
+  void add_start(filter_list& list, stream_seq first);
   void link(stored_session& session);
   void end_linking();
   void match(found_message& message);
@@ -61,8 +62,7 @@ private:
   std::vector<reader_number> sessions_;
   size_t done_ = 0; // of `sessions_`, in this phase
   std::unordered_map<stream_seq, uint32_t> holds_;
-  /// For each reader of a list, the first sequence that it has not passed.
-  std::unordered_map<filter_list*, std::vector<uint64_t>> starts_;
+  std::vector<filter_list*> lists_; // that have `starts`
   uint64_t damaged_ = 0;
 };
 
