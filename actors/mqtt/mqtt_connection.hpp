@@ -20,8 +20,9 @@ namespace troupe::mqtt {
 client_factory make_connection_factory(std::shared_ptr<mqtt_service> service);
 
 class mqtt_connection final : public pinned<client_handle::base>,
+                              public routing::producer,
                               private client_protocol,
-                              private session_port {
+                              public session_port {
 public:
   /// Lives as long as the hub.
   struct shared_parts {
@@ -35,6 +36,12 @@ public:
 
   const char* name() const override { return "mqtt client"; }
   hub_client& client() { return client_; }
+
+  // producer: a message names its `origin` as a subscriber
+  routing::requester_text describe_requester(const routing::requester_view& how) const override {
+    return client_.describe_requester(how);
+  }
+  void pause_for_link(reactor_index target) override { client_.pause_for_link(target); }
 
 protected:
   behavior_type make_behavior() override { return client_.behavior(); }

@@ -1,9 +1,11 @@
 """Requests between MQTT 5 and NATS. NATS services echo no correlation data, so the server does."""
 
+import json
 import unittest
 
 from harness import hpub, pub
 from harness.jetstream import header
+from harness.jetstream_accounts import next_json
 from harness.mqtt import Message
 from harness.mqtt_store import StoreCase, leave, login, nats_login, user
 
@@ -126,6 +128,13 @@ class WithAStore(Requests):
         self.ask(device, "ask/kept", "back/kept")
         service.send(pub(self.inbox(service), "!"))
         self.assertEqual(device.receive(), Message("back/kept", b"!", props=[("correlation", b"1")]))
+
+    def test_an_audit_names_the_device_that_called_the_api(self):
+        audits, device = self.service("$JS.EVENT.ADVISORY.API"), self.asking("back/api", **login("all"))
+        device.publish("$JS/API/STREAM/CREATE/B", b'{"name":"B"}', 1, props=[("response", "back/api")])
+        self.assertEqual(json.loads(device.receive().payload)["config"]["name"], "B")
+        client = next_json(audits)[1]["client"]
+        self.assertEqual([client[key] for key in ("acc", "user", "host", "client_type")], ["A", "all", "127.0.0.1", "mqtt"])
 
 
 if __name__ == "__main__":
