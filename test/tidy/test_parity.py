@@ -52,9 +52,10 @@ class Manual(Rules):
         self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
 
     def test_features_names_the_blocks_that_are_not_built(self):
-        blocks = [block for section in tree.read("docs/configuration.md").split("\n## ") if "| works |" in section
-                  for block in re.findall(r"^\| `(\w+)`[^|]*\| map \|.*\| not yet.*See \[\1\]", section, re.M)]
-        self.assertTrue(blocks)
+        states = [found for section in tree.read("docs/configuration.md").split("\n## ") if "| works |" in section
+                  for found in re.findall(r"^\| `(\w+)`[^|]*\| map \|.*\| (works|not yet).*See \[\1\]", section, re.M)]
+        self.assertTrue(states)
+        blocks = [block for block, state in states if state == "not yet"]
         missing = prose("docs/features.md").split("## Not built")[1].split("\n## ")[0].lower()
         self.none([block for block in blocks if block not in missing], "docs/features.md does not list it as not built")
 

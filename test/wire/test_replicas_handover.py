@@ -119,6 +119,7 @@ class Handover(ReplicaCase):
             node.server.signal(signal.SIGSTOP)
         a.c.send(pub("$JS.API.STREAM.LEADER.STEPDOWN.S", ""))
         leader.server.wait_log("hands the lead over on request")  # a publish can overtake the request
+        self.kill(*self.others(leader))  # their silence may be noticed only after the leader has given the handover up
         wait_until(lambda: a.c.send(pub("s.a", "x")) and "handover_failed" in leader.problems(), "the problem")
         leader.server.wait_log("during a change of its leader")
 

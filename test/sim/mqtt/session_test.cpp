@@ -1,10 +1,13 @@
+#include <algorithm>
+
 #include "test/catch.hpp"
 #include "test/sim/mqtt/session_scenario.hpp"
 #include "test/sim/seed_search.hpp"
 
 TEST_CASE("simulated MQTT sessions: all properties hold for each seed", "[sim][mqtt]") {
   using troupe::test::rare_path;
-  troupe::test::seed_search search("MQTT", TROUPE_SIM_SEEDS / 2);
+  constexpr int seeds_for_each_path = 50;
+  troupe::test::seed_search search("MQTT", std::max(seeds_for_each_path, TROUPE_SIM_SEEDS / 2));
   for (uint64_t seed = search.first; seed <= search.last; ++seed) {
     troupe::mqtt::sim::session_scenario scenario(seed, search.only != 0);
     INFO("MQTT_SEED=" << seed);
