@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <bit>
 #include <exception>
+#include <utility>
 
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -215,11 +216,13 @@ bool reactor::run_hooks(std::vector<turn_hook*>& list, std::vector<turn_hook*>& 
 
 void reactor::flush_all_early() {
   publish_now();  // interest first: the flush may carry a PONG
+  const bool was_flushing = std::exchange(is_flushing_early_, true);
   for (size_t i = 0; i < early_.size(); ++i) {
     early_[i]->queued_early = false;
     contained("early flush", [hook = early_[i]] { hook->at_turn_end(); });
   }
   early_.clear();
+  is_flushing_early_ = was_flushing;
 }
 
 void reactor::hear(const epoll_event& event) {

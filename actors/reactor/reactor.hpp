@@ -135,6 +135,8 @@ public:
   void run_early_flushes() {
     if (!early_.empty()) flush_all_early();
   }
+  /// A read may be under way then, and its bytes are in the read block: a hook must not read.
+  bool is_flushing_early() const { return is_flushing_early_; }
   /// Releases one reference of `owner` when the turn is over.
   void release_later(caf::resumable* owner) { retired_.push_back(owner); }
 
@@ -238,6 +240,7 @@ private:
   std::vector<turn_hook*> publish_, flush_, early_;
   std::vector<turn_hook*> spare_publish_, spare_flush_;
   std::vector<caf::resumable*> retired_, spare_retired_;
+  bool is_flushing_early_ = false;
 };
 
 /// The clock of the reactors: steady, in nanoseconds.

@@ -415,14 +415,18 @@ void hub_client::fail(const char* what) {
   close(closed_reason::protocol_violation);
 }
 
+void hub_client::take_deferred_input() {
+  if (resumes_) resume_input();
+  if (is_taken_over_) {
+    is_taken_over_ = false;
+    close_behind_input();
+  }
+  if (opening_ && opening_->take_step_result()) on_io(0);
+}
+
 void hub_client::end_turn() {
   if (!closing()) {
-    if (resumes_) resume_input();
-    if (is_taken_over_) {
-      is_taken_over_ = false;
-      close_behind_input();
-    }
-    if (opening_ && opening_->take_step_result()) on_io(0);
+    if (!home().is_flushing_early()) take_deferred_input();
     protocol_.before_flush();
     pacing.flush();
     if (!closing()) return;

@@ -121,6 +121,7 @@ private:
   void resume_input();
 
   void fail(const char* what);
+  void take_deferred_input();
   void end_turn();
   void begin_lingering();
   /// Nothing is left to send, here or in the stages below.
