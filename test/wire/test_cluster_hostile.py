@@ -7,6 +7,7 @@ import unittest
 from harness import wait_until
 from harness.cluster_case import ClusterCase
 from harness.route_peer import RoutePeer
+from harness.server import default_deadline
 
 
 class Hostile(ClusterCase):
@@ -111,7 +112,8 @@ class Hostile(ClusterCase):
             url = f"nats-route://127.0.{i // 250}.{1 + i % 250}:{closed.getsockname()[1]}/"
             peer.wire.send(f"INFO {json.dumps({**peer.introduction(), 'server_id': f's{i}', 'ip': url})}\r\n")
         peer.wire.send("PING\r\n")
-        wait_until(lambda: peer.wire.read_line() == b"PONG\r\n", "the route to be there still")
+        # Under the thread sanitizer the INFOs take a minute.
+        wait_until(lambda: peer.wire.read_line() == b"PONG\r\n", "the route to be there still", 3 * default_deadline())
 
     def test_no_account_by_hand(self) -> None:
         """`account` in CONNECT opens no other account, and a route has no rights of a client."""

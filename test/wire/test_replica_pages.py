@@ -245,7 +245,8 @@ class Founding(PagesCase):
             self.wait_healthy()
             Asker(self, node).create(name)
         self.start("c")
-        self.assertRegex(self.problem(self.nodes["a"], "cluster_conflict")["reason"], "other one are b")
+        # c may join b's cluster, and reach a before b does
+        wait_until(lambda: "other one are b" in self.problem(self.nodes["a"], "cluster_conflict")["reason"], "the conflict with b")
 
 
 if __name__ == "__main__":
