@@ -1,7 +1,6 @@
 #include "protocol/time_text.hpp"
 
 #include <chrono>
-#include <cstdio>
 
 namespace troupe {
 namespace {
@@ -39,12 +38,16 @@ std::string rfc3339_nano(int64_t unix_ns) {
   }
   const std::chrono::year_month_day date{std::chrono::sys_days{std::chrono::days{day}}};
   const std::chrono::hh_mm_ss time{std::chrono::nanoseconds{of_day}};
-  char text[40];
-  std::snprintf(text, sizeof(text), "%04d-%02u-%02uT%02d:%02d:%02d", static_cast<int>(date.year()),
-                static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                static_cast<int>(time.hours().count()), static_cast<int>(time.minutes().count()),
-                static_cast<int>(time.seconds().count()));
-  std::string out{text};
+  std::string out = "0000-00-00T00:00:00"; // the years are those from 1677 to 2262
+  const auto put = [&out](size_t last_digit, int64_t number) {
+    for (; number > 0; number /= 10) out[last_digit--] = static_cast<char>('0' + number % 10);
+  };
+  put(3, static_cast<int>(date.year()));
+  put(6, static_cast<unsigned>(date.month()));
+  put(9, static_cast<unsigned>(date.day()));
+  put(12, time.hours().count());
+  put(15, time.minutes().count());
+  put(18, time.seconds().count());
   append_fraction(out, static_cast<uint64_t>(time.subseconds().count()), 9);
   out += 'Z';
   return out;

@@ -166,6 +166,8 @@ result<observe::connections_snapshot> monitor_bridge::connections(
   query.cid = q.cid;
   query.lagging = q.lagging;
   query.account = q.account;
+  if (query.open && q.cid == 0 && !q.lagging && q.account.empty())
+    query.expected = static_cast<size_t>(std::max<int64_t>(node_.context().sessions, 0));
   auto report = node_.connections(query);
   if (!report) return report.error();
   s.open = std::move(report->open);

@@ -41,6 +41,7 @@ result<connections_report> gather_connections(caf::actor_system& sys,
                                               const connections_query& q, uint64_t before) {
   caf::scoped_actor self{sys};
   connections_report all;
+  all.open.reserve(q.expected);
   connections_slice first;
   first.subs = q.subs;
   first.lagging = q.lagging;

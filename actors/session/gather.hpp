@@ -22,6 +22,7 @@ struct connections_query {
   uint64_t cid = 0;     // 0: all
   std::string account = {};  // empty: all
   bool lagging = false;      // as in connections_slice
+  size_t expected = 0;       // open ones; a list that grows moves all their snapshots
 };
 /// What is open is told as it was when it was looked at, within the call. A connection stands in one
 /// of both lists: one that was closed meanwhile among the closed ones.
