@@ -10,6 +10,7 @@ from harness.leaf_case import LeafCase, config_of, remote
 from harness.slow_case import BODY, LIMITS, SlowReaderCase
 
 REACTORS = "reactors: 2\n"
+ROUND = 500
 
 
 class OverLink(SlowReaderCase):
@@ -27,9 +28,10 @@ class OverLink(SlowReaderCase):
         return client
 
     def spares(self, publisher: RawClient, healthy: RawClient) -> None:
-        """The first flood may all be on the link before a hold arrives, which closes no reader."""
-        self.flood(publisher, "feed", self.count)
-        self.gets_all(healthy, "feed")
+        """First in rounds of 2 MB: behind a link, a hurried publisher overflows any reader that loses its core for a moment."""
+        for _ in range(self.count // ROUND):
+            publisher.send(pub("feed", BODY) * ROUND)
+            self.gets_all(healthy, "feed", ROUND)
         self.drained(healthy)
         self.flood(publisher, "feed")
 

@@ -64,8 +64,8 @@ class SlowReaderCase(StatusCase):
 
         self.beside(client, send)
 
-    def gets_all(self, client: RawClient, subject: str) -> None:
-        for _ in range(self.count):
+    def gets_all(self, client: RawClient, subject: str, count: int | None = None) -> None:
+        for _ in range(count or self.count):
             self.assertEqual(client.read_op(), msg(subject, 1, BODY))
 
     def is_evicted(self, server: Server, reader: RawClient) -> None:
