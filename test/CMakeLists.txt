@@ -67,7 +67,14 @@ function(troupe_unit_tests folder)
   if(folder MATCHES "sim|scarcity")
     list(APPEND discovery COST ${TROUPE_WAITING_TEST})
   endif()
-  catch_discover_tests(${name} TEST_SPEC "~[live],~[drivers]" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  set(usual "~[live],~[drivers]")
+  if(folder STREQUAL sim AND TROUPE_SANITIZE)
+    # Tests of the simulation itself: in CI the release build runs them.
+    set(usual "~[thorough]")
+    catch_discover_tests(${name} TEST_SPEC "[thorough]" ${discovery} LABELS thorough
+                         ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  endif()
+  catch_discover_tests(${name} TEST_SPEC "${usual}" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(folder STREQUAL actors)
     # These have to saturate a core, which takes long beside others.
     catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON

@@ -338,7 +338,8 @@ TEST_CASE("raft group: each script holds, and fails without its safety rule", "[
   }
 }
 
-TEST_CASE("raft group: a seed fails without any one of the other safety rules", "[raft]") {
+TEST_CASE("raft group: a seed fails without any one of the other safety rules",
+          "[raft][thorough]") {
   for (std::size_t i = 0; i < rules_of_seeds.size(); ++i) {
     std::uint64_t seed = 1;
     while (seed < 1500 && run_toy_seed(seed, all_rules_but(rules_of_seeds.at(i))).fault.empty())

@@ -209,7 +209,8 @@ TEST_CASE("simulated JetStream: a power cut with pauses and partitions as in Jep
   search_jepsen_seeds({rare_path::power_cut, rare_path::pause, rare_path::partition});
 }
 
-TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas", "[jetstream]") {
+TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas",
+          "[jetstream][thorough]") {
   using rules = jetstream::replica_rules;
   SECTION("holds_output") { CHECK(violation_without(&rules::holds_output, three_replicas) != ""); }
   SECTION("confirms_answers") {
@@ -229,7 +230,8 @@ TEST_CASE("simulated JetStream: a seed fails without any one rule of the replica
   }
 }
 
-TEST_CASE("simulated JetStream: a seed repeats each answer at the same time", "[jetstream]") {
+TEST_CASE("simulated JetStream: a seed repeats each answer at the same time",
+          "[jetstream][thorough]") {
   actor_fixture actors;
   const auto digests = [&] {
     std::set<uint64_t> all;
