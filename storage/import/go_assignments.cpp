@@ -2,6 +2,7 @@
 
 #include "protocol/compress/s2.hpp"
 #include "protocol/compress/s2_block.hpp"
+#include "protocol/jetstream/api_time.hpp"
 #include "protocol/json/reader.hpp"
 #include "storage/bytes.hpp"
 #include "storage/import/go_folder.hpp"
@@ -42,6 +43,8 @@ go_assignment& assign_stream(simdjson::dom::element stream, go_assignments& to) 
   go_assignment& assigned = to[assigned_stream(stream, "/stream/name")];
   const bool is_in_memory = assigned_text(stream, "/stream/storage") == "memory";
   assigned.storage = is_in_memory ? go_storage::memory : go_storage::file;
+  const auto created = parse_api_time(assigned_text(stream, "/created"));
+  assigned.created = created ? created->unix_ns() : 0;
   return assigned;
 }
 

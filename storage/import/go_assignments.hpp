@@ -19,6 +19,7 @@ enum class go_storage : uint8_t { file, memory };
 
 struct go_assignment {
   go_storage storage = go_storage::file;
+  int64_t created = 0; // the same on all servers; 0: not known
   std::map<std::string, go_storage> consumers;
 };
 

@@ -106,7 +106,8 @@ result<go_consumer> read_go_consumer(file_system& files, const go_folder& stream
   as_stored.name = name;
   if (const auto why = check_consumer_lines(as_stored))
     return unfit_for_import("consumer " + go_quote(name), *why);
-  if (consumer.config.num_replicas > 1) consumer.config.num_replicas = 0;
+  consumer.replicas = consumer.config.num_replicas;
+  if (consumer.replicas > 1) consumer.config.num_replicas = 0;
   const auto bytes = read_file(files, folder + "/o.dat");
   if (!bytes && bytes.error().code == errc::not_found) return consumer;
   if (!bytes) return bytes.error();
@@ -164,6 +165,12 @@ result<go_store> list_go_store(file_system& files, const std::string& root) {
   return store;
 }
 
+/// The file has the time at which the server began its log, in nanoseconds.
+std::string read_go_server_mark(file_system& files, const std::string& meta_group) {
+  auto text = read_file(files, meta_group + "/meta.inf");
+  return text ? std::move(*text) : "";
+}
+
 result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
                                                        const std::string& folder) {
   const auto entries = files.list(folder);
@@ -191,7 +198,7 @@ result<go_stream_setup> read_go_setup(file_system& files, const go_folder& folde
     return error{errc::malformed, "meta.inf names another stream"};
   if (const auto why = check_stream_lines(setup.config))
     return unfit_for_import("its configuration", *why);
-  setup.had_replicas = std::exchange(setup.config.num_replicas, 1) > 1;
+  setup.replicas = std::exchange(setup.config.num_replicas, 1);
   const auto sum = last_record_sum(files, folder.path + "/msgs");
   if (!sum) return sum.error();
   setup.mark = {*created, *sum};

@@ -29,6 +29,9 @@ struct go_store {
 /// `root` has a folder for each account. If it is missing, the store is empty.
 result<go_store> list_go_store(file_system& files, const std::string& root);
 
+/// Differs between the servers of a cluster. Empty if `meta_group` does not tell.
+std::string read_go_server_mark(file_system& files, const std::string& meta_group);
+
 /// The paths of the blocks in a folder `msgs`, by their numbers.
 result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
                                                        const std::string& folder);
@@ -47,6 +50,7 @@ struct go_consumer {
   consumer_config config;
   int64_t created = 0;
   consumer_state state;
+  int64_t replicas = 0; // as configured
   bool has_state = false; // otherwise its deliver policy says where it starts
 };
 
@@ -54,7 +58,7 @@ struct go_consumer {
 struct go_stream_setup {
   go_mark mark;
   stream_config config;
-  bool had_replicas = false;
+  int64_t replicas = 1; // as configured
   std::vector<go_consumer> consumers; // in the order of the names
   go_sources sources;                 // only configured ones, under the keys of source_key()
   std::vector<std::string> notes;     // damage that does not prevent the import

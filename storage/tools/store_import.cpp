@@ -1,11 +1,13 @@
 #include "storage/tools/store_import.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "storage/consumer_log.hpp"
+#include "storage/import/copy_origin.hpp"
 #include "storage/import/go_assignments.hpp"
 #include "storage/import/go_folder.hpp"
 #include "storage/import/go_stream.hpp"
@@ -24,6 +26,12 @@ constexpr std::string_view replace_advice =
 constexpr std::string_view cluster_advice =
     "; import all servers into an empty folder, first the one that is furthest ahead";
 
+/// The server of a cluster whose store is read.
+struct go_member {
+  std::string name; // not its own, which the store does not have
+  result<go_assignments> assigned;
+};
+
 struct import_context {
   const tool_context& tool;
   file_system& source;
@@ -31,6 +39,7 @@ struct import_context {
   import_record& record;
   on_difference policy;
   std::string_view advice; // for a difference
+  const go_member* member; // null: the server was in no cluster
 };
 
 class stream_import {
@@ -69,7 +78,10 @@ private:
       (void)context_.into.remove(meta->id);
       return done;
     }
-    if (theirs_.had_replicas) tool_.print(label_ + "has one replica from now on");
+    if (is_one_of_several())
+      tool_.print(label_ + "a cluster serves it with " + std::to_string(theirs_.replicas)
+                  + " replicas once it has that many servers' copies; a server alone, with one");
+    else if (theirs_.replicas > 1) tool_.print(label_ + "has one replica from now on");
     tool_.print(label_ + "imported " + std::to_string(messages_.messages) + " messages, "
                 + std::to_string(theirs_.consumers.size()) + " consumers");
     note_in_record(*meta);
@@ -121,8 +133,18 @@ private:
     }
     for (const std::string& difference : found->consumer_differences)
       tool_.problem((label_ + difference).append(context_.advice));
+    if (auto done = extend_origin(*ours); !done) return done;
     if (found->has_all()) confirm(known);
     return {};
+  }
+
+  /// A stream that has been served has no origin any more.
+  result<void> extend_origin(const inspected_stream& ours) const {
+    if (!is_one_of_several()) return {};
+    auto stored = read_origin(*tool_.files, ours.directory, tool_.keys);
+    if (!stored) return stored.error();
+    std::optional<copy_origin>& origin = *stored;
+    return origin ? write_own_origin(ours, std::move(*origin)) : result<void>{};
   }
 
   void confirm(const stream_meta& known) {
@@ -158,7 +180,18 @@ private:
     }
     if (!theirs_.sources.positions.empty()) consumers.push_back(source_checkpoint());
     if (auto done = add_consumers(*ours, consumers); !done) return done;
-    return verify(*ours);
+    if (auto done = verify(*ours); !done || !is_one_of_several()) return done;
+    const store_state all = ours->store->totals();
+    const copy_extent extent{assigned_at(), value(all.first), value(all.last), all.messages,
+                             !theirs_.notes.empty()};
+    return write_own_origin(*ours, {theirs_.replicas, extent, {}, {}});
+  }
+
+  int64_t assigned_at() const {
+    const result<go_assignments>& all = context_.member->assigned;
+    if (!all) return 0;
+    const auto found = all->find({folder_.account, folder_.name});
+    return found == all->end() ? 0 : found->second.created;
   }
 
   result<void> copy_messages(const stream_meta& meta) {
@@ -202,6 +235,15 @@ private:
   }
 
   // Both.
+
+  bool is_one_of_several() const { return context_.member != nullptr && theirs_.replicas > 1; }
+
+  result<void> write_own_origin(const inspected_stream& ours, copy_origin origin) const {
+    origin.add_server(context_.member->name);
+    for (const go_consumer& consumer : theirs_.consumers)
+      if (consumer.replicas > 1) origin.consumer_replicas[consumer.name] = consumer.replicas;
+    return write_origin(*tool_.files, ours.directory, origin, tool_.keys);
+  }
 
   result<inspected_stream> inspect(const stream_meta& meta) {
     inspected_stream stream{meta, context_.into.directory_of(meta.id), nullptr, {}, {}};
@@ -269,15 +311,23 @@ result<go_store> find_go_store(file_system& source, const std::string& from) {
   return found;
 }
 
+std::unique_ptr<go_member> read_member(file_system& source, const std::string& meta_group) {
+  const std::string mark = read_go_server_mark(source, meta_group);
+  return std::make_unique<go_member>(
+      go_member{content_hash{}.add(mark.empty() ? meta_group : mark).text(),
+                read_go_assignments(source, meta_group)});
+}
+
 /// `streams`: all that the store has now.
 void warn_of_cluster(const import_context& context, const std::string& meta_group,
                      const streams_by_name& streams) {
-  const auto cluster = read_go_assignments(context.source, meta_group);
+  const result<go_assignments>& cluster = context.member->assigned;
   const auto gaps = cluster
                         ? find_cluster_gaps(*cluster, *context.tool.files, context.into, streams)
                         : cluster.error();
   context.tool.warn("this is the store of one server of a cluster. Import those of all its servers "
-                    "before Troupe starts: each has only what was placed on it");
+                    "before Troupe starts, each on its own server or all into one folder: each "
+                    "has only what was placed on it");
   if (!gaps)
     return context.tool.warn("cannot tell from " + meta_group
                              + " what is still missing: " + gaps.error().context
@@ -309,7 +359,8 @@ result<void> import_store(const tool_context& tool, file_system& source, const s
     if (!meta.config.empty()) known[{meta.account, meta.name}] = meta;
     else if (auto done = (*into)->remove(meta.id); !done) return done;
   const std::string_view advice = is_of_cluster ? cluster_advice : replace_advice;
-  const import_context context{tool, source, **into, *record, policy, advice};
+  const auto member = is_of_cluster ? read_member(source, theirs->meta_group) : nullptr;
+  const import_context context{tool, source, **into, *record, policy, advice, member.get()};
   for (const go_folder& folder : theirs->streams) {
     const auto ours = known.find({folder.account, folder.name});
     const stream_meta* const meta = ours == known.end() ? nullptr : &ours->second;

@@ -136,7 +136,7 @@ result<stream_comparison> compare_streams(const go_stream_setup& theirs,
                                           const inspected_stream& ours) {
   stream_comparison out;
   // In earlier releases of nats-server each replica has its own time of creation.
-  if (!theirs.had_replicas && ours.meta.created != theirs.mark.created) {
+  if (theirs.replicas <= 1 && ours.meta.created != theirs.mark.created) {
     out.difference = "another stream has its name: it was created "
                      + both_sides(to_text(api_time::at(ours.meta.created)),
                                   to_text(api_time::at(theirs.mark.created)));

@@ -131,6 +131,11 @@ void run(char kind, std::string_view bytes) {
   if (kind == 'n') read_twice(bytes, decode_note, encode_note);
   if (kind == 'f') read_twice(bytes, decode_forwarded, encode_forwarded);
   if (kind == 's') read_twice(bytes, decode_snapshot, encode_snapshot);
+  if (kind == 'i') {
+    read_twice(bytes, decode_fields<consumer_page>, encode_fields<consumer_page>);
+    using copies = std::vector<held_copy>;
+    read_twice(bytes, decode_fields<copies>, encode_fields<copies>);
+  }
   if (kind == 'e') apply_command(bytes);
   if (kind == 'd') read_step_down(bytes);
   if (kind == 'z') count_figures(bytes);

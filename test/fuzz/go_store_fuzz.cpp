@@ -8,6 +8,7 @@
 
 #include "storage/bytes.hpp"
 #include "storage/files/memory_file_system.hpp"
+#include "storage/import/copy_origin.hpp"
 #include "storage/import/go_assignments.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
@@ -82,6 +83,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       require(at.sequence <= INT64_MAX / 2
               && at.identity.find_first_of(" \n") == std::string::npos);
   check_assignments(bytes);
+  if (const auto origin = decode_origin(bytes))
+    require(decode_origin(encode_origin(*origin)) == origin);
   if (kind == 3) format::put_fixed(bytes, highway_hash(highway_key_of("S"), bytes));
   if (kind < 2) check_copy("1.blk", kind == 0 ? bytes : block_of(bytes));
   else if (kind < 4) check_copy(kind == 2 ? "1.idx" : "index.db", bytes);

@@ -80,6 +80,11 @@ void assigned_streams::carry_out(const local_order& order) {
   if (const auto* dismissal = std::get_if<save_dismissal>(&order))
     return finish_order(dismissal->done, result<void>(thrown),
                         [&] { return parts_.storage->mark_removed(); });
+  if (const auto* wanted = std::get_if<hand_over_copy>(&order))
+    return finish_order(wanted->done, result<consumer_page>(thrown),
+                        [&] { return copies_.hand_over(wanted->asked); });
+  if (const auto* chosen = std::get_if<release_copy>(&order))
+    return finish_order(chosen->done, result<void>(thrown), [&] { return copies_.release(*chosen); });
   const auto& save = std::get<save_catalog>(order);
   finish_order(save.done, result<void>(thrown), [&] {
     node_storage& store = *parts_.storage;
@@ -219,7 +224,10 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
       local != nullptr ? reason_to_put_aside(*local, stream, parts_.tools->cluster->self) : "";
   if (!reason.empty()) {
     const raft::group_id group{local->meta.group};
-    if (auto ok = supervisor_.put_aside(of, stream.name, reason); !ok) return ok;
+    if (auto ok = copies_.has_heir(*local, stream.id) ? supervisor_.remove(of, {stream.name})
+                                                      : supervisor_.put_aside(of, stream.name, reason);
+        !ok)
+      return ok;
     if (group != raft::group_id{}) forget_group(group);
     local = nullptr;
   }
@@ -308,7 +316,8 @@ offer_call assigned_streams::unlisted(raft::domain_id domain) {
   for (auto& [account, of] : catalog_.accounts)
     for (auto& [name, stream] : of.streams) {
       const storage::stream_meta& meta = stream.meta;
-      if (stream.restoring || stream.is_listed) continue;
+      if (stream.held) out.held.push_back({account, name, {}});
+      if (stream.held || stream.restoring || stream.is_listed) continue;
       if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
       const auto config = read_stream_config(meta.config);
       if (!config || config->name != name) continue;

@@ -1,8 +1,8 @@
 // Carries out the meta actor's orders: opens, changes and removes this node's streams as the
 // catalog of its cluster has them, and keeps the store's identity and the catalog's file.
 //
-// Files are deleted on a tombstone, or once the catalog has this node as leaving. Any other
-// stream that the catalog does not want here moves to the quarantine.
+// Files are deleted on a tombstone, once the catalog has this node as leaving, or once it has the
+// heir of an imported copy. Any other stream that it does not want here moves to the quarantine.
 //
 // Thread: the manager's. Waits for the disk and for reactors.
 #pragma once
@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/imported/held_copies.hpp"
 #include "actors/jetstream/manager/stream_supervisor.hpp"
 #include "actors/jetstream/meta/local_orders.hpp"
 
@@ -19,7 +20,7 @@ namespace troupe::jetstream {
 class assigned_streams {
 public:
   assigned_streams(const manager_parts& parts, stream_supervisor& supervisor)
-      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor) {}
+      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor), copies_(parts, supervisor) {}
 
   void carry_out(const local_order& order);
 
@@ -49,6 +50,7 @@ private:
   const manager_parts& parts_;
   stream_catalog& catalog_;
   stream_supervisor& supervisor_;
+  held_copies copies_;
 };
 
 } // namespace troupe::jetstream

@@ -22,6 +22,7 @@
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/reactor/restart_budget.hpp"
+#include "storage/import/copy_origin.hpp"
 #include "storage/meta_format.hpp"
 
 namespace troupe::jetstream {
@@ -33,6 +34,12 @@ struct stream_succession {
   std::shared_ptr<storage::file_system> files;
   stream_legacy legacy;
   bool founds = false; // it is the only voter of a new group
+};
+
+/// Keeps an imported stream closed; see imported/held_copies.hpp.
+struct import_hold {
+  storage::copy_origin origin;
+  std::string failure{}; // instead of the origin
 };
 
 struct stream_entry {
@@ -55,7 +62,10 @@ struct stream_entry {
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
   std::weak_ptr<storage::file_system> files; // of its actor
   stream_succession successor;
+  std::shared_ptr<const import_hold> held;
+  std::uint64_t heir = 0; // the copy that has taken the consumers of this held one
 
+  bool is_held_copy() const { return held && held->failure.empty(); }
   std::uint64_t id() const { return meta.id != 0 ? meta.id : memory_id; }
   std::int64_t replicas() const { return tier; }
   /// For a stream that gives no answer.

@@ -52,6 +52,7 @@ catalog_place place_in_catalog(const stream_entry& stream, const stream_tools& t
 /// Empty if the stream can run on this node.
 std::string obstacle_to(const stream_entry& stream, const stream_config& config,
                         const stream_tools& tools) {
+  if (stream.held) return stream.held->failure;
   // In a cluster it may be waiting for servers.
   if (stream.meta.group == 0)
     return config.num_replicas > 1 && stream.meta.domain == 0 && !tools.cluster
@@ -235,9 +236,14 @@ void stream_supervisor::open_entries(std::span<const stream_ref> streams, node_p
       continue;
     }
     enroll(*of, *stream, *config);
-    if (const std::string why = obstacle_to(*stream, *config, *parts_.tools); !why.empty())
+    if (const std::string why = obstacle_to(*stream, *config, *parts_.tools); !why.empty()) {
       set_offline(*stream, why);
-    else able.push_back({of, stream});
+    } else if (stream->held) {
+      const std::lock_guard lock(catalog_.mutex);
+      stream->offline = awaits_copies_text;
+    } else {
+      able.push_back({of, stream});
+    }
   }
   open(able, phase);
 }

@@ -25,12 +25,16 @@ std::optional<raft::node_id> choose_survivor(std::uint64_t group, const standing
   return best;
 }
 
+bool names_stream(std::string_view given, const std::string& account, const std::string& stream) {
+  return given.empty() || given == stream || given == (account + '/').append(stream);
+}
+
 rescue_plan plan_rescue(const meta_catalog& catalog, std::string_view name,
                         const standings& earlier, const standings& now) {
   rescue_plan out;
   for (const auto& [account, in] : catalog.accounts())
     for (const auto& [its_name, stream] : in.streams) {
-      if (!name.empty() && name != its_name && name != (account + '/').append(its_name)) continue;
+      if (!names_stream(name, account, its_name)) continue;
       const auto survivor = choose_survivor(stream->group(), earlier, now, stream->peers);
       if (!survivor) continue;
       const auto& replicas = now.at(stream->group());

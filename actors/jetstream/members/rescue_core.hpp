@@ -23,7 +23,10 @@ struct rescue_plan {
   std::vector<std::string> without_copy;
 };
 
-/// `name`: of the streams in any account, or "account/stream"; empty: all.
+/// `given`: the name of the streams in any account, or "account/stream"; empty: all.
+bool names_stream(std::string_view given, const std::string& account, const std::string& stream);
+
+/// Of the streams that `name` names.
 rescue_plan plan_rescue(const meta_catalog& catalog, std::string_view name,
                         const standings& earlier, const standings& now);
 

@@ -66,8 +66,20 @@ struct save_dismissal {
   std::function<void(result<void>)> done;
 };
 
-using local_order =
-    std::variant<open_domain, save_dismissal, save_catalog, apply_plan, report_node>;
+struct hand_over_copy {
+  consumers_call asked;
+  std::function<void(result<consumer_page>)> done;
+};
+
+/// This node's imported copy goes on.
+struct release_copy {
+  held_copy which;
+  std::vector<storage::stored_consumer> consumers; // of the other copies
+  std::function<void(result<void>)> done;
+};
+
+using local_order = std::variant<open_domain, save_dismissal, save_catalog, apply_plan, report_node,
+                                 hand_over_copy, release_copy>;
 using local_order_ptr = std::shared_ptr<const local_order>;
 
 } // namespace troupe::jetstream

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/imported/copy_exchange.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/catalog_requests.hpp"
 #include "actors/jetstream/meta/founding_core.hpp"
@@ -72,6 +73,7 @@ private:
   std::optional<reconciler> reconciler_;
   std::optional<api_router> router_;
   std::optional<cluster_rescue> rescue_;
+  std::optional<copy_exchange> copies_;
   std::optional<server_dismissal> dismissal_; // once the manager runs
   std::optional<catalog_requests> requests_;
   std::optional<domain_report> domain_report_;
@@ -114,6 +116,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       });
   router_.emplace(context_, meta_, *calls_, *setup_.front);
   rescue_.emplace(context_, meta_, *calls_, *setup_.front, *setup_.local);
+  copies_.emplace(context_, *calls_, *setup_.local);
   requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_);
   domain_report_.emplace(setup_, context_.port);
   warn_at_ = home().now() + warn_of_wait_after;
@@ -144,6 +147,7 @@ void meta_actor::on_exit() {
   if (router_) router_->refuse_all();
   requests_.reset();
   rescue_.reset();
+  copies_.reset();
   dismissal_.reset();
   reconciler_.reset();
   meta_.reset();
@@ -219,6 +223,7 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
     return context_.order(
         report_node{std::move(*wanted), context_.back_to<node_report>(alive_, then)});
   }
+  if (to_manager_ && copies_->serve(call, reply)) return;
   if (std::holds_alternative<standings_call>(call)) return reply(rescue_->own_standings());
   if (const auto* notice = std::get_if<dismissal_call>(&call); notice != nullptr && dismissal_)
     return reply(dismissal_->on_call(*notice));
@@ -229,7 +234,12 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
 
 void meta_actor::obey(const operator_order& order) {
   constexpr std::chrono::seconds patience{3};
-  if (order.what == operator_order::verb::rescue) return rescue_->run(order);
+  if (order.what == operator_order::verb::rescue) {
+    // A cluster without a meta leader needs the other rescue first.
+    const bool is_led = meta_ && meta_->member().leader() != raft::node_id{};
+    const std::string text = is_led ? copies_->rescue(order.stream) : "";
+    return text.empty() ? rescue_->run(order) : order.done(text);
+  }
   if (!meta_ || meta_->member().leader() == raft::node_id{})
     return order.done(error{errc::unavailable, "the server knows no meta leader"});
   calls_->call(meta_->member().leader(), level_call{}, home().now() + patience,
@@ -248,6 +258,7 @@ void meta_actor::survey() {
   context_.tools.log->tick();
   if (meta_) meta_->set_view(view_of(own));
   if (dismissal_) dismissal_->call_removed();
+  if (meta_ && reconciler_->has_applied_catalog()) copies_->survey(domain_);
   if (!is_opening_) follow(founding_->step(founding_of(*links, own), home().now()));
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);

@@ -23,6 +23,7 @@ void fields(auto& io, node_report& x) {
   io(x.streams, x.usage, x.api_total, x.api_errors, x.consumers_beyond);
 }
 void fields(auto& io, stream_version& x) { io(x.account, x.name, x.version); }
+void fields(auto& io, partial_offer& x) { io(x.offer, x.offer.held); }
 void fields(auto& io, peers_report& x) { io(x.streams); }
 void fields(auto& io, stream_rescue& x) { io(x.stream, x.survivor); }
 void fields(auto& io, rescue_call& x) { io(x.streams); }

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/imported/copy_calls.hpp"
 #include "actors/jetstream/members/peer_wish.hpp"
 #include "actors/jetstream/meta/meta_catalog.hpp"
 #include "protocol/jetstream/api_subject.hpp"
@@ -33,6 +34,11 @@ struct change_call {
   raft::node_id favorite{}; // the stream's leader, or the node of a restore
 };
 
+struct stream_version {
+  std::string account, name;
+  raft::log_index version{};
+};
+
 /// A stream that a node has, and the catalog does not.
 struct offered_stream {
   stream_assignment stream;
@@ -41,15 +47,17 @@ struct offered_stream {
 /// All such streams of the caller.
 struct offer_call {
   std::vector<offered_stream> streams;
+  /// Imported streams that it may offer later; their versions are 0. Only in a `partial_offer`.
+  std::vector<stream_version> held{};
+
+  bool is_empty() const { return streams.empty() && held.empty(); }
+};
+struct partial_offer {
+  offer_call offer;
 };
 
 struct step_down_call {
   std::string body;
-};
-
-struct stream_version {
-  std::string account, name;
-  raft::log_index version{};
 };
 
 /// The caller has done its part for these entries: as the leader it has reached the wanted voters,
@@ -135,7 +143,7 @@ struct call_reply {
 
 using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
                                step_down_call, report_call, peers_report, rescue_call, level_call,
-                               standings_call, seize_call, dismissal_call>;
+                               standings_call, seize_call, dismissal_call, partial_offer, copies_call, consumers_call>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

@@ -107,6 +107,7 @@ void meta_core::on_removals_done(const removals_done& done) {
 void meta_core::on_offer(raft::node_id from, offer_call offer) {
   // A removed node has missed the tombstones of its streams.
   if (!catalog_.nodes().contains(from) || catalog_.role_of(from) != node_role::member) return;
+  held_[from] = offer.held;
   offers_[from] = std::move(offer);
   adopt();
 }
@@ -144,13 +145,26 @@ void meta_core::adopt() {
   }
   for (const auto& [from, offer] : offers) {
     catalog_node node = catalog_.nodes().at(from);
-    if (!std::exchange(node.has_offered, true)) propose(node);
+    if (offer.held.empty() && !std::exchange(node.has_offered, true)) propose(node);
   }
+}
+
+std::optional<api_error> meta_core::check_held(const change_call& call) const {
+  if ((call.what != api_call::stream_create && call.what != api_call::stream_restore)
+      || catalog_.find(call.account, call.stream))
+    return std::nullopt;
+  for (const auto& [node, streams] : held_)
+    for (const stream_version& one : streams)
+      if (one.name == call.stream && one.account == call.account && !catalog_.is_gone(node))
+        return explained_error(api_errc::cluster_not_avail,
+                               "a stream of this name exists: " + std::string(awaits_copies_text));
+  return std::nullopt;
 }
 
 // Streams.
 
 call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
+  if (const auto why = check_held(call)) return refusal_of(call, *why);
   if (call.what == api_call::stream_create) return create(call, now, new_id);
   if (call.what == api_call::stream_restore) return check_restore(call);
   if (changes_members(call.what)) {

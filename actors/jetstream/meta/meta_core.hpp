@@ -51,6 +51,8 @@ private:
   /// The nodes that are up, have made no offer, and are not overdue.
   std::vector<raft::node_id> awaited() const;
   void adopt();
+  /// The refusal of a new stream whose name an imported one is going to need.
+  std::optional<api_error> check_held(const change_call& call) const;
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
   call_reply check_restore(const change_call& call) const;
   void set_level(std::uint32_t level);
@@ -65,6 +67,7 @@ private:
   member_core members_;
   level_core levels_;
   std::map<raft::node_id, offer_call> offers_;
+  std::map<raft::node_id, std::vector<stream_version>> held_; // as of their last offers
   std::map<raft::node_id, std::chrono::nanoseconds> waited_; // for their offers
 };
 

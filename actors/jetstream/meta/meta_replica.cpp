@@ -224,6 +224,8 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
     out.has_changed = member_.last().index > before;
   } else if (auto* offer = std::get_if<offer_call>(&call)) {
     leader_->on_offer(from, std::move(*offer));
+  } else if (auto* part = std::get_if<partial_offer>(&call)) {
+    leader_->on_offer(from, std::move(part->offer));
   } else if (const auto* done = std::get_if<removals_done>(&call)) {
     leader_->on_removals_done({from, done->ids});
   } else if (const auto* order = std::get_if<step_down_call>(&call)) {

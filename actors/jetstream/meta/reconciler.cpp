@@ -56,7 +56,7 @@ void reconciler::plan() {
   next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
   if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
   next.wants_unlisted =
-      std::exchange(wants_unlisted_, false) || (offer_ && !offer_->streams.empty());
+      std::exchange(wants_unlisted_, false) || (offer_ && !offer_->is_empty());
   for (const auto& [id, node] : catalog.nodes())
     next.clusters[id] = node.cluster;
   next.on_reached = context_.back_to<stream_version>(
@@ -100,7 +100,7 @@ void reconciler::tell_leader() {
     return at == catalog.tombstones().end()
            || std::ranges::count(at->second.nodes, context_.port.self()) == 0;
   });
-  if (offer_ && offer_->streams.empty() && has_offered()) offer_.reset();
+  if (offer_ && offer_->is_empty() && has_offered()) offer_.reset();
   std::erase_if(reports_, [&](const auto& one) {
     const assignment_ptr stream = catalog.find(one.first.first, one.first.second);
     return !stream || stream->version != one.second;
@@ -115,7 +115,8 @@ void reconciler::tell_leader() {
   for (const auto& [stream, version] : reports_)
     report.streams.push_back({stream.first, stream.second, version});
   if (!reports_.empty()) calls_.call(leader, std::move(report), deadline, ignore);
-  if (offer_) calls_.call(leader, *offer_, deadline, ignore);
+  if (offer_ && offer_->held.empty()) calls_.call(leader, *offer_, deadline, ignore);
+  else if (offer_) calls_.call(leader, partial_offer{*offer_}, deadline, ignore);
   if (!removed_.empty())
     calls_.call(leader, removals_done{{}, {removed_.begin(), removed_.end()}}, deadline, ignore);
 }

@@ -1,0 +1,66 @@
+#include "actors/jetstream/imported/copy_choice.hpp"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+/// A later first sequence has seen a purge or acks that the other copy has missed. Beyond that
+/// nothing tells a removal from a loss, so the copy with more messages wins.
+auto rank_of_copy(const held_copy& copy) {
+  const storage::copy_extent& extent = copy.extent;
+  return std::tuple{extent.last, !extent.is_damaged, extent.first, extent.messages, copy.id};
+}
+
+/// The replicas of a consumer have applied the same deliveries and acks, some more and some fewer.
+auto progress_of(const storage::consumer_state& state) {
+  return std::tuple{state.delivered.stream, state.delivered.consumer, -std::ssize(state.pending),
+                    state.ack_floor.stream};
+}
+
+} // namespace
+
+bool is_same_stream(const storage::copy_extent& one, const storage::copy_extent& other) {
+  return one.created == other.created || one.created == 0 || other.created == 0;
+}
+
+copy_choice choose_copy(const held_copy& own, std::span<const remote_copy> others) {
+  copy_choice out;
+  std::set<std::string_view> servers(own.servers.begin(), own.servers.end());
+  bool is_best = true, is_rescued = own.is_rescued, is_superseded = false;
+  for (const auto& [node, other] : others) {
+    if (!is_same_stream(own.extent, other.extent)) {
+      is_superseded = is_superseded || other.extent.created > own.extent.created;
+      continue;
+    }
+    out.holders.push_back(node);
+    servers.insert(other.servers.begin(), other.servers.end());
+    is_best = is_best && rank_of_copy(other) < rank_of_copy(own);
+    is_rescued = is_rescued || other.is_rescued;
+    out.do_copies_differ = out.do_copies_differ || other.extent.last != own.extent.last
+                           || other.extent.messages != own.extent.messages;
+  }
+  using enum copy_choice::outcome;
+  out.servers = std::ssize(servers);
+  if (is_superseded || own.has_heir) out.what = yields;
+  else if (out.servers >= own.replicas || is_rescued) out.what = is_best ? goes_on : yields;
+  return out;
+}
+
+bool merge_consumer(consumers_by_name& into, storage::stored_consumer consumer) {
+  const auto [at, is_new] = into.try_emplace(consumer.name);
+  // Such an entry refers to the messages of its own copy.
+  if (!is_new
+      && (storage::is_pseudo_consumer(consumer.name)
+          || progress_of(consumer.state) <= progress_of(at->second.state)))
+    return false;
+  consumer.number = at->second.number;
+  at->second = std::move(consumer);
+  return true;
+}
+
+} // namespace troupe::jetstream
