@@ -44,6 +44,7 @@ struct jetstream_options {
   std::int64_t info_queue_limit = 10'000;    // ... of those that only read
   std::int64_t max_concurrent_io = 0;        // 0: the default
   std::string unique_tag;
+  bool migrate = false; // streams that this cluster lacks are those of a nats-server behind a route
 
   bool operator==(const jetstream_options&) const = default;
 };

@@ -100,6 +100,7 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   o.request_queue_limit = positive_in(block, "request_queue_limit", o.request_queue_limit);
   o.info_queue_limit = positive_in(block, "info_queue_limit", o.request_queue_limit);
   o.max_concurrent_io = block.integer("max_concurrent_io");
+  o.migrate = block.flag("migrate");
   o.unique_tag = block.text("unique_tag");
   tell_unbuilt(ctx, v, "jetstream");
 }

@@ -368,6 +368,8 @@ constexpr option_row blocks[] = {
     {"jetstream", "limits", map, "", live, built, "Limits.", "jetstream_limits"},
     {"jetstream", "tpm", map, "", restart, unbuilt_security, "Key from a TPM.", "tpm"},
     {"jetstream", "unique_tag", text, "", live, built, "Tag that keeps replicas apart."},
+    {"jetstream", "migrate", boolean, "false", live, built,
+     "Pass calls for streams that this cluster lacks to nats-server, for `troupe migrate`."},
     {"jetstream", "max_outstanding_catchup", bytes, "64MB", restart, unbuilt,
      "Bytes on the way in a catch-up."},
     {"jetstream", "max_buffered_size", bytes, "128MB", restart, built, "Bytes waiting per stream."},

@@ -57,6 +57,18 @@ std::vector<subcommand> make_subcommands() {
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
        "found rescue raise-level"},
+      {"migrate",
+       "[<pid>|<pid file>]",
+       "Move the streams of a running nats-server cluster to this one",
+       "All servers of Troupe need `migrate: true` in their jetstream block, and routes to "
+       "nats-server; all clients have to be at Troupe. Each stream pauses once. nats-server keeps "
+       "its data. After an interruption or a failure, run it again.\n"
+       "Exit code: 0 all have moved or could move, 1 some have not, 2 wrong use.\n",
+       {json, timeout, flag("--dry-run", "", "Check and list the streams, and change nothing"),
+        flag("--account", "<name>", "Only the streams of this account"),
+        flag("--stream", "<name>", "Only this stream, and those that have to move with it"),
+        flag("--force", "", "Accept the risks that a run without it has named")},
+       ""},
       {"mqtt",
        "delete <client id> [<pid>|<pid file>]",
        "Delete a stored MQTT session and its messages",
@@ -108,6 +120,14 @@ std::string set_command_words(operator_command& out, const subcommand& command,
   return {};
 }
 
+/// nullptr: the flag takes a value.
+bool* switch_of(operator_command& out, std::string_view flag) {
+  if (flag == "--json") return &out.json;
+  if (flag == "--all") return &out.all;
+  if (flag == "--dry-run") return &out.dry_run;
+  return flag == "--force" ? &out.force : nullptr;
+}
+
 /// Returns what the flag expects if `text` is not that.
 std::string set_command_flag(operator_command& out, std::string_view flag,
                              const std::string& text) {
@@ -115,8 +135,8 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     out.ca_file = text;
     return text.empty() ? "a file" : "";
   }
-  if (flag == "--account") {
-    out.account = text;
+  if (flag == "--account" || flag == "--stream") {
+    (flag == "--account" ? out.account : out.stream) = text;
     return text.empty() ? "a name" : "";
   }
   if (flag == "--sort") {
@@ -168,6 +188,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   if (command == nullptr) return wrong("no such command");
   operator_command out;
   out.name = args[0];
+  if (out.name == "mqtt") out.account = "$G";
   std::vector<std::string> words;
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];
@@ -186,9 +207,9 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
       out.help = true;
     } else if (std::ranges::none_of(command->flags, is_named)) {
       return wrong("unknown flag " + go_quote(arg));
-    } else if (name == "--json" || name == "--all") {
+    } else if (bool* const is_set = switch_of(out, name)) {
       if (equals != arg.npos) return wrong(name + " takes no value");
-      (name == "--json" ? out.json : out.all) = true;
+      *is_set = true;
     } else {
       std::string value;
       if (equals != arg.npos) value = arg.substr(equals + 1);

@@ -29,13 +29,13 @@ const subcommand* find_subcommand(std::string_view name);
 inline constexpr std::string_view top_orders =
     "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
-/// A call of reload, cluster, mqtt, status or top.
+/// A call of reload, cluster, migrate, mqtt, status or top.
 struct operator_command {
   std::string name;
-  std::string target;                    // a pid, a pid file or an address; empty: the default
-  std::string verb, stream;              // of `cluster`
-  std::string client_id, account = "$G"; // of `mqtt`
-  bool help = false, json = false, all = false;
+  std::string target; // a pid, a pid file or an address; empty: the default
+  std::string verb, stream;
+  std::string client_id, account;
+  bool help = false, json = false, all = false, dry_run = false, force = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};
   int64_t count = 0, limit = 20;

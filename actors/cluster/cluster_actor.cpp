@@ -72,7 +72,8 @@ void cluster_actor::send_borders() {
   const link_census_ptr census = parts_.roster->census();
   for (const auto& [id, link] : links_.all())
     if (!link.server_id.empty())
-      links_.tell(id, links::set_border{census->border_to(link.server_id)});
+      links_.tell(id,
+                  links::set_border{census->border_to(link.server_id), parts_.roster->migration()});
 }
 
 // -- connections ----------------------------------------------------------------------------------
@@ -134,7 +135,8 @@ void cluster_actor::admit(link_id id, const route_slot& slot) {
   // The border stands before the first line of interest passes.
   link->server_id = topology_.server_at(id);
   parts_.roster->set_routes(tally_routes(topology_));
-  links_.tell(id, links::set_border{parts_.roster->census()->border_to(link->server_id)});
+  links_.tell(id, links::set_border{parts_.roster->census()->border_to(link->server_id),
+                                    parts_.roster->migration()});
   links_.tell(id, std::make_shared<const route_admission>(route_admission{
                       slot, topology_.introduction(id, slot),
                       role_of(id, slot, topology_, parts_.rules->topology.accounts)}));

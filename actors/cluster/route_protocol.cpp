@@ -15,15 +15,19 @@ namespace {
 
 class route_filter final : public links::link_filter {
 public:
-  route_filter(route_permissions_ptr rules, api_border border, bool is_troupe)
-      : rules_(std::move(rules)), border_(border), is_troupe_(is_troupe) {}
+  route_filter(route_permissions_ptr rules, api_border border,
+               std::shared_ptr<const migration_border> migration, bool is_troupe)
+      : rules_(std::move(rules)), border_(border), migration_(std::move(migration)),
+        is_troupe_(is_troupe) {}
 
   bool is_restricted() const override { return rules_ || border_ != api_border::open; }
   bool may_announce(std::string_view filter) const override {
     return links::may_cross_inward(border_, filter) && (!rules_ || rules_->imports(filter));
   }
-  bool may_send(std::string_view, std::string_view subject, std::string_view) const override {
+  bool may_send(std::string_view account, std::string_view subject,
+                std::string_view) const override {
     return links::may_cross_outward(border_, subject, {})
+           && (!migration_ || migration_->lets_out(account, subject))
            && (!rules_ || rules_->exports_message(subject));
   }
   bool may_trace_to(std::string_view subject) const override {
@@ -44,6 +48,7 @@ public:
 private:
   route_permissions_ptr rules_;
   api_border border_;
+  std::shared_ptr<const migration_border> migration_;
   bool is_troupe_;
 };
 
@@ -128,16 +133,22 @@ void route_protocol::deliver(const peer_op& message) {
   if (is_private_subject(message.subject) && !core_.is_troupe()
       && parts_.rules->topology.self.gateway_url.empty())
     return;
+  if (migration_ && message.header_bytes > 0
+      && !migration_->lets_in(message.account.empty() ? account_ : message.account, message.subject,
+                              message.payload))
+    return;
   if (links::may_cross_inward(border_, message.subject)) connection().take_message(message);
 }
 
 links::filter_maker route_protocol::filter() const {
   return [this] {
-    return std::make_unique<route_filter>(parts_.rules->permissions, border_, core_.is_troupe());
+    return std::make_unique<route_filter>(parts_.rules->permissions, border_, migration_,
+                                          core_.is_troupe());
   };
 }
 
 void route_protocol::on(const route_admission_ptr& admission) {
+  account_ = admission->slot.account;
   core_.admit(admission->slot, with_nonce(admission->self));
   log::debug("{} - Registering remote route {}{}", label(), go_quote(admission->role.server_id),
              admission->slot.account.empty() ? ""
@@ -153,6 +164,7 @@ void route_protocol::on(const route_admission_ptr& admission) {
 void route_protocol::on(const links::set_border& order) {
   const api_border before = std::exchange(border_, order.border);
   if (before == border_) return;
+  migration_ = border_ == api_border::migrating ? order.migration : nullptr;
   if (before == api_border::closed) core_.end(closed_reason::route_removed, {});
   else connection().restrict(filter());
 }

@@ -109,6 +109,8 @@ private:
   route_settings settings_; // of the rules in force; the core refers to them
   route_core core_;
   api_border border_ = api_border::open;
+  std::shared_ptr<const migration_border> migration_; // nullptr: the border is not `migrating`
+  std::string account_;                               // of a dedicated route
   std::string last_error_;
 };
 

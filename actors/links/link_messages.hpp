@@ -15,6 +15,7 @@
 #include "actors/reactor/listening_socket.hpp"
 #include "actors/reactor/transport.hpp"
 #include "actors/session/link_census.hpp"
+#include "actors/session/migration_border.hpp"
 #include "protocol/client/error_text.hpp"
 
 namespace troupe::links {
@@ -90,6 +91,7 @@ struct borders_changed {};
 /// To a link. It closes when a closed border opens, so that the other server repeats its interest.
 struct set_border {
   api_border border = api_border::open;
+  std::shared_ptr<const migration_border> migration{}; // for `migrating`
 };
 
 } // namespace troupe::links

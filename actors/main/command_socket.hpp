@@ -1,4 +1,5 @@
-// Both ends of `troupe reload`, `cluster` and `mqtt`: a signal cannot carry the result back.
+// Both ends of `troupe reload`, `cluster`, `migrate` and `mqtt`: a signal cannot carry the result
+// back.
 //
 // Each command has an abstract Unix socket named after it and the process, so it needs no file and
 // no option. A connection is the request, and the server reads at most one packet from it. The

@@ -11,6 +11,7 @@
 #include "actors/fetch/http_fetch.hpp"
 #include "actors/fetch/http_url.hpp"
 #include "actors/main/command_socket.hpp"
+#include "actors/main/migrate_command.hpp"
 #include "actors/main/send_signal.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
@@ -169,6 +170,10 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
   if (command->name == "top") return run_top(*command);
   const auto pid = find_process(command->target);
   if (!pid) return command_failed(*command, pid.error());
+  if (command->name == "migrate") {
+    const result<int> code = run_migrate(*command, *pid);
+    return code ? *code : command_failed(*command, code.error());
+  }
   return command->name == "reload" ? run_reload(*command, *pid) : run_order(*command, *pid);
 }
 

@@ -14,6 +14,7 @@
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
+#include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
@@ -192,6 +193,11 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
     if (resolver && is_public_nkey(name, nkey_role::account))
       resolver->fetch_later(name, [](const auto&) {});
   };
+  if (cluster)
+    parts.migration = std::make_shared<jetstream::migration_node>(jetstream::migration_node::parts{
+        {parts.front, parts.tools, node.roster.migration(), parts.fetch_account},
+        parts.catalog,
+        [context = env.context] { return context->census(); }});
   return parts;
 }
 
@@ -211,6 +217,7 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   setup.front = parts.front;
   setup.local = parts.catalog;
   setup.board = std::move(board);
+  setup.migration = parts.migration;
   setup.census = [node = env.context] { return node->census(); };
   setup.configured = [node = env.context] { return configured_facts(*node); };
   setup.domain = raft::domain_id{parts.storage->directory->identity().domain};
@@ -377,6 +384,11 @@ bool jetstream_service::order_cluster(jetstream::operator_order order) const {
   if (!now || !now->meta || now->finishing) return false;
   caf::anon_send(now->meta, std::move(order));
   return true;
+}
+
+std::shared_ptr<jetstream::migration_node> jetstream_service::migration() const {
+  const auto now = running();
+  return now && !now->finishing ? now->parts.migration : nullptr;
 }
 
 bool jetstream_service::is_finished() const {

@@ -25,6 +25,7 @@ namespace troupe {
 
 class operator_accounts;
 namespace jetstream {
+class migration_node;
 struct node_storage;
 struct storage_setup;
 enum class node_phase : std::uint8_t;
@@ -61,6 +62,8 @@ public:
   bool found_cluster() const;
   /// False: the node is in no JetStream cluster.
   bool order_cluster(jetstream::operator_order order) const;
+  /// nullptr: the node is in no JetStream cluster.
+  std::shared_ptr<jetstream::migration_node> migration() const;
   /// From its JetStream cluster. JetStream is off then, although the options have it.
   bool is_removed() const { return *is_removed_; }
 

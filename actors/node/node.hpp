@@ -22,6 +22,10 @@
 
 namespace troupe {
 
+namespace jetstream {
+class migration_node;
+} // namespace jetstream
+
 namespace mqtt {
 class mqtt_service;
 } // namespace mqtt
@@ -100,6 +104,8 @@ public:
   result<observe::gateway_snapshot> gateways(observe::routed_interest what);
   result<observe::leaf_snapshot> leafs(observe::routed_interest what);
   bool is_removed_from_jetstream() const;
+  /// nullptr: the node is in no JetStream cluster.
+  std::shared_ptr<jetstream::migration_node> migration() const;
   /// nullptr without JetStream.
   result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.

@@ -80,6 +80,10 @@ result<std::string> node::order_cluster(jetstream::operator_order::verb what,
   }
 }
 
+std::shared_ptr<jetstream::migration_node> node::migration() const {
+  return p_->jetstream->migration();
+}
+
 bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(); }
 
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {

@@ -106,6 +106,15 @@ protected:
   ~subscriber() = default;
 };
 
+/// Sees each message that is published on its shard, before the match.
+struct publish_guard {
+  /// True: it keeps a copy, and the message goes no further now. Must not change the shard.
+  virtual bool takes(const message& m) = 0;
+
+protected:
+  ~publish_guard() = default;
+};
+
 /// How much a service of another account may know of who asks.
 struct requester_view {
   bool detailed = false;     // all that the node knows

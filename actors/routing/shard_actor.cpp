@@ -151,6 +151,8 @@ bool shard_actor::publish_private(const message& m, producer* from, const reques
 }
 
 bool shard_actor::publish_parsed(const message& m, producer* from, const request_chain* chain) {
+  if (guard_ != nullptr && guard_->takes(m)) [[unlikely]]
+    return true;
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);
@@ -179,6 +181,11 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   }
   if (!expired_.empty()) remove_expired();
   return delivered;
+}
+
+void shard_actor::publish_guarded(const message& m) {
+  if (!publish_parsed(m, nullptr) && m.wants_untaken && exchange_)
+    exchange_->untaken({m.producer, std::string(m.subject), std::string(m.reply), {}});
 }
 
 /// The rest of a publish where services of other accounts may take the message too.

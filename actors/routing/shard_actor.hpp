@@ -100,6 +100,8 @@ public:
   /// `tell` hears when other servers begin or cease to want a private filter. It must not change
   /// the shard. nullptr ends that.
   void watch_private_interest(std::function<void(const interest_change&)> tell) { on_private_interest_ = std::move(tell); }
+  /// nullptr ends that.
+  void guard_by(publish_guard* guard) { guard_ = guard; }
   /// Makes the draws for queue groups repeatable, for the simulation.
   void seed(uint64_t value) { random_ = value; }
   const std::shared_ptr<const account_links>& links() const { return links_; }
@@ -125,6 +127,8 @@ public:
   /// The same without a check, for a message whose words come from the parser or a mapping, and
   /// whose subject the session has judged.
   bool publish_parsed(const message& m, producer* from, const request_chain* chain = nullptr);
+  /// A message that the guard has kept. Its publisher hears if nobody takes it.
+  void publish_guarded(const message& m);
   /// Gives it to the services that the account imports.
   bool serve(const message& m, producer* from, const request_chain* chain);
   /// Where the account's mappings send a subject; nothing: it stays. Empty: to nowhere.
@@ -187,6 +191,7 @@ private:
   std::function<int(std::string_view)> count_servers_;
   std::function<void(const interest_change&)> on_private_interest_;
   exchange* exchange_ = nullptr;
+  publish_guard* guard_ = nullptr;
   std::vector<delivery_batch_ptr> outgoing_;   // by target reactor
   std::vector<producer_list> contributors_;    // who filled each of them
   std::vector<remote_delivery> queue_targets_; // scratch of one publish, by reactor

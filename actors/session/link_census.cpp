@@ -24,7 +24,8 @@ void count_jetstream(link_census& to, const std::string& id, const linked_server
   const bool is_foreign = own.jetstream && is != relation::replicates && !is_apart;
   to.jetstream_peers.push_back({id, other.name, other.domain, is, is_foreign});
   if (!is_foreign) return;
-  to.borders[id] = api_border::closed;
+  const bool is_origin = own.migrates && is == relation::nats_server && other.gateway.empty();
+  to.borders[id] = is_origin ? api_border::migrating : api_border::closed;
   if (!other.gateway.empty()) to.foreign_clusters.insert(other.gateway);
   to.hides_jetstream = to.hides_jetstream || is == relation::nats_server;
 }

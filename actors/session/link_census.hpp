@@ -21,8 +21,9 @@ bool can_replicate(const config::server_options& options);
 /// How much of `$JS.API` passes over the links to one server.
 enum class api_border : uint8_t {
   open,
-  hidden, // the server hears no interest in it, and its requests are dropped
-  closed, // as hidden, and its own interest is dropped too
+  hidden,    // the server hears no interest in it, and its requests are dropped
+  closed,    // as hidden, and its own interest is dropped too
+  migrating, // as hidden, and a `migration_border` decides what leaves
 };
 
 /// Immutable. All lists are sorted.
@@ -81,7 +82,7 @@ struct announced_jetstream {
 };
 
 struct census_input {
-  bool jetstream = false, can_replicate = false; // of this server
+  bool jetstream = false, can_replicate = false, migrates = false; // of this server
   std::string domain;
   link_tally routes, gateways;
   std::map<std::string, announced_jetstream> announced; // by server id

@@ -41,6 +41,7 @@ void link_roster::configure(const config::server_options& options) {
   std::unique_lock lock(mutex_);
   known_.jetstream = options.jetstream;
   known_.can_replicate = can_replicate(options);
+  known_.migrates = known_.can_replicate && options.js.migrate;
   known_.domain = options.js.domain;
   if (!std::exchange(is_configured_, true)) {
     if (options.cluster.port != 0) await_urls(known_.routes, options.cluster.routes);

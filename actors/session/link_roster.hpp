@@ -10,12 +10,14 @@
 #include <string>
 
 #include "actors/session/link_census.hpp"
+#include "actors/session/migration_border.hpp"
 
 namespace troupe {
 
 class link_roster {
 public:
   link_census_ptr census() const;
+  const std::shared_ptr<migration_border>& migration() const { return migration_; }
 
   /// At the start and at each reload. Until a supervisor reports, all its addresses are awaited.
   void configure(const config::server_options& options);
@@ -35,6 +37,7 @@ private:
   bool is_configured_ = false;
   link_census_ptr census_ = std::make_shared<const link_census>();
   std::function<void()> on_borders_;
+  const std::shared_ptr<migration_border> migration_ = std::make_shared<migration_border>();
 };
 
 } // namespace troupe

@@ -211,13 +211,13 @@ result<void> stream_restore::finish_messages() {
   return store_->commit_here();
 }
 
-result<void> stream_restore::write_consumers() {
-  const stream_seq last = store_->state().last;
-  auto log = consumer_log::open(files_, options_.directory, last, options_.key);
+result<void> write_restored_consumers(file_system& files, const store_options& options,
+                                      stream_seq last, std::span<stored_consumer> consumers) {
+  auto log = consumer_log::open(files, options.directory, last, options.key);
   if (!log) return log.error();
-  for (auto& [name, consumer] : consumers_) {
+  for (stored_consumer& consumer : consumers) {
     fit_to_stream(consumer.state, last);
-    (*log)->reset((*log)->create(name, consumer.config, consumer.created), consumer.state);
+    (*log)->reset((*log)->create(consumer.name, consumer.config, consumer.created), consumer.state);
   }
   const auto job = (*log)->take_job();
   if (!job) return {};
@@ -230,7 +230,11 @@ result<void> stream_restore::finish() {
   if (!ended_ || !store_ || std::ssize(consumers_) < announced_.consumer_count)
     return bad_backup("backup was truncated");
   if (auto ok = finish_messages(); !ok) return ok;
-  if (auto ok = write_consumers(); !ok) return ok;
+  std::vector<stored_consumer> consumers;
+  for (auto& [name, consumer] : consumers_)
+    consumers.push_back(std::move(consumer));
+  if (auto ok = write_restored_consumers(files_, options_, store_->state().last, consumers); !ok)
+    return ok;
   missing_ = announced_.messages - std::min(announced_.messages, store_->totals().messages);
   store_.reset();
   return {};

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,10 @@ struct restore_rules {
   /// Asked for each consumer; may complete its configuration.
   std::function<result<void>(stored_consumer&)> admit;
 };
+
+/// Adds them to the log of a stream that is not served, durably. Cuts their states back to `last`.
+result<void> write_restored_consumers(file_system& files, const store_options& options,
+                                      stream_seq last, std::span<stored_consumer> consumers);
 
 class stream_restore {
 public:
@@ -52,7 +57,6 @@ private:
   result<void> stage_file(std::string_view name, std::string_view content);
   result<void> admit_message(const message_view& message);
   result<void> finish_messages();
-  result<void> write_consumers();
   std::string staging() const { return options_.directory + "/restore"; }
 
   file_system& files_;

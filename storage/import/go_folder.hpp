@@ -50,7 +50,7 @@ struct go_consumer {
   consumer_config config;
   int64_t created = 0;
   consumer_state state;
-  int64_t replicas = 0; // as configured
+  int64_t replicas = 0;   // as configured
   bool has_state = false; // otherwise its deliver policy says where it starts
 };
 
@@ -58,7 +58,7 @@ struct go_consumer {
 struct go_stream_setup {
   go_mark mark;
   stream_config config;
-  int64_t replicas = 1; // as configured
+  int64_t replicas = 1;               // as configured
   std::vector<go_consumer> consumers; // in the order of the names
   go_sources sources;                 // only configured ones, under the keys of source_key()
   std::vector<std::string> notes;     // damage that does not prevent the import

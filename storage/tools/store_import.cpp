@@ -104,6 +104,7 @@ private:
     else if (context_.record.has(folder_, theirs_.mark, content_for(known)))
       tool_.print(label_ + "left out, it was imported before and is unchanged in nats-server");
     else if (auto done = merge(known); !done) return done.error();
+    if (auto done = extend_origin(context_.into.directory_of(known.id)); !done) return done.error();
     return true;
   }
 
@@ -133,18 +134,17 @@ private:
     }
     for (const std::string& difference : found->consumer_differences)
       tool_.problem((label_ + difference).append(context_.advice));
-    if (auto done = extend_origin(*ours); !done) return done;
     if (found->has_all()) confirm(known);
     return {};
   }
 
   /// A stream that has been served has no origin any more.
-  result<void> extend_origin(const inspected_stream& ours) const {
+  result<void> extend_origin(const std::string& directory) const {
     if (!is_one_of_several()) return {};
-    auto stored = read_origin(*tool_.files, ours.directory, tool_.keys);
+    auto stored = read_origin(*tool_.files, directory, tool_.keys);
     if (!stored) return stored.error();
     std::optional<copy_origin>& origin = *stored;
-    return origin ? write_own_origin(ours, std::move(*origin)) : result<void>{};
+    return origin ? write_own_origin(directory, std::move(*origin)) : result<void>{};
   }
 
   void confirm(const stream_meta& known) {
@@ -184,7 +184,7 @@ private:
     const store_state all = ours->store->totals();
     const copy_extent extent{assigned_at(), value(all.first), value(all.last), all.messages,
                              !theirs_.notes.empty()};
-    return write_own_origin(*ours, {theirs_.replicas, extent, {}, {}});
+    return write_own_origin(ours->directory, {theirs_.replicas, extent, {}, {}});
   }
 
   int64_t assigned_at() const {
@@ -238,11 +238,11 @@ private:
 
   bool is_one_of_several() const { return context_.member != nullptr && theirs_.replicas > 1; }
 
-  result<void> write_own_origin(const inspected_stream& ours, copy_origin origin) const {
+  result<void> write_own_origin(const std::string& directory, copy_origin origin) const {
     origin.add_server(context_.member->name);
     for (const go_consumer& consumer : theirs_.consumers)
       if (consumer.replicas > 1) origin.consumer_replicas[consumer.name] = consumer.replicas;
-    return write_origin(*tool_.files, ours.directory, origin, tool_.keys);
+    return write_origin(*tool_.files, directory, origin, tool_.keys);
   }
 
   result<inspected_stream> inspect(const stream_meta& meta) {

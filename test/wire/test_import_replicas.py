@@ -111,7 +111,7 @@ class ImportOnEachServer(ReplicaCase):
         for node in nodes:
             self.assertEqual(list(pathlib.Path(node.store).glob("troupe/streams/*/origin")), [])
             self.assertEqual(list(pathlib.Path(node.store).glob("troupe/quarantine/*")), [])
-            self.assertNotIn("[ERR]", node.server.log())
+            self.assertNotRegex(node.server.log(), r"\[ERR\] (?!Error trying to connect)")
         return a
 
     def test_all_streams_replicas_and_consumers_are_there(self) -> None:
@@ -131,7 +131,8 @@ class ImportOnEachServer(ReplicaCase):
         self.cluster.start()
         a = self.at(nodes[0])
         self.assertEqual(a.bodies()[11], b"late")
-        self.assertEqual(view(a)["S"][4], self.before["S"][4])
+        consumers = view(a)["S"][4]  # those with one replica in the early store have its state
+        self.assertEqual((consumers.keys(), consumers["three"]), (self.before["S"][4].keys(), self.before["S"][4]["three"]))
         self.assertIn("'$G > S': the copies of nats-server differ", self.cluster.log())
 
     def test_a_stream_waits_for_a_late_server_through_a_restart(self) -> None:

@@ -36,6 +36,15 @@ class Released(ReplicaCase):
         self.assertEqual(nodes[0].meta()["cluster_size"], 3)
         self.compare(nodes, expected)
 
+    def test_imported_copies_come_together(self) -> None:
+        """Three servers of nats-server were imported, and have not run since."""
+        nodes = self.plan([ON] * 3)
+        expected = self.unpack("imported-1.tar.gz")
+        self.cluster.start()
+        for stream in ("S", "JOBS"):
+            wait_until(lambda s=stream: len(self.group(s).get("replicas", [])) == 2 and "desired" not in self.group(s), "the replicas")
+        self.compare(nodes, expected)
+
     def compare(self, nodes: list[Node], expected: Any) -> None:
         for node in nodes:
             for stream in ("S", "JOBS"):

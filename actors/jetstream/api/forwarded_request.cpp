@@ -15,7 +15,7 @@ std::string encode_forwarded(const forwarded_request& request) { return encode_f
 
 std::optional<forwarded_request> decode_forwarded(std::string_view bytes) {
   auto out = decode_fields<forwarded_request>(bytes);
-  if (!out || out->purpose > request_purpose::last_resort || out->time_left.count() < 0
+  if (!out || out->purpose > request_purpose::migration || out->time_left.count() < 0
       || out->time_left > std::chrono::minutes(1) || !is_line_word(out->subject)
       || parse_api_subject(out->subject).stream.empty()
       || (!out->requester.empty()

@@ -19,6 +19,7 @@ enum class request_purpose : std::uint8_t {
   created,     // the catalog has the change: the stream's leader gives the answer
   updated,     // the same
   last_resort, // no leader was found in time
+  migration,   // a restore that copies nats-server's stream; `version` is the time of its creation
 };
 
 struct forwarded_request {

@@ -6,6 +6,8 @@
 
 #include "actors/jetstream/backup/snapshot_sender.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/migrate/copy_worker.hpp"
+#include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -94,7 +96,12 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   if (is_in_domain()) by.in_cluster = stream_registry::rules::others{};
   if (auto why = of.registry.check_restore(name, asked.config, by)) return why;
   if (of.find(name) != nullptr) return make_api_error(api_errc::stream_name_exist_restore_failed);
-  const auto stream = supervisor_.reserve(of, asked.config, true);
+  const bool migrates = request->route.purpose == request_purpose::migration;
+  if (migrates && !parts_.migration->is_on())
+    return make_api_error(api_errc::stream_restore,
+                          "the server that is to copy it lacks `migrate: true`");
+  const auto created = migrates ? static_cast<std::int64_t>(request->route.version) : 0;
+  const auto stream = supervisor_.reserve(of, asked.config, true, created);
   if (!stream) return make_api_error(api_errc::stream_restore, stream.error().context);
   auto job = std::make_shared<restore_job>();
   job->of = make_transfer(request, name);
@@ -104,9 +111,12 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   job->max_payload = catalog_.max_payload;
   job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at((*stream)->replicas()),
                                               job->config.storage);
-  const auto receive = [job, done = on_received_] {
+  const auto receive = [job, done = on_received_,
+                        listener =
+                            migrates ? parts_.migration->listener() : routing::internal_handle{}] {
     try {
-      receive_restore(*job);
+      if (listener) copy_foreign_stream(*job, listener);
+      else receive_restore(*job);
     } catch (const std::exception& e) {
       job->failure = make_api_error(api_errc::stream_restore, e.what());
     }
@@ -213,6 +223,12 @@ void backup_service::stop() {
 
 void backup_service::answer(const restore_job& job, const stream_info_ptr& info) {
   const transfer& of = job.of;
+  if (of.request->route.purpose == request_purpose::migration) {
+    if (job.failure)
+      log::warn("Stream {}: its copy from nats-server has ended: {}", of.label(),
+                go_quote(job.failure->description));
+    return;
+  }
   of.advise_end("STREAM.RESTORE_COMPLETE", "restore_complete",
                 [bytes = job.bytes](json_writer& w) { w.member("bytes", bytes); });
   if (job.failure) {

@@ -84,7 +84,8 @@ void assigned_streams::carry_out(const local_order& order) {
     return finish_order(wanted->done, result<consumer_page>(thrown),
                         [&] { return copies_.hand_over(wanted->asked); });
   if (const auto* chosen = std::get_if<release_copy>(&order))
-    return finish_order(chosen->done, result<void>(thrown), [&] { return copies_.release(*chosen); });
+    return finish_order(chosen->done, result<void>(thrown),
+                        [&] { return copies_.release(*chosen); });
   const auto& save = std::get<save_catalog>(order);
   finish_order(save.done, result<void>(thrown), [&] {
     node_storage& store = *parts_.storage;
@@ -224,8 +225,9 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
       local != nullptr ? reason_to_put_aside(*local, stream, parts_.tools->cluster->self) : "";
   if (!reason.empty()) {
     const raft::group_id group{local->meta.group};
-    if (auto ok = copies_.has_heir(*local, stream.id) ? supervisor_.remove(of, {stream.name})
-                                                      : supervisor_.put_aside(of, stream.name, reason);
+    if (auto ok = copies_.has_heir(*local, stream.id)
+                      ? supervisor_.remove(of, {stream.name})
+                      : supervisor_.put_aside(of, stream.name, reason);
         !ok)
       return ok;
     if (group != raft::group_id{}) forget_group(group);

@@ -20,7 +20,8 @@ namespace troupe::jetstream {
 class assigned_streams {
 public:
   assigned_streams(const manager_parts& parts, stream_supervisor& supervisor)
-      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor), copies_(parts, supervisor) {}
+      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor),
+        copies_(parts, supervisor) {}
 
   void carry_out(const local_order& order);
 

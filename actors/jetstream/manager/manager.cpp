@@ -14,6 +14,7 @@
 
 #include "actors/jetstream/manager/assigned_streams.hpp"
 #include "actors/jetstream/manager/manager_requests.hpp"
+#include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
 #include "actors/reactor/own_thread.hpp"
@@ -78,6 +79,7 @@ public:
     for (const auto& [name, entry] : catalog_.accounts)
       if (!node_->accounts->find(name)) names.push_back(name);
     apply_limits();
+    if (parts_.migration) parts_.migration->switch_to(node_->policy()->options->js.migrate);
     apply_accounts(names, phase);
   }
 
@@ -95,10 +97,11 @@ public:
       if (next.entry->share.empty() && !next.share.empty()) opening.push_back(next.entry);
       commit(next);
     }
-    parts_.front->at_all_gates(phase, [changes](api_gate& gate) {
+    parts_.front->at_all_gates(phase, [changes, migration = parts_.migration](api_gate& gate) {
       for (const change& next : changes) {
         if (next.replaces) gate.forget(next.name);
         if (next.account) gate.serve(next.account, next.counters);
+        if (migration) migration->guard(gate, next.name, next.counters ? next.account : nullptr);
       }
     });
     supervisor_.open_all(opening, phase);
@@ -107,6 +110,7 @@ public:
 
   void finish() {
     contain_failure([this] { backups_.stop(); });
+    if (parts_.migration) contain_failure([this] { parts_.migration->stop(); });
     std::vector<account_entry*> all;
     for (auto& [name, entry] : catalog_.accounts)
       all.push_back(&entry);

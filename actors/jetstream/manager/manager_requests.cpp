@@ -49,7 +49,11 @@ std::optional<std::string> manager_requests::answer(call& c) {
                              && !at->second.share.empty();
   if (auto response = refuse_caller(asked, c.request->headers, has_jetstream)) return response;
   c.of = &at->second;
-  if (c.request->route.purpose > request_purpose::alone) return answer_routed(c);
+  const request_purpose purpose = c.request->route.purpose;
+  if (purpose == request_purpose::migration && asked != api_call::stream_restore)
+    return c.refuse(api_errc::bad_request);
+  if (purpose > request_purpose::alone && purpose != request_purpose::migration)
+    return answer_routed(c);
   if (is_served_by_stream(asked)) return pass_to_stream(c);
   switch (asked) {
   case api_call::account_info:

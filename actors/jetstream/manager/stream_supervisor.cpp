@@ -306,11 +306,11 @@ std::string stream_supervisor::consumers_beyond(const stream_handle& stream,
 }
 
 result<stream_entry*> stream_supervisor::reserve(account_entry& of, const stream_config& config,
-                                                 bool restoring) {
+                                                 bool restoring, std::int64_t created) {
   storage::stream_meta meta;
   meta.account = of.it->name();
   meta.name = config.name;
-  meta.created = observe::wall_nanoseconds();
+  meta.created = created != 0 ? created : observe::wall_nanoseconds();
   const std::string json = to_json(config);
   if (config.storage != storage_type::memory) {
     auto made = parts_.storage->directory->create(meta.account, meta.name, restoring ? "" : json,

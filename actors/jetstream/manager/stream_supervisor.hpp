@@ -20,6 +20,8 @@
 
 namespace troupe::jetstream {
 
+class migration_node;
+
 /// The actor of a stream has ended with an error.
 struct stream_failed {
   std::string account, stream, reason;
@@ -33,7 +35,8 @@ struct manager_parts {
   std::shared_ptr<api_front> front;
   std::shared_ptr<stream_catalog> catalog;
   std::shared_ptr<const stream_tools> tools;
-  stream_facts facts; // common to all streams
+  stream_facts facts;                        // common to all streams
+  std::shared_ptr<migration_node> migration; // nullptr: the node cannot join a JetStream cluster
   /// Has an account of operator mode loaded, without waiting.
   std::function<void(const std::string&)> fetch_account;
   /// A stream was started that the catalog of a cluster may not have. May be empty.
@@ -69,8 +72,9 @@ public:
   std::string consumers_beyond(const stream_handle& stream, const stream_config& next) const;
 
   /// Takes the name, the subjects and a directory for a new stream; `launch` or `remove` follows.
-  /// A crash removes a stream that is still `restoring`.
-  result<stream_entry*> reserve(account_entry& of, const stream_config& config, bool restoring);
+  /// A crash removes a stream that is still `restoring`. `created` 0: now.
+  result<stream_entry*> reserve(account_entry& of, const stream_config& config, bool restoring,
+                                std::int64_t created = 0);
   /// Removes the stream if it fails. `files`: the content of a restored memory stream.
   result<stream_info_ptr> launch(account_entry& of, stream_entry& stream,
                                  std::shared_ptr<storage::file_system> files = nullptr);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -32,13 +33,21 @@ catalog_requests::caller catalog_requests::caller_of(routed_request& r) const {
 }
 
 void catalog_requests::serve(const routed_ptr& r) {
-  using enum api_call;
   const api_call asked = r->what.call;
   const caller of = caller_of(*r);
   if (r->route.deadline == r->request->route.deadline) return router_.to_stream(r); // it is back
   if (r->request->account->is_system()) return serve_system(r);
   if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
     return r->respond(*response);
+  if (foreign_.is_on() && !r->what.stream.empty() && !is_system_call(asked)
+      && r->route.purpose == request_purpose::as_asked)
+    return foreign_.serve(r, [this, r, of] { serve_account(r, of); });
+  serve_account(r, of);
+}
+
+void catalog_requests::serve_account(const routed_ptr& r, const caller& of) {
+  using enum api_call;
+  const api_call asked = r->what.call;
   if (changes_members(asked)) return members_.serve(r);
   switch (asked) {
   case api_call::account_info:
@@ -171,12 +180,16 @@ void catalog_requests::remove(const routed_ptr& r, const change_call& call,
 void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
-  const auto call = call_for(*r, of, asked.config.num_replicas);
+  auto call = call_for(*r, of, asked.config.num_replicas);
   if (!call) return r->refuse(api_errc::no_limits);
-  router_.ask_leader(r, *call, true, [this, r](const call_reply& reply) {
+  const bool migrates = r->route.purpose == request_purpose::migration;
+  if (migrates) call->favorite = {}; // the node of the command would get all streams
+  router_.ask_leader(r, *call, true, [this, r, migrates](const call_reply& reply) {
     if (reply.streams.size() != 1 || reply.streams[0].peers.empty())
       return r->respond(reply.response);
     const std::vector<raft::node_id>& peers = reply.streams[0].peers;
+    if (migrates && r->route.version == 0) return r->respond(restore_response({})); // a dry run
+    if (migrates) return router_.pass(r, peers.front(), request_purpose::migration);
     const raft::node_id self = context_.port.self();
     router_.pass(r, has_node(peers, self) ? self : peers.front(), request_purpose::alone);
   });
@@ -188,35 +201,62 @@ void catalog_requests::list(const routed_ptr& r) {
   stream_list_request asked;
   if (auto why = read_list_request(r->what.call, r->request->body, r->strictness, asked))
     return r->refuse(*why);
-  router_.ask_leader(r, barrier_call{}, true, [this, r, asked](const call_reply&) {
-    const catalog_account& in = router_.catalog().account(r->account());
-    const std::vector<std::string> all =
-        asked.subject.empty() ? names_of(in.streams) : in.registry.names(asked.subject);
-    api_page page;
-    const auto names = page_of(all, r->what.call, asked, page);
-    if (r->what.call == api_call::stream_names) r->respond(stream_names_response(names, page));
-    else list_infos(r, names, page);
+  if (!foreign_.is_on()) return list_with(r, asked, {});
+  foreign_.names(r, asked.subject, [this, r, asked](std::vector<std::string> foreign) {
+    list_with(r, asked, std::move(foreign));
   });
 }
 
+void catalog_requests::list_with(const routed_ptr& r, const stream_list_request& asked,
+                                 std::vector<std::string> foreign) {
+  router_.ask_leader(
+      r, barrier_call{}, true, [this, r, asked, foreign = std::move(foreign)](const call_reply&) {
+        const catalog_account& in = router_.catalog().account(r->account());
+        std::vector<std::string> all =
+            asked.subject.empty() ? names_of(in.streams) : in.registry.names(asked.subject);
+        const auto is_foreign = [&in](const std::string& name) {
+          return !in.streams.contains(name);
+        };
+        std::ranges::copy_if(foreign, std::back_inserter(all), is_foreign);
+        if (!foreign.empty()) std::ranges::sort(all);
+        all.erase(std::unique(all.begin(), all.end()), all.end());
+        api_page page;
+        const auto names = page_of(all, r->what.call, asked, page);
+        if (r->what.call == api_call::stream_names)
+          return r->respond(stream_names_response(names, page));
+        std::vector<std::string> own, theirs;
+        std::ranges::partition_copy(names, std::back_inserter(theirs), std::back_inserter(own),
+                                    is_foreign);
+        foreign_.infos(r, theirs,
+                       [this, r, own, page](const foreign_requests::stream_infos& infos) {
+                         list_infos(r, own, page, infos);
+                       });
+      });
+}
+
 void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::string> names,
-                                  const api_page& page) {
+                                  const api_page& page,
+                                  const foreign_requests::stream_infos& foreign) {
   std::map<raft::node_id, report_call> wanted;
-  std::map<std::string, std::string> missing, down;
+  std::map<std::string, std::string> missing, known;
+  for (const auto& [name, info] : foreign)
+    if (info.empty()) missing[name] = "nats-server does not answer";
+    else known[name] = info;
   for (const std::string& name : names) {
-    const assignment_ptr stream = router_.catalog().find(r->account(), name);
+    const assignment_ptr stream = router_.find(r->account(), name);
+    if (!stream) continue; // deleted while nats-server answered
     raft::node_id node = router_.leader_of(*r->request->account, *stream);
     if (node == raft::node_id{}) node = router_.replica_of(*stream);
     missing[name] = node == raft::node_id{} ? "its servers are down" : "it does not answer";
     if (node == raft::node_id{}) {
-      down[name] = offline_stream_info(router_.catalog(), *stream, context_.tools);
+      known[name] = offline_stream_info(router_.catalog(), *stream, context_.tools);
       continue;
     }
     wanted[node].account = r->account();
     wanted[node].streams.push_back(name);
   }
-  gather(r, wanted, [r, page, missing, down](const std::vector<node_report>& all) {
-    std::map<std::string, std::string> offline = missing, by_name = down;
+  gather(r, wanted, [r, page, missing, known](const std::vector<node_report>& all) {
+    std::map<std::string, std::string> offline = missing, by_name = known;
     for (const node_report& report : all)
       for (const stream_text& one : report.streams) {
         if (!missing.contains(one.name)) continue;

@@ -14,15 +14,17 @@
 #include "actors/jetstream/members/cluster_rescue.hpp"
 #include "actors/jetstream/members/member_requests.hpp"
 #include "actors/jetstream/meta/api_router.hpp"
+#include "actors/jetstream/migrate/foreign_requests.hpp"
+#include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
 
 class catalog_requests {
 public:
   catalog_requests(const meta_context& context, api_router& router, call_port& calls,
-                   const stream_catalog& local, cluster_rescue& rescue)
+                   const stream_catalog& local, cluster_rescue& rescue, migration_node& migration)
       : context_(context), router_(router), calls_(calls), local_(local),
-        members_(router, calls, local), rescue_(rescue) {}
+        members_(router, calls, local), rescue_(rescue), foreign_(context, router, migration) {}
 
   void serve(const routed_ptr& r);
 
@@ -36,6 +38,7 @@ private:
   using reports = std::function<void(const std::vector<node_report>&)>;
 
   caller caller_of(routed_request& r) const;
+  void serve_account(const routed_ptr& r, const caller& of);
   void serve_system(const routed_ptr& r);
   /// Nothing: the account has no limits for so many replicas.
   std::optional<change_call> call_for(const routed_request& r, const caller& of,
@@ -46,7 +49,11 @@ private:
   void remove(const routed_ptr& r, const change_call& call, const std::string& response);
   void restore(const routed_ptr& r, const caller& of);
   void list(const routed_ptr& r);
-  void list_infos(const routed_ptr& r, std::span<const std::string> names, const api_page& page);
+  /// `foreign`: the streams of nats-server during a migration.
+  void list_with(const routed_ptr& r, const stream_list_request& asked,
+                 std::vector<std::string> foreign);
+  void list_infos(const routed_ptr& r, std::span<const std::string> names, const api_page& page,
+                  const foreign_requests::stream_infos& foreign);
   void account_info(const routed_ptr& r, jetstream_account_info info);
   /// Calls `then` with the reports of the nodes that answer in time.
   void gather(const routed_ptr& r, const std::map<raft::node_id, report_call>& wanted,
@@ -58,6 +65,7 @@ private:
   const stream_catalog& local_;
   member_requests members_;
   cluster_rescue& rescue_;
+  foreign_requests foreign_;
 };
 
 } // namespace troupe::jetstream

@@ -16,6 +16,7 @@
 #include "actors/jetstream/meta/catalog_requests.hpp"
 #include "actors/jetstream/meta/founding_core.hpp"
 #include "actors/jetstream/meta/reconciler.hpp"
+#include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/jetstream/replica/group_info.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/domain_report.hpp"
@@ -58,6 +59,7 @@ private:
   void follow(founding_step step);
   void open(raft::domain_id domain, bool founds);
   void attract_requests();
+  std::vector<cluster_member> members() const;
   void report();
 
   const meta_setup setup_;
@@ -117,7 +119,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
   router_.emplace(context_, meta_, *calls_, *setup_.front);
   rescue_.emplace(context_, meta_, *calls_, *setup_.front, *setup_.local);
   copies_.emplace(context_, *calls_, *setup_.local);
-  requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_);
+  requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_, *setup_.migration);
   domain_report_.emplace(setup_, context_.port);
   warn_at_ = home().now() + warn_of_wait_after;
   return {
@@ -263,6 +265,7 @@ void meta_actor::survey() {
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
   attract_requests();
+  if (meta_ && setup_.migration->is_on()) setup_.migration->set_members(members());
   domain_report_->exchange_figures();
   report();
 }
@@ -359,6 +362,13 @@ void meta_actor::attract_requests() {
     setup_.front->gate_at(home().index()).post([down](api_gate& gate) {
       gate.set_extra_weight(down);
     });
+}
+
+std::vector<cluster_member> meta_actor::members() const {
+  std::vector<cluster_member> out;
+  for (const auto& [id, node] : meta_->catalog().nodes())
+    if (!meta_->catalog().is_gone(id)) out.push_back({id, node.name, context_.port.is_up(id)});
+  return out;
 }
 
 void meta_actor::report() {

@@ -23,6 +23,8 @@
 
 namespace troupe::jetstream {
 
+class migration_node;
+
 /// The manager runs.
 struct start_meta {
   std::function<void(local_order_ptr)> to_manager;
@@ -61,6 +63,7 @@ struct meta_setup {
   std::shared_ptr<api_front> front;
   std::shared_ptr<const stream_catalog> local;
   std::shared_ptr<meta_board> board;
+  std::shared_ptr<migration_node> migration;
   std::function<link_census_ptr()> census;
   /// Name, cluster and tags as they are configured now.
   std::function<raft::node_facts()> configured;

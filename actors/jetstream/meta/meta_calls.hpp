@@ -141,9 +141,10 @@ struct call_reply {
   bool has_empty_store = false;
 };
 
-using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
-                               step_down_call, report_call, peers_report, rescue_call, level_call,
-                               standings_call, seize_call, dismissal_call, partial_offer, copies_call, consumers_call>;
+using call_body =
+    std::variant<call_reply, barrier_call, change_call, offer_call, removals_done, step_down_call,
+                 report_call, peers_report, rescue_call, level_call, standings_call, seize_call,
+                 dismissal_call, partial_offer, copies_call, consumers_call>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

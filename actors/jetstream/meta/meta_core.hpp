@@ -68,7 +68,7 @@ private:
   level_core levels_;
   std::map<raft::node_id, offer_call> offers_;
   std::map<raft::node_id, std::vector<stream_version>> held_; // as of their last offers
-  std::map<raft::node_id, std::chrono::nanoseconds> waited_; // for their offers
+  std::map<raft::node_id, std::chrono::nanoseconds> waited_;  // for their offers
 };
 
 } // namespace troupe::jetstream

@@ -55,8 +55,7 @@ void reconciler::plan() {
                                                 : std::max(member.sound_since(), assigned_long_ago);
   next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
   if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
-  next.wants_unlisted =
-      std::exchange(wants_unlisted_, false) || (offer_ && !offer_->is_empty());
+  next.wants_unlisted = std::exchange(wants_unlisted_, false) || (offer_ && !offer_->is_empty());
   for (const auto& [id, node] : catalog.nodes())
     next.clusters[id] = node.cluster;
   next.on_reached = context_.back_to<stream_version>(

@@ -122,6 +122,7 @@ void cluster_board::follow(const meta_catalog& catalog, const catalog_changes& c
   for (const auto& [account, in] : catalog.accounts())
     for (const auto& [name, stream] : in.streams)
       directory_.put(listing_of(catalog, *stream));
+  has_catalog_ = true;
 }
 
 std::shared_ptr<const observe::replication_snapshot>

@@ -4,6 +4,7 @@
 // Thread: any.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -49,6 +50,13 @@ public:
   std::vector<stream_figures> take_posted();
 
   void follow(const meta_catalog& catalog, const catalog_changes& changes);
+  /// This node's catalog has been current since its start.
+  bool has_catalog() const { return has_catalog_; }
+  /// nullptr: the catalog has no such stream.
+  std::shared_ptr<const listed_stream> find(std::string_view account, std::string_view stream) {
+    const std::lock_guard lock(directory_mutex_);
+    return directory_.find({std::string(account), std::string(stream)});
+  }
   /// Calls `use(stream_directory&)` under its lock.
   template <class F>
   auto with_directory(F use) {
@@ -67,6 +75,7 @@ private:
   std::vector<std::shared_ptr<figure_slot>> posted_;
   std::mutex directory_mutex_;
   stream_directory directory_;
+  std::atomic<bool> has_catalog_{false};
 };
 
 } // namespace troupe::jetstream

@@ -57,6 +57,11 @@ public:
   void erase(const name& stream);
   void on_figures(raft::node_id from, const stream_figures& figures);
 
+  /// nullptr: there is none.
+  std::shared_ptr<const listed_stream> find(const name& stream) const {
+    const auto at = by_name_.find(stream);
+    return at == by_name_.end() ? nullptr : at->second.stream;
+  }
   /// Zeros if there are none.
   stream_figures figures_of(std::uint64_t id) const;
   /// By account and name.

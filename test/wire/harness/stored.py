@@ -43,7 +43,7 @@ def streams_of(a: Asker) -> dict[str, Any]:
     found = {}
     for name in a.api("STREAM.NAMES")["streams"]:
         info = a.api(f"STREAM.INFO.{name}")
-        found[name] = {"subjects": info["config"]["subjects"], "messages": messages_of(a, name),
+        found[name] = {"subjects": info["config"].get("subjects"), "messages": messages_of(a, name),
                        "consumers": consumers_of(a, name) if info["state"]["consumer_count"] else {},
                        "state": [info["state"][field] for field in ("messages", "bytes", "first_seq", "last_seq")]}
     return found

@@ -1,0 +1,63 @@
+#include "actors/jetstream/backup/restore_limits.hpp"
+
+namespace troupe::jetstream {
+
+storage::restore_rules restore_limits::rules() {
+  return {static_cast<std::uint64_t>(job_.max_payload), job_.of.start,
+          [this](std::uint64_t bytes) { return reserve(bytes); },
+          [this](storage::stored_consumer& consumer) { return admit(consumer); }};
+}
+
+result<void> restore_limits::reserve(std::uint64_t bytes) {
+  const auto wanted = static_cast<std::int64_t>(bytes);
+  if (job_.usage->server_has_room() && job_.usage->account_has_room(wanted - reserved_)) {
+    reserved_ = wanted;
+    job_.usage->set(reserved_);
+    return {};
+  }
+  job_.failure = make_api_error(job_.config.storage == storage_type::memory
+                                    ? api_errc::memory_resources_exceeded
+                                    : api_errc::storage_resources_exceeded);
+  return error{errc::limit_exceeded, job_.failure->description};
+}
+
+result<void> restore_limits::admit(storage::stored_consumer& consumer) {
+  auto config = read_consumer_config(consumer.config);
+  if (!config) return config.error();
+  config->name = consumer.name;
+  if (!config->durable_name.empty()) config->durable_name = consumer.name;
+  // The stream of a cluster is restored with fewer replicas; its consumers follow.
+  if (config->num_replicas > job_.config.num_replicas) config->num_replicas = 0;
+  consumer_rules_context context;
+  context.account = job_.limits.account;
+  context.server = job_.limits.server;
+  if (context.account.max_consumers <= 0 && job_.config.max_consumers <= 0)
+    context.account.max_consumers = job_.limits.default_max_consumers;
+  auto why = check_consumer_config(*config, job_.config, context);
+  if (!why)
+    why = check_new_consumer(*config, consumer_action::create, job_.config, others_, context);
+  if (why) return error{errc::malformed, to_text(*why)};
+  consumer.config = to_json(*config);
+  const consumer_config& kept = configs_.emplace_back(std::move(*config));
+  others_.push_back({kept.name, &kept});
+  return {};
+}
+
+result<void> packed_restore::add(std::string_view packed) {
+  while (true) {
+    const auto plain = s2_.next();
+    if (!plain) return plain.error();
+    if (*job_.of.stopping) return error{errc::unavailable, "JetStream is stopping"};
+    if (!plain->empty()) {
+      if (auto ok = restore_.add(*plain); !ok) return ok;
+      continue;
+    }
+    if (packed.empty()) return {};
+    const std::span<char> room = s2_.room();
+    const std::size_t taken = packed.copy(room.data(), room.size());
+    s2_.add(taken);
+    packed.remove_prefix(taken);
+  }
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,222 @@
+#include "actors/jetstream/migrate/copy_worker.hpp"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "actors/jetstream/backup/restore_limits.hpp"
+#include "actors/jetstream/migrate/foreign_api.hpp"
+#include "actors/jetstream/migrate/position_core.hpp"
+#include "actors/jetstream/migrate/stream_copy.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/backup_requests.hpp"
+#include "storage/backup/stream_restore.hpp"
+#include "storage/source_checkpoint.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::milliseconds rest_between_rounds{10}, near_within{150};
+constexpr std::chrono::seconds snapshot_patience{10};
+/// The stream has accepted it, perhaps under a higher `max_payload` than today's.
+constexpr std::uint64_t largest_copied_message = 64 << 20;
+
+class copy_worker final : private copied_origin {
+public:
+  copy_worker(restore_job& job, const routing::internal_handle& listener)
+      : job_(job), account_(job.of.request->account), limits_(job),
+        port_(job.of.front, listener, *job.of.stopping), api_(port_, account_->name()) {}
+
+  result<void> run() {
+    const std::string subject = std::string(raft::subject_prefix) + "C." + nuid().next();
+    orders_ = port_.listen(account_, subject);
+    job_.of.front->respond(job_.of.request, restore_response(subject));
+    result<void> done = copy();
+    copy_.reset();
+    store_.reset();
+    if (done) return done;
+    // The run has to learn the cause before the name is free again.
+    report_.failure = done.error().context;
+    if (deferred_) answer(*deferred_);
+    while (!is_told_ && take_orders(move_lease)) {
+    }
+    return done;
+  }
+
+private:
+  result<void> copy() {
+    if (auto ok = take_snapshot(); !ok) return ok;
+    auto store = storage::stream_store::open(*job_.place.files, job_.place.store);
+    if (!store) return store.error();
+    store_ = std::move(*store);
+    copy_.emplace(*store_, static_cast<copied_origin&>(*this),
+                  stream_copy::rules{job_.config.max_msgs_per_subject});
+    report_.is_following = true;
+    while (!deferred_) {
+      const nanos began = steady_now();
+      // An election of nats-server passes; a stream that is gone does not.
+      if (const auto round = copy_->follow(); round) failures_ = 0;
+      else if (!is_passing(round.error()) || ++failures_ > most_failures) return round.error();
+      report_.is_near = failures_ == 0 && steady_now() - began < near_within;
+      if (auto ok = report_.is_near ? store_->commit_here() : result<void>{}; !ok) return ok;
+      if (auto ok = take_orders(rest_between_rounds); !ok) return ok;
+    }
+    if (auto ok = finish(order_); !ok) return ok;
+    for (answer(*std::exchange(deferred_, std::nullopt)); !deferred_;)
+      if (auto ok = take_orders(move_lease); !ok) return ok;
+    if (order_.step != copy_step::serve) return error{errc::malformed, "it was finished twice"};
+    answer(*deferred_);
+    return {};
+  }
+
+  bool is_passing(const error& why) const { return why.code == errc::io_failed && !is_over_; }
+
+  /// A memory stream of a release before 2.15 has none; the gets then take all.
+  result<void> take_snapshot() {
+    const std::string subject = "_INBOX." + nuid().next();
+    const thread_port::inbox_ptr chunks = port_.listen(account_, subject);
+    if (auto ok = api_.begin_snapshot(job_.of.stream, subject); !ok)
+      return job_.config.storage == storage_type::memory ? result<void>{} : ok;
+    storage::restore_rules rules = limits_.rules();
+    rules.max_message_bytes = largest_copied_message;
+    rules.reserve = [this](std::uint64_t bytes) { return limits_.reserve(report_.bytes = bytes); };
+    packed_restore restore(job_, std::move(rules));
+    for (;;) {
+      auto chunk = port_.receive(*chunks, snapshot_patience);
+      if (!chunk) return error{errc::io_failed, "nats-server's snapshot has stalled"};
+      const auto status = parse_header_status(chunk->headers);
+      if (status && status->code >= 400)
+        return error{errc::unavailable,
+                     "nats-server's snapshot: " + std::string(status->description)};
+      if (chunk->body.empty()) return restore.files().finish();
+      job_.bytes += chunk->body.size();
+      if (auto ok = restore.add(chunk->body); !ok) return ok;
+      port_.answer(account_, std::move(chunk->reply), {});
+      if (auto ok = take_orders({}); !ok) return ok;
+    }
+  }
+
+  result<void> finish(const copy_order& order) {
+    const bool is_fed = job_.config.mirror || !job_.config.sources.empty();
+    if (auto ok = copy_->settle(order.last, is_fed); !ok) return ok;
+    std::vector<storage::stored_consumer> consumers;
+    for (const moved_consumer& one : order.consumers) {
+      auto stored = position(one);
+      if (!stored)
+        return error{stored.error().code,
+                     "consumer " + go_quote(one.name) + ": " + stored.error().context};
+      consumers.push_back(std::move(*stored));
+    }
+    if (!order.source_checkpoint.empty())
+      consumers.push_back(
+          {{}, std::string(storage::source_checkpoint_name), order.source_checkpoint, 0, {}});
+    return storage::write_restored_consumers(*job_.place.files, job_.place.store,
+                                             store_->totals().last, consumers);
+  }
+
+  result<storage::stored_consumer> position(const moved_consumer& of) {
+    storage::stored_consumer out{{}, of.name, of.config, of.created, {}};
+    const auto config = read_consumer_config(of.config);
+    if (!config) return config.error();
+    if (!is_asset_name(of.name)) return error{errc::malformed, "its name is invalid"};
+    if (auto ok = limits_.admit(out); !ok) return ok.error();
+    const consumer_summary& summary = of.summary;
+    auto kept =
+        copy_->matching(config->filters(), {summary.floor.stream + 1,
+                                            summary.pending > 0 ? summary.delivered.stream : 0});
+    if (!kept) return kept.error();
+    found_position found =
+        find_position(of, config->ack, std::move(*kept), observe::wall_nanoseconds());
+    // A work queue has removed what was acknowledged.
+    if (found.surplus > 0 && job_.config.retention != retention_policy::workqueue)
+      report_.repeats.push_back({of.name, found.surplus});
+    out.state = std::move(found.state);
+    return out;
+  }
+
+  // Orders.
+
+  /// Answers those that ask for a report, and defers another one.
+  result<void> take_orders(nanos patience) {
+    while (auto message = port_.receive(*orders_, std::exchange(patience, {}))) {
+      heard_at_ = steady_now();
+      auto order = decode_fields<copy_order>(message->body);
+      if (!order) continue;
+      if (order->step == copy_step::cancel) return end("the migration has given it up");
+      if (order->step == copy_step::report) {
+        answer(message->reply);
+        continue;
+      }
+      order_ = std::move(*order);
+      deferred_ = std::move(message->reply);
+    }
+    if (port_.is_stopping()) return end("JetStream is stopping");
+    if (steady_now() - heard_at_ >= move_lease) return end("the migration has fallen silent");
+    return {};
+  }
+
+  error end(std::string why) {
+    is_over_ = is_told_ = true;
+    return {errc::unavailable, std::move(why)};
+  }
+
+  void answer(const std::string& reply) {
+    if (store_) {
+      const storage::store_state state = store_->totals();
+      report_.messages = state.messages;
+      report_.bytes = state.bytes;
+      report_.last = value(state.last);
+      report_.behind = copy_->behind();
+    }
+    is_told_ = is_told_ || (!report_.failure.empty() && !reply.empty());
+    port_.answer(account_, reply, encode_fields(report_));
+  }
+
+  // copied_origin
+
+  result<foreign_state> state(bool with_deleted) override {
+    auto info = api_.info(job_.of.stream, with_deleted);
+    if (!info) return info.error();
+    if (info->created != job_.meta.created)
+      return error{errc::unavailable, "it was deleted and created anew meanwhile"};
+    return std::move(info->state);
+  }
+  std::vector<result<foreign_message>> next_messages(std::span<const std::uint64_t> at) override {
+    if (at.empty()) return {};
+    return api_.next_messages(job_.of.stream, at);
+  }
+  result<void> go_on() override {
+    if (auto ok = limits_.reserve(store_->totals().bytes); !ok) return ok;
+    return take_orders({});
+  }
+
+  static constexpr int most_failures = 3;
+
+  restore_job& job_;
+  const routing::account_ptr account_;
+  restore_limits limits_;
+  thread_port port_;
+  foreign_api api_;
+  thread_port::inbox_ptr orders_;
+  std::unique_ptr<storage::stream_store> store_;
+  std::optional<stream_copy> copy_;
+  copy_report report_;
+  copy_order order_;
+  std::optional<std::string> deferred_; // the reply subject of `order_`
+  nanos heard_at_ = steady_now();
+  int failures_ = 0;
+  bool is_over_ = false, is_told_ = false;
+};
+
+} // namespace
+
+void copy_foreign_stream(restore_job& job, const routing::internal_handle& listener) {
+  log::info("Stream {} is being copied from nats-server", job.of.label());
+  const result<void> done = copy_worker(job, listener).run();
+  if (!done && !job.failure)
+    job.failure = make_api_error(api_errc::stream_restore, done.error().context);
+}
+
+} // namespace troupe::jetstream

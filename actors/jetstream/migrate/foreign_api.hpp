@@ -1,0 +1,49 @@
+// Calls of nats-server's API for one account, through the system account.
+//
+// One thread, which waits. An error's text begins with "nats-server".
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/migrate/foreign_documents.hpp"
+#include "actors/jetstream/migrate/thread_port.hpp"
+
+namespace troupe::jetstream {
+
+class foreign_api {
+public:
+  struct pause_change {
+    std::string consumer;
+    std::optional<api_time> until; // nothing: it resumes
+  };
+
+  foreign_api(thread_port& port, const std::string& account);
+
+  result<std::vector<std::string>> names();
+  result<foreign_stream> info(const std::string& stream, bool with_deleted = false);
+  /// Without those of mirrors and sources that their streams make anew.
+  result<std::vector<foreign_consumer>> consumers(const std::string& stream);
+  result<void> update(const stream_config& config);
+  /// A consumer that is gone is no error.
+  result<void> pause(const std::string& stream, std::span<const pause_change> changes);
+  /// For each sequence the first message at or after it, or `not_found`.
+  std::vector<result<foreign_message>> next_messages(const std::string& stream,
+                                                     std::span<const std::uint64_t> sequences);
+  result<void> begin_snapshot(const std::string& stream, const std::string& deliver_subject);
+
+private:
+  bus_request request(const std::string& call, std::string body) const;
+  /// Repeats it once after silence, which is nats-server's answer during an election.
+  result<std::string> ask(const std::string& call, const std::string& body);
+  template <class T>
+  result<std::vector<T>> all_pages(const std::string& call,
+                                   result<foreign_page<T>> (*read)(std::string_view));
+
+  thread_port& port_;
+  const std::string headers_;
+};
+
+} // namespace troupe::jetstream

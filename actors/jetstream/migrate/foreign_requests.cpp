@@ -1,0 +1,129 @@
+#include "actors/jetstream/migrate/foreign_requests.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+#include "actors/jetstream/migrate/foreign_documents.hpp"
+#include "actors/jetstream/migrate/migration_node.hpp"
+#include "protocol/jetstream/stream_requests.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// A purge or the list of a large stream's consumers may take longer than most clients wait.
+constexpr std::chrono::seconds forward_patience{15}, foreign_list_patience{3};
+
+void refuse_without_foreign(const routed_request& r) {
+  api_error why = make_api_error(api_errc::cluster_not_avail);
+  why.description += ": nats-server does not answer, and `jetstream.migrate` is on";
+  r.refuse(why);
+}
+
+} // namespace
+
+bool foreign_requests::is_on() const { return node_.is_on(); }
+
+void foreign_requests::ask(const routed_ptr& r, const std::string& subject, const std::string& body,
+                           nanos patience, on_answer then, std::function<void()> otherwise) {
+  if (!otherwise) otherwise = [r] { refuse_without_foreign(*r); };
+  // This cluster's own gates would take the call, and give no answer.
+  if (!node_.reaches_origin()) return otherwise();
+  const api_identity& self = r->front.identity();
+  const std::string headers =
+      foreign_call_headers(r->account(), self.server_name, context_.cluster(), r->request->headers);
+  using answer = std::optional<routing::internal_message>;
+  const auto back =
+      context_.back_to<answer>(alive_, [then = std::move(then), otherwise](const answer& m) {
+        if (m && !m->body().empty()) then(*m);
+        else otherwise();
+      });
+  if (!r->front.gate_at(0).client().request(self.system_account, {subject, {}, headers, body},
+                                            patience, [back](const routing::internal_message* m) {
+                                              back(m != nullptr ? answer(*m) : std::nullopt);
+                                            }))
+    otherwise();
+}
+
+void foreign_requests::serve(const routed_ptr& r, const std::function<void()>& here) {
+  // The session store of MQTT is never nats-server's, and reads only what has moved.
+  if (r->what.stream.starts_with("$MQTT_")) return here();
+  const auto take_own = [this, r, here] {
+    if (!router_.find(r->account(), r->what.stream)) return false;
+    if (r->what.call == api_call::stream_delete) remove_both(r, here);
+    else here();
+    return true;
+  };
+  if (take_own()) return;
+  // An older catalog may lack a stream that has moved.
+  router_.ask_leader(r, barrier_call{}, true, [this, r, take_own](const call_reply&) {
+    const auto attempt = [this, r, take_own] {
+      if (take_own()) return true;
+      if (node_.desk().is_held(r->account(), r->what.stream)) return false;
+      forward(r);
+      return true;
+    };
+    router_.await(r, attempt, [r] { r->refuse(api_errc::cluster_not_avail); });
+  });
+}
+
+void foreign_requests::forward(const routed_ptr& r) {
+  const bool only_reads = api_queue::is_info(r->what.call) || r->what.call == api_call::message_get;
+  const std::shared_ptr<void> change =
+      only_reads ? nullptr : node_.desk().begin_change(r->account(), std::string(r->what.stream));
+  // nats-server counts and audits the call.
+  ask(r, r->request->subject, r->request->body, forward_patience,
+      [r, change](const routing::internal_message& m) {
+        const auto header_bytes =
+            m.header_bytes > 0 ? static_cast<std::int32_t>(m.header_bytes) : -1;
+        r->front.gate_of(r->request->producer)
+            .post([request = r->request, payload = m.payload, header_bytes](api_gate& gate) {
+              gate.send_answer(*request, payload, header_bytes);
+            });
+      });
+}
+
+/// Otherwise the next call would find the old stream at nats-server.
+void foreign_requests::remove_both(const routed_ptr& r, const std::function<void()>& here) {
+  ask(r, r->request->subject, r->request->body, foreign_list_patience,
+      [r, here](const routing::internal_message& m) {
+        const auto done = read_foreign_success(m.body());
+        if (done || done.error().code == errc::not_found) here();
+        else r->respond(std::string(m.body()));
+      });
+}
+
+void foreign_requests::names(const routed_ptr& r, const std::string& subject,
+                             std::function<void(std::vector<std::string>)> then,
+                             std::vector<std::string> found) {
+  const std::string body = to_json(stream_names_request{{std::ssize(found)}, subject});
+  ask(r, "$JS.API.STREAM.NAMES", body, foreign_list_patience,
+      [this, r, subject, then = std::move(then),
+       found = std::move(found)](const routing::internal_message& m) mutable {
+        auto page = read_foreign_names(m.body());
+        if (!page) return refuse_without_foreign(*r);
+        std::ranges::move(page->items, std::back_inserter(found));
+        if (page->items.empty() || found.size() >= page->total) then(std::move(found));
+        else names(r, subject, std::move(then), std::move(found));
+      });
+}
+
+void foreign_requests::infos(const routed_ptr& r, const std::vector<std::string>& names,
+                             std::function<void(stream_infos)> then) {
+  if (names.empty()) return then({});
+  const auto all = std::make_shared<stream_infos>();
+  const auto add = [all, wanted = names.size(), then = std::move(then)](const std::string& name,
+                                                                        std::string_view info) {
+    all->emplace(name, !info.empty() && read_foreign_success(info) ? info : "");
+    if (all->size() == wanted) then(std::move(*all));
+  };
+  for (const std::string& name : names)
+    ask(
+        r, "$JS.API.STREAM.INFO." + name, {}, foreign_list_patience,
+        [add, name](const routing::internal_message& m) { add(name, m.body()); },
+        [add, name] { add(name, {}); });
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,323 @@
+#include "actors/jetstream/migrate/group_move.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <utility>
+
+#include "actors/jetstream/migrate/foreign_side.hpp"
+#include "actors/jetstream/migrate/moved_config.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/observe/units.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::seconds step_patience{2}, load_patience{5}, acks_patience{10};
+constexpr std::chrono::seconds report_answered_within{15}, finish_patience{60}, start_patience{30};
+constexpr std::chrono::seconds gains_within{30};
+constexpr std::chrono::milliseconds look_every{10}, replicas_awaited_in_pause{150};
+
+class group_mover {
+public:
+  group_mover(const run_parts& run, const std::string& account)
+      : run_(run), account_(account), api_(run.port, account), session_(run, account) {}
+
+  /// Errors: `limit_exceeded` if another attempt may succeed. nats-server serves the streams again
+  /// then, unless `is_past_return`.
+  result<void> move(const std::vector<std::string>& names) {
+    if (auto ok = begin(names); !ok) return ok;
+    result<void> done = copy_all();
+    if (done) done = watch();
+    const nanos began = steady_now();
+    if (done) done = complete_copies();
+    if (!done) return give_back(done.error());
+    is_past_return_ = true;
+    done = serve();
+    pause_ = steady_now() - began;
+    return done;
+  }
+
+  bool is_past_return() const { return is_past_return_; }
+
+  /// Waits for the replicas, and compares both sides once more.
+  bool conclude() {
+    bool is_equal = true;
+    for (member& one : members_) {
+      run_.journal.set_progress(label_of(one) + ": its replicas are being filled");
+      while (!run_.journal.is_interrupted() && !run_.port.is_stopping() && is_growing(one))
+        run_.port.pause(5 * look_every);
+      const std::string difference = difference_of(one);
+      is_equal = is_equal && difference.empty();
+      const std::string figures = fmt::format(
+          "{} up to sequence {}, {}; paused for {}",
+          observe::format_count(one.report.messages, "message"), one.report.last,
+          observe::format_count(one.consumers, "consumer"), observe::format_span(pause_));
+      note(run_event::kind::moved, one, figures);
+      for (const repeated_messages& again : one.report.repeats)
+        note(run_event::kind::warning, one, repeats_text(again));
+      if (!difference.empty()) note(run_event::kind::failed, one, difference);
+    }
+    return is_equal;
+  }
+
+private:
+  struct member {
+    foreign_side theirs;
+    std::uint64_t bytes = 0; // of nats-server, for the progress
+    std::string copy{};      // its subject
+    copy_report report{};
+    std::size_t consumers = 0;
+  };
+
+  std::string label_of(const member& one) const { return account_ + " > " + one.theirs.name(); }
+  void note(run_event::kind what, const member& of, std::string text) const {
+    run_.journal.add({what, account_, of.theirs.name(), std::move(text),
+                      what == run_event::kind::moved ? pause_ : nanos{}});
+  }
+  static std::string repeats_text(const repeated_messages& again) {
+    return fmt::format("consumer {} gets {} again that it has acknowledged",
+                       go_quote(again.consumer), observe::format_count(again.count, "message"));
+  }
+  result<void> check_interrupt() const {
+    if (!run_.journal.is_interrupted() && !run_.port.is_stopping()) return {};
+    return error{errc::unavailable, "interrupted"};
+  }
+  std::vector<moving_stream> streams() const {
+    std::vector<moving_stream> out;
+    for (const member& one : members_)
+      out.push_back({one.theirs.name(), one.theirs.config().subjects,
+                     probe_subject(one.theirs.config()), one.theirs.push_subjects()});
+    return out;
+  }
+  result<void> order(desk_step step, nanos patience = step_patience) {
+    auto acks = session_.order(step, patience, streams());
+    if (!acks) return acks.error();
+    if (step == desk_step::hold) acks_ = std::move(*acks);
+    return {};
+  }
+
+  // While clients work.
+
+  result<void> begin(const std::vector<std::string>& names) {
+    for (const std::string& name : names) {
+      const auto info = api_.info(name);
+      if (!info) return info.error();
+      members_.push_back({{api_, run_.port, *info}, info->state.bytes});
+    }
+    if (auto ok = order(desk_step::prepare, load_patience); !ok) return ok;
+    // It keeps a second run away, before this one changes anything.
+    if (auto ok = order(desk_step::watch); !ok) return ok;
+    for (member& one : members_) {
+      if (auto ok = one.theirs.resume(); !ok) return ok;
+      if (auto ok = one.theirs.unmark(); !ok) return ok;
+      if (auto ok = one.theirs.begin_watch(); !ok) return ok;
+    }
+    return {};
+  }
+
+  result<void> copy_all() {
+    for (member& one : members_) {
+      auto subject = begin_copy(one);
+      if (!subject) return subject.error();
+      one.copy = std::move(*subject);
+      if (auto ok = await_copy(one); !ok) return ok;
+    }
+    return {};
+  }
+
+  /// The copy of an earlier attempt has the name until it has ended.
+  result<std::string> begin_copy(const member& one) {
+    for (const nanos until = steady_now() + move_lease + step_patience;;) {
+      auto subject = session_.begin_copy(one.theirs.config(), one.theirs.created());
+      if (subject || steady_now() >= until || !check_interrupt()
+          || !subject.error().context.starts_with("stream name already in use"))
+        return subject;
+      run_.port.pause(10 * look_every);
+    }
+  }
+
+  result<void> await_copy(member& one) {
+    std::uint64_t least_behind = UINT64_MAX, round_behind = 0;
+    for (nanos gained_at = steady_now();; run_.port.pause(look_every)) {
+      if (auto ok = check_interrupt(); !ok) return ok;
+      const auto now = session_.order_copy(one.copy, {}, report_answered_within);
+      if (!now) return now.error();
+      if (now->is_near) return {};
+      run_.journal.set_progress(
+          label_of(one)
+          + (now->is_following
+                 ? fmt::format(": {} behind", observe::format_count(now->behind, "message"))
+                 : fmt::format(": {} of {} copied",
+                               observe::format_bytes(static_cast<double>(now->bytes)),
+                               observe::format_bytes(static_cast<double>(one.bytes)))));
+      // The figure falls during a round; only that at its start tells whether the copy gains.
+      const bool is_new_round = now->behind > std::exchange(round_behind, now->behind);
+      if (!now->is_following || (is_new_round && now->behind < least_behind))
+        gained_at = steady_now();
+      if (is_new_round) least_behind = std::min(least_behind, now->behind);
+      if (steady_now() - gained_at < gains_within || (!is_new_round && now->behind > 0)) continue;
+      if (run_.options.is_forced) return {};
+      return error{errc::unavailable,
+                   "it changes faster than it is copied. Slow its publishers, or "
+                   "accept a longer pause with --force"};
+    }
+  }
+
+  result<void> watch() {
+    const nanos until = steady_now() + acks_patience;
+    for (member& one : members_)
+      for (; steady_now() < until; run_.port.pause(5 * look_every)) {
+        if (auto ok = check_interrupt(); !ok) return ok;
+        const auto is_known = one.theirs.knows_all_acks();
+        if (!is_known) return is_known.error();
+        if (*is_known) break;
+        run_.journal.set_progress(label_of(one) + ": waiting for its oldest deliveries' acks");
+      }
+    return check_interrupt();
+  }
+
+  // The pause.
+
+  result<void> complete_copies() {
+    if (auto ok = order(desk_step::hold); !ok) return ok;
+    std::ranges::sort(acks_, {}, &seen_acks::consumer);
+    is_holding_ = true;
+    for (member& one : members_)
+      if (auto ok = one.theirs.begin_stop(); !ok) return ok;
+    if (auto ok = order(desk_step::fence); !ok) return ok;
+    for (member& one : members_) {
+      if (auto ok = one.theirs.stop(); !ok) return ok;
+      if (auto ok = finish(one); !ok) return ok;
+    }
+    return order(desk_step::check);
+  }
+
+  result<void> finish(member& one) {
+    const auto last = one.theirs.last_state(session_.account(), acks_);
+    if (!last) return last.error();
+    auto report = session_.order_copy(one.copy, *last, finish_patience);
+    if (!report) return report.error();
+    one.report = std::move(*report);
+    one.consumers = last->consumers.size();
+    if (one.report.repeats.empty() || run_.options.is_forced) return {};
+    return error{errc::unavailable,
+                 "an old delivery has no ack, and nats-server does not tell which later ones have: "
+                     + repeats_text(one.report.repeats.front())
+                     + ". Acknowledge or terminate that delivery, or accept this with --force"};
+  }
+
+  error give_back(error why) {
+    if (!is_holding_) return why;
+    result<void> done;
+    for (member& one : members_)
+      if (auto ok = one.theirs.resume(); !ok) done = ok;
+    // Its answer follows nats-server's interest in the subjects.
+    if (done) static_cast<void>(order(desk_step::fence));
+    static_cast<void>(order(desk_step::end));
+    for (member& one : members_)
+      if (auto ok = done ? one.theirs.unmark() : done; !ok) done = ok;
+    if (done) return why;
+    return {errc::unavailable, why.context + ". It may take NO MESSAGES until the next run, since "
+                                   + done.error().context};
+  }
+
+  result<void> serve() {
+    result<void> done;
+    for (member& one : members_) {
+      if (auto ok = session_.order_copy(one.copy, {copy_step::serve}, step_patience); !ok)
+        done = ok.error();
+      if (auto ok = await_start(one); !ok) done = ok;
+    }
+    const nanos until = steady_now() + replicas_awaited_in_pause;
+    for (const member& one : members_)
+      while (done && steady_now() < until && is_growing(one))
+        run_.port.pause(look_every);
+    const result<void> released = order(desk_step::release, done ? load_patience : nanos{});
+    return done ? released : done;
+  }
+
+  result<foreign_stream> own_info(const member& one) {
+    if (!run_.node.shared().tools->cluster->board->find(account_, one.theirs.name()))
+      return error{errc::not_found, "the cluster has not taken its copy: see the servers' logs"};
+    const auto answer =
+        run_.port.call({session_.account(), "$JS.API.STREAM.INFO." + one.theirs.name(), {}, {}}, {},
+                       load_patience);
+    return answer ? read_foreign_stream(*answer) : answer.error();
+  }
+
+  /// A stream with replicas starts anew when its group begins. A copy of a member has to reach that
+  /// before new messages do, or an origin with interest retention would drop them.
+  result<void> await_start(const member& one) {
+    for (const nanos began = steady_now();; run_.port.pause(look_every / 5)) {
+      const auto info = own_info(one);
+      const nanos waited = steady_now() - began;
+      if (info && (info->has_group || one.theirs.config().num_replicas <= 1)
+          && (!info->has_idle_origin || members_.size() == 1 || waited > step_patience))
+        return {};
+      if (waited > start_patience || run_.port.is_stopping())
+        return info ? error{errc::unavailable, "its replicas have no leader"} : info.error();
+    }
+  }
+
+  // Afterwards.
+
+  /// Replicas on servers that are down would never be filled.
+  bool is_growing(const member& one) {
+    const auto info = own_info(one);
+    return info && info->is_growing
+           && std::ranges::all_of(run_.node.members(), &cluster_member::is_up);
+  }
+
+  std::string difference_of(const member& one) {
+    const stream_config& config = one.theirs.config();
+    const auto theirs = api_.info(config.name);
+    const bool goes_on = config.mirror || !config.sources.empty() || config.allow_msg_schedules
+                         || config.subject_delete_marker_ttl.count() > 0;
+    if (theirs && !goes_on && theirs->state.last != one.report.last)
+      return fmt::format("nats-server has stored the sequences {} to {} after the copy. Troupe "
+                         "LACKS them; read them there with `nats stream get`",
+                         one.report.last + 1, theirs->state.last);
+    const auto ours = own_info(one);
+    if (ours && ours->state.last < one.report.last)
+      return fmt::format("Troupe serves it only up to sequence {}", ours->state.last);
+    return {};
+  }
+
+  const run_parts& run_;
+  const std::string& account_;
+  foreign_api api_;
+  move_session session_;
+  std::deque<member> members_;
+  std::vector<seen_acks> acks_; // by consumer
+  nanos pause_{};
+  bool is_holding_ = false, is_past_return_ = false;
+};
+
+} // namespace
+
+bool move_streams(const run_parts& run, const std::string& account,
+                  const std::vector<std::string>& streams) {
+  constexpr int most_attempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    group_mover mover(run, account);
+    const result<void> done = mover.move(streams);
+    if (done) return mover.conclude();
+    if (done.error().code == errc::limit_exceeded && attempt < most_attempts
+        && !mover.is_past_return())
+      continue;
+    for (const std::string& name : streams)
+      run.journal.add({run_event::kind::failed, account, name,
+                       done.error().context
+                           + (mover.is_past_return()
+                                  ? ". nats-server no longer serves it; run the command again"
+                                  : "")});
+    return false;
+  }
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,95 @@
+#include "actors/jetstream/migrate/migration_node.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+#include "actors/jetstream/migrate/migration_run.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
+
+namespace troupe::jetstream {
+
+routing::internal_handle migration_node::listener() const {
+  const std::lock_guard lock(mutex_);
+  return listener_;
+}
+
+bool migration_node::reaches_origin() const {
+  const link_census_ptr census = parts_.census();
+  return std::ranges::any_of(census->borders,
+                             [](const auto& one) { return one.second == api_border::migrating; });
+}
+
+void migration_node::switch_to(bool is_on) {
+  if (is_on_ == is_on) return;
+  if (!listener()) {
+    const auto made = routing::spawn_internal_client(parts_.front->gate_at(0).home(), "migration",
+                                                     client_id{(*parts_.tools->next_id)++});
+    const std::lock_guard lock(mutex_);
+    listener_ = made.handle;
+  }
+  is_on_ = is_on;
+  migration_border::stream_lookup lacks;
+  if (is_on)
+    lacks = [board = parts_.tools->cluster->board](std::string_view account,
+                                                   std::string_view name) {
+      return board->has_catalog() && !board->find(account, name);
+    };
+  parts_.border->configure(parts_.tools->cluster->system_account, std::move(lacks));
+  routing::run_on(listener(), [desk = desk_, is_on](routing::internal_client& client) {
+    if (is_on) desk->open(client);
+    else desk->close();
+  });
+}
+
+void migration_node::stop() {
+  if (const auto run = journal()) run->interrupt();
+  thread_.stop();
+  switch_to(false);
+  if (!listener()) return;
+  routing::run_on(listener(), [](routing::internal_client& client) {
+    client.forget();
+    client.quit(caf::exit_reason::user_shutdown);
+  });
+  parts_.front->at_all_gates(node_phase::running,
+                             [desk = desk_](api_gate& gate) { desk->end_guards(gate); });
+}
+
+void migration_node::set_members(std::vector<cluster_member> members) {
+  const std::lock_guard lock(mutex_);
+  members_ = std::move(members);
+}
+
+std::vector<cluster_member> migration_node::members() const {
+  const std::lock_guard lock(mutex_);
+  return members_;
+}
+
+std::shared_ptr<run_journal> migration_node::journal() const {
+  const std::lock_guard lock(mutex_);
+  return journal_;
+}
+
+result<void> migration_node::start(migration_options options) {
+  if (!is_on_)
+    return error{errc::unavailable, "set `migrate: true` in the jetstream block of each server of "
+                                    "Troupe, and reload"};
+  const std::lock_guard lock(mutex_);
+  if (journal_ && !journal_->has_ended())
+    return error{errc::unavailable, "another `troupe migrate` is under way, or is just ending"};
+  auto journal = std::make_shared<run_journal>(options.as_json);
+  const bool runs = thread_.run([this, journal, options = std::move(options)] {
+    try {
+      thread_port port(parts_.front, listener(), thread_.stopping());
+      run_migration({*this, port, *journal, options});
+    } catch (const std::exception& e) {
+      journal->add({run_event::kind::failed, {}, {}, e.what()});
+    }
+    journal->end();
+  });
+  if (!runs) return error{errc::unavailable, "JetStream is stopping, or has no thread to spare"};
+  journal_ = std::move(journal);
+  return {};
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,242 @@
+#include "actors/jetstream/migrate/migration_run.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "actors/jetstream/migrate/foreign_api.hpp"
+#include "actors/jetstream/migrate/group_move.hpp"
+#include "actors/jetstream/migrate/moved_config.hpp"
+#include "actors/jetstream/migrate/plan_core.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/observe/units.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/stream_rules.hpp"
+#include "protocol/jetstream/value_text.hpp"
+#include "protocol/subject/subject.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::seconds survey_patience{5};
+/// A server that has just started or reloaded needs a moment for its catalog and its routes.
+constexpr std::chrono::seconds settle_patience{2};
+
+/// Consumers can be paused since 2.11.
+bool can_pause_consumers(std::string_view version) {
+  const auto number = [&](std::size_t at) { return parse_sequence_text(token_at(version, at)); };
+  return std::pair{number(1), number(2)} >= std::pair<std::uint64_t, std::uint64_t>{2, 11};
+}
+
+class migration_run {
+public:
+  explicit migration_run(const run_parts& run) : run_(run) {}
+
+  void run() {
+    if (auto ok = survey(); !ok) return fail({}, {}, ok.error().context);
+    if (is_blocked_ && !run_.options.is_dry_run) return;
+    for (const std::string& account : accounts_)
+      list(account);
+    if (!has_found_wanted_ && !(run_.options.account + run_.options.stream).empty())
+      return fail(run_.options.account, run_.options.stream, "nats-server has no such stream");
+    for (const move_group& group : plan_moves(streams_))
+      if (std::ranges::any_of(group.streams, [this](std::size_t n) {
+            return is_wanted(streams_[n].account, streams_[n].config.name);
+          }))
+        take(group);
+    if (is_interrupted()) fail({}, {}, "interrupted; run the command again to go on");
+    summarize();
+  }
+
+private:
+  void fail(const std::string& account, const std::string& stream, std::string why) const {
+    run_.journal.add({run_event::kind::failed, account, stream, std::move(why)});
+  }
+  /// False: only --force goes on in spite of it.
+  bool accepts(const std::string& account, const std::string& stream,
+               const std::string& risk) const {
+    if (run_.options.is_forced) run_.journal.add({run_event::kind::warning, account, stream, risk});
+    else fail(account, stream, risk + "; or accept that with --force");
+    return run_.options.is_forced;
+  }
+  bool is_wanted(const std::string& account, const std::string& stream) const {
+    const migration_options& only = run_.options;
+    return (only.account.empty() || only.account == account)
+           && (only.stream.empty() || only.stream == stream);
+  }
+  bool is_interrupted() const { return run_.journal.is_interrupted() || run_.port.is_stopping(); }
+
+  bool settles(const std::function<bool()>& is_ready) const {
+    for (const nanos until = steady_now() + settle_patience; !is_ready();
+         run_.port.pause(std::chrono::milliseconds(50)))
+      if (steady_now() >= until || is_interrupted()) return false;
+    return true;
+  }
+
+  result<void> survey() {
+    if (!settles([this] {
+          return !run_.node.members().empty()
+                 && run_.node.shared().tools->cluster->board->has_catalog();
+        }))
+      return error{errc::unavailable,
+                   "this JetStream cluster has no leader yet: see `troupe status`"};
+    for (const cluster_member& one : run_.node.members())
+      if (!one.is_up)
+        is_blocked_ |= !accepts({}, {},
+                                fmt::format("server {} is down, and would hold no traffic if it "
+                                            "returned during a pause. Start it",
+                                            go_quote(one.name)));
+    if (!run_.node.reaches_origin())
+      return error{errc::unavailable, "this server has no route to a nats-server with JetStream"};
+    const link_census_ptr census = run_.node.shared().census();
+    for (const auto& [id, border] : census->borders)
+      if (auto ok = survey_foreign(id, border == api_border::migrating); !ok) return ok;
+    for (const observe::jetstream_peer& peer : census->jetstream_peers)
+      if (peer.is == observe::jetstream_peer::relation::replicates) survey_own(peer.server_id);
+    survey_own(run_.port.identity().server_id);
+    return {};
+  }
+
+  template <class T>
+  result<T> ask_server(const std::string& id, const char* page, const char* body,
+                       result<T> (*read)(std::string_view)) const {
+    result<std::string> answer = std::string();
+    settles([&] {
+      answer = run_.port.ask(
+          {run_.port.identity().system_account, "$SYS.REQ.SERVER." + id + page, {}, body},
+          survey_patience);
+      return answer || answer.error().code != errc::unavailable;
+    });
+    result<T> out = answer ? read(*answer) : answer.error();
+    if (out) return out;
+    return error{out.error().code, "server " + id + ": " + out.error().context};
+  }
+
+  /// Messages from leaf nodes and gateways pass no guard.
+  void survey_own(const std::string& id) {
+    const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
+    if (server && server->leaf_nodes + server->gateways > 0)
+      is_blocked_ |= !accepts(
+          {}, {},
+          fmt::format("server {} has {} and {}, whose traffic cannot be held. Disconnect them",
+                      go_quote(server->name),
+                      observe::format_count(server->leaf_nodes, "leaf node"),
+                      observe::format_count(server->gateways, "gateway")));
+  }
+
+  result<void> survey_foreign(const std::string& id, bool has_jetstream) {
+    const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
+    if (!server) return server.error();
+    if (server->clients + server->leaf_nodes + server->gateways > 0)
+      is_blocked_ |= !accepts(
+          {}, {},
+          fmt::format(
+              "nats-server {} has {}, {} and {}, whose traffic cannot be held. Move them to Troupe",
+              go_quote(server->name), observe::format_count(server->clients, "client"),
+              observe::format_count(server->leaf_nodes, "leaf node"),
+              observe::format_count(server->gateways, "gateway")));
+    if (!has_jetstream) return {};
+    if (!can_pause_consumers(server->version))
+      return error{
+          errc::unavailable,
+          fmt::format("nats-server {} has release {}, which cannot pause consumers. Upgrade "
+                      "it to 2.11 or later, or move with a stop",
+                      go_quote(server->name), server->version)};
+    const auto accounts =
+        ask_server(id, ".JSZ", R"({"accounts":true,"limit":1000000})", read_foreign_accounts);
+    if (!accounts) return accounts.error();
+    accounts_.insert(accounts->begin(), accounts->end());
+    return {};
+  }
+
+  void list(const std::string& account) {
+    foreign_api api(run_.port, account);
+    const auto names = api.names();
+    is_complete_ = is_complete_ && names;
+    if (!names) return fail(account, {}, names.error().context);
+    for (const std::string& name : *names) {
+      if (is_interrupted()) return;
+      if (!is_asset_name(name)) continue;
+      run_.journal.set_progress("reading " + account + " > " + name);
+      const bool counts = is_wanted(account, name);
+      has_found_wanted_ = has_found_wanted_ || counts;
+      const auto info = api.info(name);
+      const bool is_here = run_.node.shared().tools->cluster->board->find(account, name) != nullptr;
+      if (info && is_here && is_marked_as_moved(info->config)) {
+        ++earlier_;
+        continue;
+      }
+      ++left_;
+      if (info && !is_here) {
+        streams_.push_back({account, unmoved_config(info->config)});
+        states_.push_back(info->state);
+      } else if (counts) {
+        fail(account, name, info ? "Troupe has another stream of this name" : info.error().context);
+      }
+    }
+  }
+
+  void take(const move_group& group) {
+    if (is_interrupted()) return;
+    const std::string& account = streams_[group.streams.front()].account;
+    std::vector<std::string> names;
+    for (const std::size_t n : group.streams)
+      names.push_back(streams_[n].config.name);
+    for (const std::string& origin : group.unsafe_origins)
+      if (!accepts(account, names.back(),
+                   fmt::format(
+                       "it copies {} of another account or domain. Unless that has the "
+                       "retention `limits`, both sides would take its messages. Move with a stop",
+                       go_quote(origin))))
+        return;
+    if (run_.options.is_dry_run) {
+      for (const std::size_t n : group.streams)
+        rehearse(n, names);
+    } else if (move_streams(run_, account, names)) {
+      moved_ += names.size();
+      left_ -= names.size();
+    }
+  }
+
+  void rehearse(std::size_t n, const std::vector<std::string>& group) {
+    const auto& [account, config] = streams_[n];
+    move_session session(run_, account);
+    const auto prepared = session.order(desk_step::prepare, survey_patience);
+    const auto placed = prepared ? session.begin_copy(config, 0) : prepared.error();
+    const auto consumers =
+        placed ? foreign_api(run_.port, account).consumers(config.name) : placed.error();
+    if (!consumers) return fail(account, config.name, consumers.error().context);
+    std::string text =
+        fmt::format("{}, {}, {}", observe::format_count(states_[n].messages, "message"),
+                    observe::format_bytes(static_cast<double>(states_[n].bytes)),
+                    observe::format_count(consumers->size(), "consumer"));
+    if (group.front() != config.name) text += "; in one pause with " + group.front();
+    run_.journal.add({run_event::kind::would_move, account, config.name, std::move(text)});
+  }
+
+  void summarize() const {
+    std::string text = fmt::format("Streams: {} moved now, {} before, {} left at nats-server",
+                                   moved_, earlier_, left_);
+    if (left_ == 0 && is_complete_ && !is_interrupted())
+      text += ". Remove `migrate` from each server, and reload";
+    run_.journal.add({run_event::kind::summary, {}, {}, std::move(text)});
+  }
+
+  const run_parts& run_;
+  std::set<std::string> accounts_;
+  std::vector<planned_stream> streams_;
+  std::vector<foreign_state> states_; // of `streams_`
+  std::size_t moved_ = 0, earlier_ = 0, left_ = 0;
+  bool is_blocked_ = false, has_found_wanted_ = false, is_complete_ = true;
+};
+
+} // namespace
+
+void run_migration(const run_parts& run) { migration_run(run).run(); }
+
+} // namespace troupe::jetstream

@@ -1,0 +1,111 @@
+#include "actors/jetstream/migrate/move_session.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "actors/jetstream/migrate/foreign_documents.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/json/reader.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::chrono::seconds desk_patience{5}, renew_every{1};
+constexpr std::chrono::milliseconds ask_again_after{3};
+
+} // namespace
+
+move_session::move_session(const run_parts& run, std::string account)
+    : run_(run), move_(random_seed()), name_(std::move(account)), nodes_(run.node.members()) {
+  std::erase_if(nodes_, [](const cluster_member& one) { return !one.is_up; });
+  run_.port.while_waiting([this] { renew(); });
+}
+
+move_session::~move_session() {
+  run_.port.while_waiting(nullptr);
+  for (const cluster_member& node : nodes_)
+    run_.port.send(request_to(node.id, {move_, desk_step::end, {}, {}}));
+  for (const std::string& copy : copies_)
+    run_.port.send({account_, copy, {}, encode_fields(copy_order{copy_step::cancel})});
+}
+
+bus_request move_session::request_to(raft::node_id node, const desk_order& order) const {
+  return {run_.port.identity().system_account, desk_subject(node), {}, encode_fields(order)};
+}
+
+void move_session::renew() {
+  if (steady_now() < renew_at_) return;
+  renew_at_ = steady_now() + renew_every;
+  for (const cluster_member& node : nodes_)
+    run_.port.send(request_to(node.id, {move_, desk_step::renew, {}, {}}));
+  for (const std::string& copy : copies_)
+    run_.port.send({account_, copy, {}, encode_fields(copy_order{})});
+}
+
+const routing::account_ptr& move_session::account() {
+  if (!account_) account_ = run_.node.shared().local->account_named(name_);
+  return account_;
+}
+
+result<std::vector<seen_acks>> move_session::order(desk_step step, nanos patience,
+                                                   const std::vector<moving_stream>& streams) {
+  std::vector<seen_acks> acks;
+  result<void> outcome;
+  const nanos until = steady_now() + patience;
+  for (std::vector<cluster_member> left = nodes_; !left.empty();) {
+    std::vector<bus_request> requests;
+    requests.reserve(left.size());
+    for (const cluster_member& node : left)
+      requests.push_back(request_to(node.id, {move_, step, name_, streams}));
+    const auto answers = run_.port.ask_all(std::move(requests), desk_patience);
+    const std::vector<cluster_member> asked = std::exchange(left, {});
+    for (std::size_t n = 0; n < asked.size(); ++n) {
+      auto answer = answers[n] ? decode_fields<desk_answer>(*answers[n]) : std::nullopt;
+      if (!answer) answer = {"it does not answer: it is down, or lacks `migrate: true`"};
+      if (answer->refusal.empty()) std::ranges::move(answer->acks, std::back_inserter(acks));
+      else if (answer->may_repeat && steady_now() < until) left.push_back(asked[n]);
+      else
+        outcome =
+            error{errc::unavailable, "server " + go_quote(asked[n].name) + ": " + answer->refusal};
+    }
+    // A release goes on at the other nodes.
+    if (!outcome && step != desk_step::release) break;
+    if (!left.empty()) run_.port.pause(ask_again_after);
+  }
+  if (!outcome) return outcome.error();
+  return acks;
+}
+
+result<std::string> move_session::begin_copy(const stream_config& config, std::int64_t created) {
+  if (!account()) return error{errc::unavailable, "its account is not known here"};
+  request_route route;
+  route.purpose = request_purpose::migration;
+  route.version = static_cast<std::uint64_t>(created);
+  const auto answer = run_.port.call({account(),
+                                      "$JS.API.STREAM.RESTORE." + config.name,
+                                      {},
+                                      R"({"config":)" + to_json(config) + "}"},
+                                     std::move(route), desk_patience);
+  if (!answer) return answer.error();
+  if (auto ok = read_foreign_success(*answer); !ok) return ok.error();
+  json_reader reader;
+  const auto root = reader.read(*answer);
+  std::string_view subject;
+  if (!root || root->at_key("deliver_subject").get(subject) != simdjson::SUCCESS)
+    return error{errc::malformed, "the server of its copy has named no subject"};
+  if (created != 0) copies_.emplace_back(subject);
+  return std::string(subject);
+}
+
+result<copy_report> move_session::order_copy(const std::string& subject, const copy_order& order,
+                                             nanos patience) {
+  const auto answer = run_.port.ask({account(), subject, {}, encode_fields(order)}, patience);
+  auto report = answer ? decode_fields<copy_report>(*answer) : std::nullopt;
+  if (!report) return error{errc::io_failed, "the server that copies it does not answer"};
+  if (!report->failure.empty()) return error{errc::unavailable, report->failure};
+  return std::move(*report);
+}
+
+} // namespace troupe::jetstream

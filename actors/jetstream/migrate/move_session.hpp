@@ -1,0 +1,56 @@
+// The connection of one move to all nodes that are up, and to the copies of its streams. It renews
+// their leases while the thread waits; at its end they let go of whatever they still hold.
+//
+// The command's thread.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/jetstream/migrate/thread_port.hpp"
+
+namespace troupe::jetstream {
+
+struct run_parts {
+  const migration_node& node;
+  thread_port& port;
+  run_journal& journal;
+  const migration_options& options;
+};
+
+class move_session {
+public:
+  move_session(const run_parts& run, std::string account);
+  ~move_session();
+  move_session(const move_session&) = delete;
+  move_session& operator=(const move_session&) = delete;
+
+  /// Repeats it within `patience` at each node that asks for that. Returns the acks of all nodes.
+  result<std::vector<seen_acks>> order(desk_step step, nanos patience,
+                                       const std::vector<moving_stream>& streams = {});
+  /// After the step `prepare`.
+  const routing::account_ptr& account();
+
+  /// Has the meta leader check the stream and choose a node, which begins the copy. Returns its
+  /// subject. `created` 0: only the check.
+  result<std::string> begin_copy(const stream_config& config, std::int64_t created);
+  /// The copy's failure is an error.
+  result<copy_report> order_copy(const std::string& subject, const copy_order& order,
+                                 nanos patience);
+
+private:
+  bus_request request_to(raft::node_id node, const desk_order& order) const;
+  void renew();
+
+  const run_parts& run_;
+  const std::uint64_t move_;
+  const std::string name_;
+  routing::account_ptr account_;
+  std::vector<cluster_member> nodes_;
+  std::vector<std::string> copies_;
+  nanos renew_at_{};
+};
+
+} // namespace troupe::jetstream

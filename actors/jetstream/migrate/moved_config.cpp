@@ -1,0 +1,51 @@
+#include "actors/jetstream/migrate/moved_config.hpp"
+
+#include <utility>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr const char* moved_key = "moved_to_troupe";
+
+void copy_taken_fields(const stream_config& from, stream_config& to) {
+  to.subjects = from.subjects;
+  to.republish = from.republish;
+  to.allow_direct = from.allow_direct;
+  to.mirror_direct = from.mirror_direct;
+  to.no_ack = from.no_ack;
+}
+
+} // namespace
+
+std::string probe_subject(const stream_config& stream) {
+  return stream.mirror ? "" : "$TROUPE.MOVED." + stream.name;
+}
+
+bool is_marked_as_moved(const stream_config& stream) { return stream.metadata.contains(moved_key); }
+
+stream_config unmoved_config(stream_config stream) {
+  if (const auto mark = stream.metadata.extract(moved_key))
+    if (const auto taken = read_stream_config(mark.mapped())) copy_taken_fields(*taken, stream);
+  std::erase_if(stream.metadata, [](const auto& one) { return one.first.starts_with("_nats."); });
+  return stream;
+}
+
+stream_config probed_config(const stream_config& original) {
+  stream_config taken, out = original;
+  taken.storage = original.storage;
+  copy_taken_fields(original, taken);
+  out.metadata[moved_key] = to_json(taken);
+  out.no_ack = false;
+  if (!original.mirror) out.subjects.push_back(probe_subject(original));
+  return out;
+}
+
+stream_config moved_config(const stream_config& original) {
+  stream_config out = probed_config(original);
+  if (!original.mirror) out.subjects = {probe_subject(original)};
+  out.republish.reset();
+  out.allow_direct = out.mirror_direct = false;
+  return out;
+}
+
+} // namespace troupe::jetstream

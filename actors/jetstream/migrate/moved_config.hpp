@@ -1,0 +1,31 @@
+// The configuration of nats-server's stream while it moves, and afterwards. Its metadata keeps what
+// is taken from it, so a later run can go on or give it back.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "protocol/jetstream/stream_config.hpp"
+
+namespace troupe::jetstream {
+
+/// Until then a move pauses nats-server's consumers: the start of the year 2200.
+inline constexpr api_time paused_for_move{7'258'118'400, 0, 0};
+
+/// A subject of the stream that no client uses. Empty for a mirror, which can have none.
+std::string probe_subject(const stream_config& stream);
+/// No stream stores a message with these. The refusal names the last sequence that it has accepted.
+inline constexpr std::string_view probe_headers =
+    "NATS/1.0\r\nNats-Expected-Last-Sequence: 999999999999999999\r\n\r\n";
+
+bool is_marked_as_moved(const stream_config& stream);
+/// As it was before a move, and without the metadata that servers add.
+stream_config unmoved_config(stream_config stream);
+/// It serves as before, and answers on its probe subject.
+stream_config probed_config(const stream_config& original);
+/// It takes no publishes but probes, answers no direct gets, and republishes nothing.
+stream_config moved_config(const stream_config& original);
+
+} // namespace troupe::jetstream

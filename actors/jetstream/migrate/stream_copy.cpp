@@ -1,0 +1,194 @@
+#include "actors/jetstream/migrate/stream_copy.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <numeric>
+#include <set>
+#include <utility>
+
+#include "protocol/subject/subject.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t most_gets_at_once = 256, window_bytes = 4 << 20;
+constexpr std::uint64_t copy_commit_bytes = 8 << 20;
+constexpr std::size_t copy_search_steps = 4096, most_matching = 1'000'000;
+constexpr int most_settling_rounds = 2000;
+
+} // namespace
+
+std::uint64_t stream_copy::behind() const { return theirs_.last - std::min(theirs_.last, last()); }
+
+std::size_t stream_copy::window() const {
+  const std::uint64_t usual = theirs_.bytes / std::max<std::uint64_t>(theirs_.messages, 1);
+  return std::clamp<std::size_t>(window_bytes / (std::max(usual, largest_) + 1), 1,
+                                 most_gets_at_once);
+}
+
+result<void> stream_copy::load(stream_seq sequence) const {
+  const auto where = store_.place_of(sequence);
+  if (!where) return where.error();
+  std::string buffer;
+  if (const auto read = where->read(buffer, storage::wait_mode::prefetch); !read)
+    return read.error();
+  return {};
+}
+
+result<void> stream_copy::remove(std::uint64_t sequence) {
+  for (;;) {
+    const auto done = store_.remove(stream_seq{sequence});
+    if (done || done.error().code == errc::not_found) return {};
+    if (done.error().code != errc::unavailable) return done.error();
+    if (auto ok = load(stream_seq{sequence}); !ok) return ok;
+  }
+}
+
+result<std::uint64_t> stream_copy::next_match(std::string_view filter, std::uint64_t from) const {
+  using enum storage::search_result::outcome;
+  for (stream_seq at{from};;) {
+    const storage::search_result next = store_.next(filter, at, copy_search_steps);
+    if (next.what == found || next.what == none)
+      return next.what == found ? value(next.sequence) : 0;
+    if (next.what == more) at = next.sequence;
+    else if (auto ok = load(next.sequence); !ok) return ok.error();
+  }
+}
+
+result<std::vector<std::uint64_t>> stream_copy::matching(std::span<const std::string> filters,
+                                                         sequence_span within) const {
+  const std::string all(any_tail);
+  std::vector<std::uint64_t> out;
+  for (const std::string& filter : filters.empty() ? std::span(&all, 1) : filters)
+    for (std::uint64_t from = within.first; from <= within.last; from = out.back() + 1) {
+      const auto next = next_match(filter, from);
+      if (!next) return next.error();
+      if (*next == 0 || *next > within.last) break;
+      if (out.size() == most_matching)
+        return error{errc::limit_exceeded, "more than a million messages follow its ack floor"};
+      out.push_back(*next);
+    }
+  std::ranges::sort(out);
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  return out;
+}
+
+// Additions.
+
+result<void> stream_copy::append(const foreign_message& m) {
+  if (m.sequence > last() + 1) store_.skip(m.sequence - last() - 1, m.time);
+  store_.append(m.subject, m.headers, m.body, m.time);
+  largest_ = std::max(largest_, m.headers.size() + m.body.size());
+  return store_.totals().unwritten >= copy_commit_bytes ? store_.commit_here() : result<void>{};
+}
+
+result<void> stream_copy::fetch_tail() {
+  while (last() < theirs_.last) {
+    const std::uint64_t from = std::max(last() + 1, theirs_.first);
+    std::vector<std::uint64_t> asked(std::min<std::uint64_t>(window(), theirs_.last + 1 - from));
+    std::iota(asked.begin(), asked.end(), from);
+    largest_ /= 2;
+    std::vector<std::string> subjects;
+    bool has_ended = asked.empty();
+    for (auto& answer : origin_.next_messages(asked)) {
+      if (!answer && answer.error().code != errc::not_found) return answer.error();
+      has_ended = !answer || answer->sequence > theirs_.last;
+      if (has_ended) break;
+      if (answer->sequence <= last()) continue;
+      if (auto ok = append(*answer); !ok) return ok;
+      if (rules_.max_msgs_per_subject > 0) subjects.push_back(std::move(answer->subject));
+    }
+    if (has_ended && last() < theirs_.last) store_.skip(theirs_.last - last(), theirs_.last_time);
+    if (auto ok = is_listed_ ? result<void>{} : apply_subject_limit(subjects); !ok) return ok;
+    if (auto ok = origin_.go_on(); !ok) return ok;
+  }
+  return {};
+}
+
+// Removals.
+
+result<void> stream_copy::remove_gone(std::span<const std::uint64_t> suspects) {
+  const auto answers = origin_.next_messages(suspects);
+  for (std::size_t n = 0; n < answers.size(); ++n) {
+    if (!answers[n] && answers[n].error().code != errc::not_found) return answers[n].error();
+    if (answers[n] && answers[n]->sequence == suspects[n]) continue;
+    if (auto ok = remove(suspects[n]); !ok) return ok;
+  }
+  return {};
+}
+
+/// The origin is asked, since it may have deleted a newer message instead.
+result<void> stream_copy::apply_subject_limit(const std::vector<std::string>& subjects) {
+  std::vector<std::uint64_t> suspects;
+  const std::set<std::string_view> each(subjects.begin(), subjects.end());
+  for (const std::string_view subject : each) {
+    const auto state = store_.subject(subject);
+    std::uint64_t at = 0;
+    for (auto left = state ? static_cast<std::int64_t>(state->messages) : 0;
+         left > rules_.max_msgs_per_subject && suspects.size() < most_gets_at_once; --left) {
+      const auto next = at == 0 ? value(state->first) : next_match(subject, at + 1);
+      if (!next) return next.error();
+      if (*next == 0) break;
+      suspects.push_back(at = *next);
+    }
+  }
+  return remove_gone(suspects);
+}
+
+result<void> stream_copy::remove_surplus() {
+  for (std::uint64_t from = 1; messages() > theirs_.messages;) {
+    std::vector<std::uint64_t> suspects;
+    while (suspects.size() < window()) {
+      const auto next = next_match(any_tail, from);
+      if (!next) return next.error();
+      if (*next == 0) break;
+      suspects.push_back(*next);
+      from = *next + 1;
+    }
+    if (suspects.empty()) break;
+    if (auto ok = remove_gone(suspects); !ok) return ok;
+    if (auto ok = origin_.go_on(); !ok) return ok;
+  }
+  return {};
+}
+
+// Rounds.
+
+result<std::uint64_t> stream_copy::follow() {
+  auto state = origin_.state(false);
+  if (state && state->gaps > 0 && state->gaps <= rules_.most_listed_gaps)
+    state = origin_.state(true);
+  if (!state) return state.error();
+  theirs_ = std::move(*state);
+  is_listed_ = theirs_.deleted.size() >= theirs_.gaps;
+  const std::uint64_t missing = behind();
+  if (auto ok = fetch_tail(); !ok) return ok.error();
+  if (theirs_.first > value(store_.totals().first)) store_.remove_before(stream_seq{theirs_.first});
+  for (const std::uint64_t sequence : theirs_.deleted)
+    if (store_.contains(stream_seq{sequence}))
+      if (auto ok = remove(sequence); !ok) return ok.error();
+  while (store_.settle(copy_search_steps)) {
+  }
+  if (auto ok = origin_.go_on(); !ok) return ok.error();
+  return missing;
+}
+
+result<void> stream_copy::settle(std::uint64_t at_least, bool is_fed) {
+  for (int round = 0; round < most_settling_rounds; ++round) {
+    const auto fetched = follow();
+    if (!fetched) return fetched.error();
+    if (theirs_.last < std::max(at_least, last()) || (*fetched > 0 && !is_fed)) continue;
+    if (auto ok = is_listed_ ? result<void>{} : remove_surplus(); !ok) return ok;
+    // Age limits go on removing, so a smaller count asks for another round.
+    if (messages() == theirs_.messages || (is_fed && messages() < theirs_.messages))
+      return store_.commit_here();
+    if (is_listed_ && *fetched == 0) break;
+  }
+  return error{
+      errc::unavailable,
+      fmt::format("the copy has {} messages up to sequence {}, and nats-server {} up to {}",
+                  messages(), last(), theirs_.messages, std::max(theirs_.last, at_least))};
+}
+
+} // namespace troupe::jetstream

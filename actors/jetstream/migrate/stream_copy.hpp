@@ -1,0 +1,79 @@
+// Keeps the hidden copy of a stream in step with nats-server's, which goes on changing.
+//
+// The copy loses a message only after nats-server has said that it is gone. So a copy that reaches
+// the last sequence has all of nats-server's messages, and equal counts mean equal messages.
+//
+// One thread, which waits for the origin and for the disk.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/migrate/foreign_documents.hpp"
+#include "storage/stream_store.hpp"
+
+namespace troupe::jetstream {
+
+class copied_origin {
+public:
+  virtual result<foreign_state> state(bool with_deleted) = 0;
+  /// For each sequence the first message at or after it, or `not_found`. Each answer has its own
+  /// moment.
+  virtual std::vector<result<foreign_message>> next_messages(std::span<const std::uint64_t>) = 0;
+  /// Between two steps. An error ends the work.
+  virtual result<void> go_on() = 0;
+
+protected:
+  ~copied_origin() = default;
+};
+
+class stream_copy {
+public:
+  struct rules {
+    std::int64_t max_msgs_per_subject = 0;
+    /// Above this, a list of the deleted sequences takes too long: single gets find them.
+    std::uint64_t most_listed_gaps = 100'000;
+  };
+
+  stream_copy(storage::stream_store& store, copied_origin& origin, rules by)
+      : store_(store), origin_(origin), rules_(by) {}
+
+  /// Copies up to the origin's present end. Returns how many sequences that were.
+  result<std::uint64_t> follow();
+  /// Makes the copy equal to the origin at a moment when that has reached `last`, and durable.
+  /// `is_fed`: mirrors and sources still change the origin; the copy may then lack its last
+  /// removals.
+  result<void> settle(std::uint64_t last, bool is_fed);
+  /// By the latest state of the origin.
+  std::uint64_t behind() const;
+  /// The sequences of the messages in the span that match any filter; no filter matches all.
+  result<std::vector<std::uint64_t>> matching(std::span<const std::string> filters,
+                                              sequence_span within) const;
+
+private:
+  std::uint64_t last() const { return value(store_.totals().last); }
+  std::uint64_t messages() const { return store_.totals().messages; }
+  result<void> fetch_tail();
+  result<void> append(const foreign_message& m);
+  result<void> remove(std::uint64_t sequence);
+  /// Those that the origin no longer has.
+  result<void> remove_gone(std::span<const std::uint64_t> suspects);
+  result<void> apply_subject_limit(const std::vector<std::string>& subjects);
+  result<void> remove_surplus();
+  result<void> load(stream_seq sequence) const;
+  /// 0: there is none.
+  result<std::uint64_t> next_match(std::string_view filter, std::uint64_t from) const;
+  std::size_t window() const;
+
+  storage::stream_store& store_;
+  copied_origin& origin_;
+  const rules rules_;
+  foreign_state theirs_;
+  bool is_listed_ = false;  // `theirs_` has all deleted sequences
+  std::size_t largest_ = 0; // of the latest messages
+};
+
+} // namespace troupe::jetstream

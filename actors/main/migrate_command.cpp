@@ -1,0 +1,102 @@
+#include "actors/main/migrate_command.hpp"
+
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <thread>
+#include <utility>
+
+#include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/main/command_socket.hpp"
+#include "actors/node/node.hpp"
+#include "http/status/status_text.hpp"
+
+namespace troupe {
+namespace {
+
+/// The first byte of the argument; the options follow `start`.
+enum migrate_verb : char { start_run = 's', read_journal = 'r', interrupt_run = 'i' };
+
+volatile std::sig_atomic_t migrate_was_interrupted = 0;
+
+/// The first signal lets the server give the stream back. A second one ends the command, and the
+/// server does the same when it misses it.
+void catch_first_interrupt() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { migrate_was_interrupted = 1; };
+  action.sa_flags = SA_RESETHAND | SA_RESTART;
+  ::sigaction(SIGINT, &action, nullptr);
+  ::sigaction(SIGTERM, &action, nullptr);
+}
+
+/// One line that changes on a terminal; elsewhere a line every five seconds.
+class progress_line {
+public:
+  void clear() {
+    if (std::exchange(is_shown_, false)) std::fputs("\r\x1b[K", stderr);
+  }
+  void show(const std::string& text) {
+    winsize size{};
+    if (::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 1) {
+      std::string line = http::clip_to_screen(text + "\n", size.ws_col - 1U, 1);
+      if (line.ends_with('\n')) line.pop_back();
+      std::fputs(line.c_str(), stderr);
+      is_shown_ = true;
+    } else if (const auto now = std::chrono::steady_clock::now(); now >= printed_at_ + every) {
+      printed_at_ = now;
+      std::fprintf(stderr, "%s\n", text.c_str());
+    }
+  }
+
+private:
+  static constexpr std::chrono::seconds every{5};
+  std::chrono::steady_clock::time_point printed_at_ = std::chrono::steady_clock::now();
+  bool is_shown_ = false;
+};
+
+} // namespace
+
+result<int> run_migrate(const config::operator_command& command, pid_t server) {
+  constexpr std::chrono::milliseconds read_every{100};
+  const jetstream::migration_options options{command.account, command.stream, command.dry_run,
+                                             command.force, command.json};
+  const auto ask = [&](const std::string& argument) {
+    return request_command("migrate", server, command.timeout, argument);
+  };
+  catch_first_interrupt();
+  if (const auto begun = ask(char{start_run} + jetstream::encode_fields(options)); !begun)
+    return begun.error();
+  for (progress_line progress;; std::this_thread::sleep_for(read_every)) {
+    const bool knew_of_signal = migrate_was_interrupted != 0;
+    const auto answer = ask({knew_of_signal ? interrupt_run : read_journal});
+    progress.clear();
+    if (!answer && !knew_of_signal && migrate_was_interrupted != 0) continue;
+    if (!answer) return answer.error();
+    const auto page = jetstream::decode_fields<jetstream::journal_page>(*answer);
+    if (!page) return error{errc::malformed, "the server runs another release of Troupe"};
+    std::fputs(page->lines.c_str(), stdout);
+    std::fflush(stdout);
+    if (page->has_ended) return page->has_failed ? 1 : 0;
+    if (!page->progress.empty() && !command.json) progress.show(page->progress);
+  }
+}
+
+result<std::string> answer_migrate(const node& server, const std::string& argument) {
+  const std::shared_ptr<jetstream::migration_node> migration = server.migration();
+  if (!migration) return error{errc::unavailable, "the server is in no JetStream cluster"};
+  if (argument.front() == start_run) {
+    auto options = jetstream::decode_fields<jetstream::migration_options>(argument.substr(1));
+    if (!options) return error{errc::malformed, "the server runs another release of Troupe"};
+    if (auto ok = migration->start(std::move(*options)); !ok) return ok.error();
+    return std::string();
+  }
+  const std::shared_ptr<jetstream::run_journal> journal = migration->journal();
+  if (!journal) return error{errc::io_failed, "JetStream has restarted; run the command again"};
+  if (argument.front() == interrupt_run) journal->interrupt();
+  return jetstream::encode_fields(journal->read());
+}
+
+} // namespace troupe

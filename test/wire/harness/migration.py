@@ -1,0 +1,78 @@
+"""A JetStream cluster of nats-server, and one of Troupe with `migrate: true` and routes to it."""
+
+import json
+import subprocess
+from typing import Any
+
+from .jetstream_cluster import JetStreamCluster, Node
+from .peer import recent_go_server
+from .replica_case import Caller, ReplicaCase
+from .server import die_with_parent, server_binary, wait_until
+
+ACCOUNTS = """accounts {
+  A { jetstream: enabled, users: [{user: a, password: a}]
+      exports: [{service: "$JS.API.CONSUMER.>", response_type: stream}, {service: "$JS.FC.>"}, {stream: "to_b.>"}] }
+  B { jetstream: enabled, users: [{user: b, password: b}]
+      imports: [{service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "of_a.CONSUMER.>"},
+                {service: {account: A, subject: "$JS.FC.>"}}, {stream: {account: A, subject: "to_b.>"}}] }
+  SYS { users: [{user: sys, password: sys}] } }
+system_account: SYS
+no_auth_user: a
+"""
+PLAIN = "jetstream: enabled\n" + ACCOUNTS
+MIGRATING = "jetstream { migrate: true }\n" + ACCOUNTS
+
+
+def as_user(name: str) -> dict[str, str]:
+    return {"user": name, "pass": name}
+
+
+class MigrationCase(ReplicaCase):
+    """`self.go` has nats-server's nodes, `self.cluster` Troupe's, and `self.a` is a client of Troupe."""
+
+    def begin(self, config: str = MIGRATING, go_binary: str | None = None) -> list[Node]:
+        binary = go_binary or recent_go_server() or self.skipTest("no recent Go server")
+        self.go = JetStreamCluster(self.folder(), [PLAIN] * 3)
+        self.addCleanup(self.go.kill)
+        for node in self.go.nodes:
+            node.name, node.binary = "go" + node.name, binary
+            node.start()
+        nodes = self.plan([config] * 3)
+        for node in nodes:
+            node.routes += self.go.nodes
+        self.cluster.start()
+        wait_until(lambda: all(node.meta().get("leader") and not node.trouble() for node in self.go.nodes), "Go's cluster", 60)
+        for node in nodes:
+            wait_until(lambda n=node: self.at(n).attempt("$JS.API.STREAM.NAMES"), "the way to nats-server", 30)
+        self.a = self.at(nodes[0])
+        return nodes
+
+    def make(self, name: str, a: Caller | None = None, **config: Any) -> None:
+        """At nats-server, whose placement needs a moment to hear of all its servers."""
+        if "mirror" not in config and "sources" not in config:
+            config.setdefault("subjects", [name.lower() + ".>"])
+        wait_until(lambda: "error" not in (a or self.a).api(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3, **config}), name, 30)
+
+    def start_migrate(self, *args: str, at: int = 0) -> "subprocess.Popen[str]":
+        process = subprocess.Popen([server_binary(), "migrate", *args, str(self.cluster.nodes[at].server.process.pid)], text=True,
+                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return process
+
+    def migrate(self, *args: str, code: int = 0, at: int = 0) -> str:
+        process = self.start_migrate(*args, at=at)
+        text = process.communicate(timeout=300)[0]
+        self.assertEqual(process.returncode, code, text + self.cluster.log()[-3000:])
+        return text
+
+    def events(self, *args: str, code: int = 0) -> list[Any]:
+        return [json.loads(line) for line in self.migrate("--json", *args, code=code).splitlines()]
+
+    def served_here(self) -> set[str]:
+        return {one["name"] for node in self.cluster.running() for account in node.server.json("/jsz?streams=1").get("account_details", [])
+                for one in account.get("stream_detail", [])}
+
+    def at_go(self, account: str = "a") -> Caller:
+        """Close it before a migration: that wants no client there."""
+        return Caller(self, self.go.nodes[0].server, **as_user(account))

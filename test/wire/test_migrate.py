@@ -1,0 +1,273 @@
+"""`troupe migrate` moves the streams of a running nats-server cluster."""
+
+import json
+import signal
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from harness import pub, wait_until
+from harness.consumers import LONG, MS, seqs
+from harness.jetstream import header
+from harness.jetstream_accounts import code
+from harness.jetstream_cluster import Node
+from harness.migration import MIGRATING, PLAIN, MigrationCase, as_user
+from harness.reload_case import troupe_only
+from harness.replica_case import Caller
+
+
+def view(a: Caller, *streams: str) -> dict[str, Any]:
+    found = {}
+    for name in streams:
+        info = a.insist(f"$JS.API.STREAM.INFO.{name}")
+        config = {**info["config"], "metadata": {k: v for k, v in info["config"]["metadata"].items() if not k.startswith("_nats")}}
+        consumers = {c["name"]: (c["created"], c["delivered"]["stream_seq"], c["num_ack_pending"], c["num_pending"], c.get("paused"))
+                     for c in a.insist(f"$JS.API.CONSUMER.LIST.{name}")["consumers"]}
+        state = [info["state"][key] for key in ("messages", "bytes", "first_seq", "last_seq", "last_ts")]
+        found[name] = (config, info["created"], state, a.bodies(name), consumers)
+    return found
+
+
+@troupe_only
+class AtRest(MigrationCase):
+    def test_both_sides_are_equal_and_the_old_data_stays(self) -> None:
+        nodes = self.begin()
+        a, b = self.a, Caller(self, nodes[1].server, **as_user("b"))
+        self.make("S", metadata={"team": "x"}, allow_direct=True)
+        self.make("ONE", num_replicas=1, storage="memory")
+        self.make("KV", max_msgs_per_subject=2, deny_delete=True, allow_rollup_hdrs=True)
+        self.make("EMPTY", first_seq=100)
+        self.make("S", b)
+        for n in range(20):
+            for subject in (f"s.{n % 2}", "one.a", f"kv.{n % 3}"):
+                a.insist(subject, str(n), header(Nats_Msg_Id=f"id{n}"))
+        b.store("s.b", "of b")
+        a.api("STREAM.MSG.DELETE.S", {"seq": 15})
+        a.consumer(filter_subject="s.0")
+        a.consumer("later", pause_until="2100-01-01T00:00:00Z")
+        reader = self.reader(nodes[2])
+        taken = reader.pull(batch=4).take(4)
+        a.ask(taken[0].reply, "+ACK")
+        streams = ("S", "ONE", "KV", "EMPTY")
+        before = view(a, *streams), view(b, "S")
+
+        self.assertEqual([e["event"] for e in self.events("--dry-run")], ["would move"] * 5 + ["summary"])
+        self.assertEqual((self.served_here(), view(a, *streams)), (set(), before[0]))
+        self.assertIn("1 moved now, 0 before, 4 left", self.migrate("--account", "A", "--stream", "KV"))
+        self.assertEqual(a.api("STREAM.NAMES")["streams"], sorted(streams))
+        self.assertEqual([one["config"]["name"] for one in a.api("STREAM.LIST")["streams"]], sorted(streams))
+        self.assertEqual([a.api("STREAM.NAMES", {"subject": s})["streams"] for s in ("kv.a", "s.a")], [["KV"], ["S"]])
+        self.assertIn("4 moved now, 1 before, 0 left", self.migrate(at=1))
+        self.assertEqual((view(a, *streams), view(b, "S")), before)
+        self.assertEqual(len(self.group()["replicas"]), 2)
+
+        self.assertEqual(a.effects(pub("s.1", "new", f"{a.inbox}.0"), "s.1"), [(b"", b'{"stream":"S","seq":21}')])
+        self.assertEqual(a.publish("s.0", "again", header(Nats_Msg_Id="id3")), {"stream": "S", "seq": 4, "duplicate": True})
+        self.assertEqual(a.ask("$JS.API.DIRECT.GET.S.s.1")[1], b"new")
+        a.ask(taken[2].reply, "+ACK")
+        for one in taken[1::2]:
+            a.ask(one.reply, "-NAK")
+        self.assertEqual(seqs(self.reader(nodes[2]).drain()), [3, 7, 9, 11, 13, 17, 19])
+        old = self.at_go()
+        self.assertEqual((old.bodies(), old.api("CONSUMER.INFO.S.C")["num_ack_pending"]), (before[0]["S"][3], 3))
+        self.assertNotRegex(self.cluster.log(), r"\[ERR\] (?!Error trying to connect)")
+
+    def test_copies_go_on_behind_their_origins(self) -> None:
+        nodes = self.begin()
+        a, b = self.a, Caller(self, nodes[1].server, **as_user("b"))
+        self.make("S", allow_direct=True, republish={"src": "s.>", "dest": "told.>"})
+        self.make("TOLD")
+        self.make("JOBS", retention="workqueue")
+        self.make("MIRROR", mirror={"name": "S"}, mirror_direct=True, allow_direct=True)
+        self.make("TODO", sources=[{"name": "S"}], retention="workqueue")
+        self.make("DONE", sources=[{"name": "JOBS"}])
+        self.make("FAR", b, sources=[{"name": "S", "external": {"api": "of_a", "deliver": "to_b"}}])
+        copies = [(a, "TOLD"), (a, "MIRROR"), (a, "DONE"), (b, "FAR")]
+
+        def add(n: int) -> None:
+            a.store("s.a", str(n))
+            a.store("jobs.a", str(n))
+            for client, name in copies:
+                wait_until(lambda c=client, s=name: list(c.bodies(s).values()) == [b"%d" % k for k in range(n + 1)], name, 5)
+            job = self.reader(nodes[2]).pull("TODO.C").next()
+            self.assertEqual(job.body, b"%d" % n)
+            a.ask(job.reply, "+ACK")
+
+        a.consumer(stream="TODO")
+        wait_until(lambda: b.api("STREAM.INFO.FAR")["sources"][0]["active"] >= 0, "the source of another account")
+        add(0)
+        for n, name in enumerate(("FAR", "TODO", "S", "JOBS"), 1):
+            self.migrate("--stream", name)
+            add(n)
+        self.assertIn("0 moved now, 7 before, 0 left", self.migrate())
+        self.go.kill()
+        add(5)
+
+    def test_a_push_consumer_hears_one_side(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        reader = self.reader(nodes[1], "pushed")
+        self.a.consumer(deliver_subject="pushed", idle_heartbeat=100 * MS)
+        self.migrate()
+        self.a.store("s.a", "x")
+        while reader.next().status:
+            pass
+        self.assertEqual({one.headers["Nats-Last-Consumer"] for one in reader.take(6)}, {"1"})
+
+    def test_a_run_goes_on_where_one_has_broken_off(self) -> None:
+        """nats-server's stream as the server of the command leaves it if it dies in the pause."""
+        self.begin()
+        self.make("S")
+        self.a.store("s.a", "x")
+        self.a.consumer()
+        before = view(self.a, "S")
+        mark = {"moved_to_troupe": json.dumps({"subjects": ["s.>"], "storage": "file"})}
+        self.assertNotIn("error", self.a.api("STREAM.UPDATE.S", {"name": "S", "num_replicas": 3, "subjects": ["$TROUPE.MOVED.S"], "metadata": mark}))
+        self.assertTrue(self.a.api("CONSUMER.PAUSE.S.C", {"pause_until": "2200-01-01T00:00:00Z"})["paused"])
+        wait_until(lambda: self.a.api("CONSUMER.INFO.S.C").get("paused"), "the pause")
+        self.migrate()
+        self.assertEqual(view(self.a, "S"), before)
+
+    def test_the_api_without_nats_server(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        self.make("GONE")
+        self.migrate()
+        self.assertTrue(self.a.api("STREAM.DELETE.GONE")["success"])
+        self.assertEqual(code(self.a.api("STREAM.INFO.GONE")), 10059)
+        forged = header(Nats_Request_Info='{"acc":"B"}')
+        self.assertNotIn("error", self.a.publish("$JS.API.STREAM.CREATE.MINE", {"name": "MINE"}, forged))
+        self.assertEqual(self.at_go().api("STREAM.NAMES")["streams"], ["MINE", "S"])
+        self.kill(*self.go.nodes)
+        wait_until(lambda: "`jetstream.migrate` is on" in str(self.a.api("STREAM.CREATE.NEW", {"name": "NEW"})), "the refusal")
+        self.assertEqual(self.a.store("s.a"), 1)
+        self.assertIn("no route to a nats-server", self.migrate(code=1))
+        for node in nodes:
+            node.reload(PLAIN)
+        self.a.create("NEW")
+        self.assertIn("set `migrate: true`", self.migrate(code=1))
+
+    def test_what_stands_in_the_way(self) -> None:
+        nodes = self.begin(PLAIN)
+        self.a.create("BOTH")
+        for node in nodes[:2]:
+            node.reload(MIGRATING)
+        old = self.at_go()
+        for name in ("BOTH", "S"):
+            self.make(name, old)
+        self.make("FAR", old, mirror={"name": "X", "external": {"api": "$JS.edge.API"}})
+        wait_until(lambda: "S" in (self.a.api("STREAM.NAMES").get("streams") or []), "the new routes")
+        self.assertRegex(self.migrate(code=1), r'nats-server "gon0" has 1 client.*--force\n$')
+        old.c.close()
+        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the close")
+        failures = {e["stream"]: e["text"] for e in self.events(code=1) if e["event"] == "failed"}
+        self.assertRegex(failures["BOTH"], "Troupe has another stream of this name")
+        self.assertRegex(failures["FAR"], 'it copies "X" of another account or domain')
+        self.assertRegex(failures["S"], 'server "n2": .*lacks `migrate: true`')
+        self.assertIn("nats-server has no such stream", self.migrate("--stream", "NONE", code=1))
+        self.assertEqual(self.served_here(), {"BOTH"})
+
+    def test_acks_that_nobody_has_seen_need_force(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        for n in range(5):
+            self.a.store("s.a", str(n))
+        self.a.consumer()
+        reader = self.reader(nodes[1])
+        for one in reader.pull(batch=4).take(4)[1:]:
+            self.a.ask(one.reply, "+ACK")
+        before = view(self.a, "S")
+        self.assertIn('consumer "C" gets 3 messages again', self.migrate(code=1))
+        self.assertEqual(view(self.a, "S"), before)
+        self.assertEqual(reader.pull().next().seq, 5)
+        self.assertEqual(self.a.store("s.a"), 6)
+        self.assertIn('warning A > S: consumer "C" gets 3 messages again', self.migrate("--force"))
+        self.assertEqual(self.a.api("CONSUMER.INFO.S.C")["num_ack_pending"], 5)
+
+
+@troupe_only
+class UnderLoad(MigrationCase):
+    """No client repeats anything, so each failed publish or ack shows."""
+
+    def publish(self, node: Node, subject: str, done: threading.Event) -> dict[int, bytes]:
+        a, stored, sent = Caller(self, node.server), {}, 0
+        while not done.is_set() or len(stored) < sent:
+            if not done.is_set() and sent - len(stored) < 5:
+                sent += 1
+                a.c.send(pub(subject, f"{node.name} {sent}", f"{a.inbox}.{sent}"))
+                continue
+            op = a.c.read_op()
+            seq = json.loads(a.parts(op)[1])["seq"]
+            self.assertGreater(seq, next(reversed(stored), 0))
+            stored[seq] = node.name.encode() + b" " + op.split()[1].rsplit(b".", 1)[1]
+        return stored
+
+    def work(self, node: Node, consumer: str) -> list[tuple[int, bytes]]:
+        """Confirms each job, the first of each batch last, until one says `end`."""
+        reader, a, confirmed = self.reader(node), Caller(self, node.server), []
+        while True:
+            reader.pull(consumer, batch=3, expires=LONG)
+            jobs = []
+            while len(jobs) < 3 and not (jobs and jobs[-1].body == b"end") and not (job := reader.next()).status:
+                jobs.append(job)
+            for job in reversed(jobs):
+                self.assertEqual(a.ask(job.reply, "+ACK"), (b"", b""))
+                confirmed.append((job.seq, job.body))
+            if jobs and jobs[-1].body == b"end":
+                return confirmed
+
+    def across(self, move: Any, *consumers: str, **config: Any) -> None:
+        nodes, done = self.begin(), threading.Event()
+        self.make("S", **config)
+        for name in consumers:
+            self.a.consumer(name)
+
+        def await_progress() -> None:
+            last = self.a.insist("$JS.API.STREAM.INFO.S")["state"]["last_seq"]
+            wait_until(lambda: self.a.insist("$JS.API.STREAM.INFO.S")["state"]["last_seq"] > last + 200 or any(p.done() for p in publishers), "publishes")
+
+        with ThreadPoolExecutor(6) as pool:
+            publishers = [pool.submit(self.publish, node, "s.a", done) for node in nodes[1:]]
+            workers = [pool.submit(self.work, node, f"S.{name}") for node, name in zip(nodes, consumers, strict=False)]
+            try:
+                await_progress()
+                move()
+                await_progress()
+            finally:
+                done.set()
+                stored = [item for one in publishers for item in one.result().items()]
+                stored.append((self.a.publish("s.a", "end")["seq"], b"end"))
+            self.assertEqual(sorted(seq for seq, _ in stored), list(range(1, len(stored) + 1)))
+            for one in workers:
+                self.assertTrue(sorted(one.result()) == sorted(stored), "a job was lost or repeated")
+        self.assertEqual(self.served_here(), {"S"})
+        for name in consumers:
+            self.assertEqual([self.a.api(f"CONSUMER.INFO.S.{name}")[key] for key in ("num_ack_pending", "num_pending")], [0, 0])
+        left = len(stored) if config.get("retention", "limits") == "limits" else 0
+        wait_until(lambda: self.a.api("STREAM.INFO.S")["state"]["messages"] == left, "the removals")
+
+    def test_a_work_queue(self) -> None:
+        self.across(self.migrate, "C", retention="workqueue")
+
+    def test_an_interest_stream(self) -> None:
+        self.across(self.migrate, "C", "D", retention="interest")
+
+    def test_a_stream_with_one_replica(self) -> None:
+        self.across(self.migrate, "C", num_replicas=1)
+
+    def test_an_interrupted_run(self) -> None:
+        def interrupt_and_repeat() -> None:
+            for number in (signal.SIGINT, signal.SIGKILL):
+                begun = self.cluster.log().count("is being copied")
+                process = self.start_migrate()
+                wait_until(lambda b=begun, p=process: self.cluster.log().count("is being copied") > b or p.poll() is not None, "the copy")
+                process.send_signal(number)
+                process.wait()
+            wait_until(lambda: self.start_migrate().wait() == 0, "a whole run", 30)
+
+        self.across(interrupt_and_repeat, "C")
+
+
+if __name__ == "__main__":
+    unittest.main()
