@@ -141,7 +141,7 @@ class AtRest(MigrationCase):
         self.assertEqual(self.at_go().api("STREAM.NAMES")["streams"], ["MINE", "S"])
         self.kill(*self.go.nodes)
         wait_until(lambda: "`jetstream.migrate` is on" in str(self.a.api("STREAM.CREATE.NEW", {"name": "NEW"})), "the refusal")
-        self.assertEqual(self.a.store("s.a"), 1)
+        self.assertEqual((self.a.store("s.a"), self.a.api("STREAM.NAMES", {"subject": "s.a"})["streams"]), (1, ["S"]))
         self.assertIn("no route to a nats-server", self.migrate(code=1))
         for node in nodes:
             node.reload(PLAIN)

@@ -8,6 +8,7 @@
 #include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "protocol/jetstream/request_body.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -97,6 +98,11 @@ api_error api_router::lacking(const routed_request& r, api_errc code,
 void api_router::refuse_without_meta(const routed_ptr& r) const {
   if (!meta_) return r->refuse(api_errc::cluster_not_avail);
   r->refuse(lacking(*r, api_errc::cluster_not_avail, meta_->member().members().voters));
+}
+
+bool api_router::has_stream_for(std::string_view account, const std::string& subject) const {
+  return meta_ && !subject.empty() && !has_wildcard(subject)
+         && !catalog().account(account).registry.names(subject).empty();
 }
 
 bool api_router::is_any_server_departing() const {

@@ -62,6 +62,8 @@ public:
   assignment_ptr find(std::string_view account, std::string_view stream) const {
     return meta_ ? meta_->catalog().find(account, stream) : nullptr;
   }
+  /// False for a filter with a wildcard.
+  bool has_stream_for(std::string_view account, const std::string& subject) const;
   /// A server that an operator has removed still votes in the meta group.
   bool is_any_server_departing() const;
   /// A node that is up and serves the stream, or none.

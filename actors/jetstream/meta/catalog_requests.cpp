@@ -201,7 +201,9 @@ void catalog_requests::list(const routed_ptr& r) {
   stream_list_request asked;
   if (auto why = read_list_request(r->what.call, r->request->body, r->strictness, asked))
     return r->refuse(*why);
-  if (!foreign_.is_on()) return list_with(r, asked, {});
+  // Clients look a stream up by a subject, which only one side can have.
+  if (!foreign_.is_on() || router_.has_stream_for(r->account(), asked.subject))
+    return list_with(r, asked, {});
   foreign_.names(r, asked.subject, [this, r, asked](std::vector<std::string> foreign) {
     list_with(r, asked, std::move(foreign));
   });
