@@ -4,8 +4,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <mutex>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,21 +38,22 @@ public:
   }
 
   /// A paused consumer of nats-server goes on sending heartbeats, which contradict its successor's.
-  void mute(std::string account, std::string deliver_subject) {
+  void mute(std::string account, std::string deliver_subject, std::string stream) {
     const std::lock_guard lock(mutex_);
-    muted_.emplace(std::move(account), std::move(deliver_subject));
+    muted_[{std::move(account), std::move(deliver_subject)}] = std::move(stream);
   }
   bool lets_in(std::string_view account, std::string_view subject, std::string_view headers) const {
     if (!headers.starts_with("NATS/1.0 100")) return true;
     const std::lock_guard lock(mutex_);
-    return !muted_.contains({std::string(account), std::string(subject)});
+    const auto at = muted_.find({std::string(account), std::string(subject)});
+    return at == muted_.end() || !lacks_ || lacks_(account, at->second); // it may have gone back
   }
 
 private:
   mutable std::mutex mutex_;
   std::string system_account_;
   stream_lookup lacks_;
-  std::set<std::pair<std::string, std::string>> muted_;
+  std::map<std::pair<std::string, std::string>, std::string> muted_; // with their streams
 };
 
 } // namespace troupe

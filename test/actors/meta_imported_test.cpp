@@ -93,6 +93,10 @@ TEST_CASE("imported: a consumer gets its furthest state, and keeps its place in 
   CHECK(merge_consumer(all, consumer_at(6, 6)));
   CHECK(all.at("C").number == storage::consumer_number{4});
   CHECK(all.at("C").state == consumer_at(6, 6).state);
+  storage::stored_consumer namesake = consumer_at(1, 0);
+  namesake.created += 3'600'000'000'000;
+  CHECK(merge_consumer(all, namesake));
+  CHECK(!merge_consumer(all, consumer_at(7, 0)));
   CHECK(merge_consumer(all, consumer_at(0, 0, ">sources")));
   CHECK(!merge_consumer(all, consumer_at(1, 0, ">sources")));
 }

@@ -1,3 +1,4 @@
+#include <array>
 #include <iterator>
 #include <map>
 #include <random>
@@ -91,7 +92,7 @@ TEST_CASE("migration: a copy ends equal to a stream that has changed under it") 
     changing_origin origin(seed, per_subject);
     storage::memory_file_system files;
     auto store = open_copy(files);
-    stream_copy copy(*store, origin, {per_subject, seed % 2 == 0 ? 0U : 1000U});
+    stream_copy copy(*store, origin, {per_subject, std::array{0U, 1U, 1000U}.at(seed / 3 % 3)});
     for (int round = 0; round < 4; ++round) {
       for (int n = 0; n < 150; ++n)
         origin.change();

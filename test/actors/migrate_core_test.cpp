@@ -178,7 +178,9 @@ TEST_CASE("migration: only the traffic of streams that have not moved leaves") {
   CHECK(!border.lets_out("A", "$JS.API.STREAM.INFO.OLD"));
   CHECK(border.lets_out("SYS", "$JS.API.STREAM.INFO.S"));
   CHECK(!border.lets_out("SYS", "$JS.API.SERVER.REMOVE"));
-  border.mute("A", "pushed");
+  border.mute("A", "pushed", "OLD");
+  CHECK(border.lets_in("A", "pushed", "NATS/1.0 100 Idle Heartbeat\r\n\r\n"));
+  border.mute("A", "pushed", "S");
   CHECK(!border.lets_in("A", "pushed", "NATS/1.0 100 Idle Heartbeat\r\n\r\n"));
   CHECK(border.lets_in("A", "pushed", "NATS/1.0\r\nA: b\r\n\r\n"));
   CHECK(border.lets_in("B", "pushed", "NATS/1.0 100 Idle Heartbeat\r\n\r\n"));

@@ -155,8 +155,12 @@ class AtRest(MigrationCase):
             node.reload(MIGRATING)
         old = self.at_go()
         for name in ("BOTH", "S"):
-            self.make(name, old)
+            self.make(name, old, subjects=[name.lower()])
         self.make("FAR", old, mirror={"name": "X", "external": {"api": "$JS.edge.API"}})
+        self.make("ANY", old, subjects=["*.*.any"], no_ack=True)
+        other = self.at_go("b")
+        self.make("IMPORTED", other, subjects=["to_b.x"])
+        other.c.close()
         wait_until(lambda: "S" in (self.a.api("STREAM.NAMES").get("streams") or []), "the new routes")
         self.assertRegex(self.migrate(code=1), r'nats-server "gon0" has 1 client.*--force\n$')
         old.c.close()
@@ -165,8 +169,23 @@ class AtRest(MigrationCase):
         self.assertRegex(failures["BOTH"], "Troupe has another stream of this name")
         self.assertRegex(failures["FAR"], 'it copies "X" of another account or domain')
         self.assertRegex(failures["S"], 'server "n2": .*lacks `migrate: true`')
+        self.assertRegex(failures["ANY"], "begin with a wildcard")
+        self.assertRegex(failures["IMPORTED"], 'it stores "to_b.>" of account "A"')
         self.assertIn("nats-server has no such stream", self.migrate("--stream", "NONE", code=1))
         self.assertEqual(self.served_here(), {"BOTH"})
+
+    def test_a_consumer_of_new_messages_keeps_its_start(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        for n in range(5):
+            self.a.store("s.a", str(n))
+        self.a.consumer(deliver_policy="new")
+        self.a.store("s.a", "new")
+        reader = self.reader(nodes[1])
+        for _ in range(3):
+            self.a.ask(reader.pull().next().reply, "-NAK")
+        self.migrate()
+        self.assertEqual([self.a.api("CONSUMER.INFO.S.C")[key] for key in ("num_ack_pending", "num_pending")], [1, 0])
 
     def test_acks_that_nobody_has_seen_need_force(self) -> None:
         nodes = self.begin()

@@ -22,6 +22,15 @@ auto progress_of(const storage::consumer_state& state) {
                     state.ack_floor.stream};
 }
 
+/// A copy that lags may still have a deleted namesake. Replicas note their creation a little apart.
+bool supersedes(const storage::stored_consumer& one, const storage::stored_consumer& other) {
+  constexpr std::uint64_t minute_ns = 60'000'000'000;
+  const auto apart = static_cast<std::uint64_t>(std::max(one.created, other.created))
+                     - static_cast<std::uint64_t>(std::min(one.created, other.created));
+  return apart > minute_ns ? one.created > other.created
+                           : progress_of(one.state) > progress_of(other.state);
+}
+
 } // namespace
 
 bool is_same_stream(const storage::copy_extent& one, const storage::copy_extent& other) {
@@ -54,9 +63,7 @@ copy_choice choose_copy(const held_copy& own, std::span<const remote_copy> other
 bool merge_consumer(consumers_by_name& into, storage::stored_consumer consumer) {
   const auto [at, is_new] = into.try_emplace(consumer.name);
   // Such an entry refers to the messages of its own copy.
-  if (!is_new
-      && (storage::is_pseudo_consumer(consumer.name)
-          || progress_of(consumer.state) <= progress_of(at->second.state)))
+  if (!is_new && (storage::is_pseudo_consumer(consumer.name) || !supersedes(consumer, at->second)))
     return false;
   consumer.number = at->second.number;
   at->second = std::move(consumer);

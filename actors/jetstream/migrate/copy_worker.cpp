@@ -116,6 +116,13 @@ private:
                                              store_->totals().last, consumers);
   }
 
+  /// Before its first ack nats-server shows a floor of 0, wherever the consumer has begun.
+  result<std::uint64_t> start_of(const consumer_config& config, std::int64_t created) const {
+    if (config.deliver == deliver_policy::new_messages) return copy_->first_at(created);
+    if (config.opt_start_time) return copy_->first_at(config.opt_start_time->unix_ns());
+    return config.opt_start_seq;
+  }
+
   result<storage::stored_consumer> position(const moved_consumer& of) {
     storage::stored_consumer out{{}, of.name, of.config, of.created, {}};
     const auto config = read_consumer_config(of.config);
@@ -123,9 +130,14 @@ private:
     if (!is_asset_name(of.name)) return error{errc::malformed, "its name is invalid"};
     if (auto ok = limits_.admit(out); !ok) return ok.error();
     const consumer_summary& summary = of.summary;
+    const auto start =
+        summary.floor.stream == 0 ? start_of(*config, of.created) : result<std::uint64_t>(0U);
+    if (!start) return start.error();
+    const std::uint64_t end = summary.pending > 0 ? summary.delivered.stream : 0;
     auto kept =
-        copy_->matching(config->filters(), {summary.floor.stream + 1,
-                                            summary.pending > 0 ? summary.delivered.stream : 0});
+        copy_->matching(config->filters(), {std::max(summary.floor.stream + 1, *start), end});
+    if (kept && *start > 1 && kept->size() < summary.pending) // the servers' clocks differ
+      kept = copy_->matching(config->filters(), {1, end});
     if (!kept) return kept.error();
     found_position found =
         find_position(of, config->ack, std::move(*kept), observe::wall_nanoseconds());

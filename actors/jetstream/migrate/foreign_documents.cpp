@@ -9,7 +9,9 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/api_error.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
+#include "protocol/jetstream/value_text.hpp"
 #include "protocol/json/reader.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -101,7 +103,7 @@ void add_origins(foreign_stream& to, json_element info) {
     const std::uint64_t sequence = number_at(origin, "/seq");
     for (const stream_source& configured : to.config.sources) {
       source.consumer = configured.consumer; // the info does not show it
-      if (sequence > 0 && source_key(source) == source_key(configured))
+      if (to.tells_positions && source_key(source) == source_key(configured))
         to.positions.push_back({source_key(source), sequence});
     }
   }
@@ -125,6 +127,11 @@ result<foreign_consumer> consumer_of(json_element info) {
 
 } // namespace
 
+bool is_release_at_least(std::string_view version, std::uint64_t major, std::uint64_t minor) {
+  const auto number = [&](std::size_t at) { return parse_sequence_text(token_at(version, at)); };
+  return std::pair{number(1), number(2)} >= std::pair{major, minor};
+}
+
 result<void> read_foreign_success(std::string_view json) {
   json_reader reader;
   if (const auto root = read_foreign_answer(reader, json); !root) return root.error();
@@ -141,6 +148,7 @@ result<foreign_stream> read_foreign_stream(std::string_view json) {
   out.config = std::move(*config);
   out.created = time_at(*root, "/created");
   out.state = state_of(*root);
+  out.tells_positions = is_release_at_least(text_at(*root, "/config/metadata/_nats.ver"), 2, 15);
   add_origins(out, *root);
   out.has_group = has_member(*root, "/cluster/raft_group") && has_member(*root, "/cluster/leader");
   out.is_growing = has_member(*root, "/cluster/desired");

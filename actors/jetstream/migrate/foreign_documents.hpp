@@ -28,8 +28,9 @@ struct foreign_stream {
   stream_config config;
   std::int64_t created = 0;
   foreign_state state;
-  std::vector<source_position> positions; // since nats-server 2.15
-  bool has_idle_origin = false;           // a mirror or source has no working consumer
+  bool tells_positions = false; // since nats-server 2.15
+  std::vector<source_position> positions;
+  bool has_idle_origin = false; // a mirror or source has no working consumer
   bool has_group = false, is_growing = false;
 };
 
@@ -57,6 +58,8 @@ struct foreign_server {
   std::string name, version;
   std::uint64_t clients = 0, leaf_nodes = 0, gateways = 0;
 };
+
+bool is_release_at_least(std::string_view version, std::uint64_t major, std::uint64_t minor);
 
 result<void> read_foreign_success(std::string_view json);
 result<foreign_stream> read_foreign_stream(std::string_view json);

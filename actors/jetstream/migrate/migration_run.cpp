@@ -17,7 +17,6 @@
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
-#include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
@@ -26,12 +25,6 @@ namespace {
 constexpr std::chrono::seconds survey_patience{5};
 /// A server that has just started or reloaded needs a moment for its catalog and its routes.
 constexpr std::chrono::seconds settle_patience{2};
-
-/// Consumers can be paused since 2.11.
-bool can_pause_consumers(std::string_view version) {
-  const auto number = [&](std::size_t at) { return parse_sequence_text(token_at(version, at)); };
-  return std::pair{number(1), number(2)} >= std::pair<std::uint64_t, std::uint64_t>{2, 11};
-}
 
 class migration_run {
 public:
@@ -141,7 +134,7 @@ private:
               observe::format_count(server->leaf_nodes, "leaf node"),
               observe::format_count(server->gateways, "gateway")));
     if (!has_jetstream) return {};
-    if (!can_pause_consumers(server->version))
+    if (!is_release_at_least(server->version, 2, 11))
       return error{
           errc::unavailable,
           fmt::format("nats-server {} has release {}, which cannot pause consumers. Upgrade "
@@ -152,6 +145,23 @@ private:
     if (!accounts) return accounts.error();
     accounts_.insert(accounts->begin(), accounts->end());
     return {};
+  }
+
+  std::shared_ptr<const listed_stream> listing(const std::string& account,
+                                               const std::string& name) const {
+    return run_.node.shared().tools->cluster->board->find(account, name);
+  }
+
+  void check_replicas(const std::string& account, const std::string& name) {
+    const auto is_filled = [&] {
+      const auto now = listing(account, name);
+      return !now || (!now->is_changing && std::ssize(now->peers) >= now->replicas);
+    };
+    if (settles(is_filled)) return;
+    is_complete_ = false;
+    fail(account, name,
+         "it has moved, but its replicas are not filled yet. Keep nats-server, see `troupe "
+         "status`, and run the command again");
   }
 
   void list(const std::string& account) {
@@ -166,14 +176,15 @@ private:
       const bool counts = is_wanted(account, name);
       has_found_wanted_ = has_found_wanted_ || counts;
       const auto info = api.info(name);
-      const bool is_here = run_.node.shared().tools->cluster->board->find(account, name) != nullptr;
+      const bool is_here = listing(account, name) != nullptr;
       if (info && is_here && is_marked_as_moved(info->config)) {
         ++earlier_;
+        check_replicas(account, name);
         continue;
       }
       ++left_;
       if (info && !is_here) {
-        streams_.push_back({account, unmoved_config(info->config)});
+        streams_.push_back({account, unmoved_config(info->config), info->tells_positions});
         states_.push_back(info->state);
       } else if (counts) {
         fail(account, name, info ? "Troupe has another stream of this name" : info.error().context);
@@ -187,6 +198,9 @@ private:
     std::vector<std::string> names;
     for (const std::size_t n : group.streams)
       names.push_back(streams_[n].config.name);
+    if (!std::ranges::all_of(group.streams,
+                             [this](std::size_t n) { return may_move(streams_[n]); }))
+      return;
     for (const std::string& origin : group.unsafe_origins)
       if (!accepts(account, names.back(),
                    fmt::format(
@@ -197,14 +211,46 @@ private:
     if (run_.options.is_dry_run) {
       for (const std::size_t n : group.streams)
         rehearse(n, names);
-    } else if (move_streams(run_, account, names)) {
-      moved_ += names.size();
-      left_ -= names.size();
+      return;
+    }
+    if (!move_streams(run_, account, names)) is_complete_ = false;
+    for (const std::string& name : names) {
+      if (!listing(account, name)) continue;
+      ++moved_;
+      --left_;
+      check_replicas(account, name);
     }
   }
 
+  bool may_move(const planned_stream& one) const {
+    const std::string& name = one.config.name;
+    if (!can_be_probed(one.config)) {
+      fail(one.account, name, "its subjects begin with a wildcard. Move with a stop");
+      return false;
+    }
+    if (may_copy_again(one)
+        && !accepts(one.account, name,
+                    "nats-server does not tell how far its sources have come, so finished messages "
+                    "may come again. Upgrade it to 2.15, or move with a stop"))
+      return false;
+    move_session session(run_, one.account);
+    if (!session.order(desk_step::prepare, survey_patience)) return true; // the move says why
+    const routing::account_links_ptr links =
+        session.account() ? session.account()->links() : nullptr;
+    if (!links) return true;
+    for (const routing::stream_import& import : links->imports.streams())
+      for (const std::string& subject : one.config.subjects)
+        if (import.filter_there(subject))
+          return accepts(one.account, name,
+                         fmt::format("it stores {} of account {}, which is LOST during the pause. "
+                                     "Stop those publishers",
+                                     go_quote(import.from), go_quote(import.exporter)));
+    return true;
+  }
+
   void rehearse(std::size_t n, const std::vector<std::string>& group) {
-    const auto& [account, config] = streams_[n];
+    const std::string& account = streams_[n].account;
+    const stream_config& config = streams_[n].config;
     move_session session(run_, account);
     const auto prepared = session.order(desk_step::prepare, survey_patience);
     const auto placed = prepared ? session.begin_copy(config, 0) : prepared.error();

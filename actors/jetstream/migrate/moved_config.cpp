@@ -1,6 +1,9 @@
 #include "actors/jetstream/migrate/moved_config.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -19,6 +22,12 @@ void copy_taken_fields(const stream_config& from, stream_config& to) {
 
 std::string probe_subject(const stream_config& stream) {
   return stream.mirror ? "" : "$TROUPE.MOVED." + stream.name;
+}
+
+bool can_be_probed(const stream_config& stream) {
+  return !stream.no_ack || std::ranges::none_of(stream.subjects, [](const std::string& subject) {
+    return has_wildcard(token_at(subject, 1));
+  });
 }
 
 bool is_marked_as_moved(const stream_config& stream) { return stream.metadata.contains(moved_key); }

@@ -20,6 +20,8 @@ std::string probe_subject(const stream_config& stream);
 inline constexpr std::string_view probe_headers =
     "NATS/1.0\r\nNats-Expected-Last-Sequence: 999999999999999999\r\n\r\n";
 
+/// False: nats-server lets it have its subjects only without PubAcks.
+bool can_be_probed(const stream_config& stream);
 bool is_marked_as_moved(const stream_config& stream);
 /// As it was before a move, and without the metadata that servers add.
 stream_config unmoved_config(stream_config stream);

@@ -20,7 +20,14 @@ namespace troupe::jetstream {
 struct planned_stream {
   std::string account;
   stream_config config;
+  bool tells_positions = true; // of its sources
 };
+
+/// Without positions its sources go on behind the newest message that it still has.
+inline bool may_copy_again(const planned_stream& one) {
+  return !one.tells_positions && !one.config.sources.empty()
+         && one.config.retention != retention_policy::limits;
+}
 
 struct move_group {
   std::vector<std::size_t> streams; // origins first

@@ -16,6 +16,8 @@ constexpr std::size_t most_gets_at_once = 256, window_bytes = 4 << 20;
 constexpr std::uint64_t copy_commit_bytes = 8 << 20;
 constexpr std::size_t copy_search_steps = 4096, most_matching = 1'000'000;
 constexpr int most_settling_rounds = 2000;
+/// A get costs at least as much as so many sequences in a list, which has to fit into a message.
+constexpr std::uint64_t listed_for_a_get = 50, longest_list = 2'000'000;
 
 } // namespace
 
@@ -53,6 +55,15 @@ result<std::uint64_t> stream_copy::next_match(std::string_view filter, std::uint
       return next.what == found ? value(next.sequence) : 0;
     if (next.what == more) at = next.sequence;
     else if (auto ok = load(next.sequence); !ok) return ok.error();
+  }
+}
+
+result<std::uint64_t> stream_copy::first_at(std::int64_t time) const {
+  using enum storage::search_result::outcome;
+  for (;;) {
+    const storage::search_result first = store_.first_at(time);
+    if (first.what != needs_read) return first.what == found ? value(first.sequence) : last() + 1;
+    if (auto ok = load(first.sequence); !ok) return ok.error();
   }
 }
 
@@ -136,7 +147,23 @@ result<void> stream_copy::apply_subject_limit(const std::vector<std::string>& su
   return remove_gone(suspects);
 }
 
+result<void> stream_copy::remove_listed(const foreign_state& state) {
+  const std::uint64_t first = std::min(state.first, last() + 1);
+  if (first > value(store_.totals().first)) store_.remove_before(stream_seq{first});
+  for (const std::uint64_t sequence : state.deleted)
+    if (store_.contains(stream_seq{sequence}))
+      if (auto ok = remove(sequence); !ok) return ok;
+  while (store_.settle(copy_search_steps)) {
+  }
+  return {};
+}
+
 result<void> stream_copy::remove_surplus() {
+  if (messages() > theirs_.messages && rules_.most_listed_gaps > 0
+      && theirs_.gaps <= std::min(longest_list, listed_for_a_get * messages())) {
+    const auto listed = origin_.state(true);
+    return listed ? remove_listed(*listed) : listed.error();
+  }
   for (std::uint64_t from = 1; messages() > theirs_.messages;) {
     std::vector<std::uint64_t> suspects;
     while (suspects.size() < window()) {
@@ -164,12 +191,9 @@ result<std::uint64_t> stream_copy::follow() {
   is_listed_ = theirs_.deleted.size() >= theirs_.gaps;
   const std::uint64_t missing = behind();
   if (auto ok = fetch_tail(); !ok) return ok.error();
-  if (theirs_.first > value(store_.totals().first)) store_.remove_before(stream_seq{theirs_.first});
-  for (const std::uint64_t sequence : theirs_.deleted)
-    if (store_.contains(stream_seq{sequence}))
-      if (auto ok = remove(sequence); !ok) return ok.error();
-  while (store_.settle(copy_search_steps)) {
-  }
+  if (auto ok = remove_listed(theirs_); !ok) return ok.error();
+  // In each round, so that its time shows before the pause.
+  if (auto ok = is_listed_ ? result<void>{} : remove_surplus(); !ok) return ok.error();
   if (auto ok = origin_.go_on(); !ok) return ok.error();
   return missing;
 }
@@ -179,7 +203,6 @@ result<void> stream_copy::settle(std::uint64_t at_least, bool is_fed) {
     const auto fetched = follow();
     if (!fetched) return fetched.error();
     if (theirs_.last < std::max(at_least, last()) || (*fetched > 0 && !is_fed)) continue;
-    if (auto ok = is_listed_ ? result<void>{} : remove_surplus(); !ok) return ok;
     // Age limits go on removing, so a smaller count asks for another round.
     if (messages() == theirs_.messages || (is_fed && messages() < theirs_.messages))
       return store_.commit_here();

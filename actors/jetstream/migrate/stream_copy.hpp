@@ -34,7 +34,7 @@ class stream_copy {
 public:
   struct rules {
     std::int64_t max_msgs_per_subject = 0;
-    /// Above this, a list of the deleted sequences takes too long: single gets find them.
+    /// Above this, the deleted sequences are listed only if the copy has too many messages.
     std::uint64_t most_listed_gaps = 100'000;
   };
 
@@ -49,6 +49,8 @@ public:
   result<void> settle(std::uint64_t last, bool is_fed);
   /// By the latest state of the origin.
   std::uint64_t behind() const;
+  /// Of the first message that is not older.
+  result<std::uint64_t> first_at(std::int64_t time) const;
   /// The sequences of the messages in the span that match any filter; no filter matches all.
   result<std::vector<std::uint64_t>> matching(std::span<const std::string> filters,
                                               sequence_span within) const;
@@ -62,6 +64,7 @@ private:
   /// Those that the origin no longer has.
   result<void> remove_gone(std::span<const std::uint64_t> suspects);
   result<void> apply_subject_limit(const std::vector<std::string>& subjects);
+  result<void> remove_listed(const foreign_state& state);
   result<void> remove_surplus();
   result<void> load(stream_seq sequence) const;
   /// 0: there is none.

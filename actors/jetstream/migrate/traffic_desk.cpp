@@ -197,7 +197,7 @@ void traffic_desk::release(const order_ptr& order, const answer_to& answer) {
   }
   for (const moving_stream& stream : order->streams)
     for (const std::string& subject : stream.push_to)
-      parts_.border->mute(move_->account, subject);
+      parts_.border->mute(move_->account, subject, stream.name);
   const auto check = [leaders](traffic_guard& at, desk_answer& out) {
     const auto is_heard = [&](const std::string& one) {
       return at.shard().core().has_interest(one);

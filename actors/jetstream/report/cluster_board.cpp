@@ -19,6 +19,7 @@ listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& s
   out.storage = config.storage;
   out.replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
   out.peers = stream.peers;
+  out.is_changing = stream.is_changing();
   for (const raft::node_id peer : stream.peers)
     if (const auto node = catalog.nodes().find(peer); node != catalog.nodes().end())
       out.cluster = node->second.cluster;

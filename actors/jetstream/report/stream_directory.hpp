@@ -29,6 +29,7 @@ struct listed_stream {
   std::int64_t replicas = 1; // as configured; a move has more peers for a while
   std::vector<raft::node_id> peers;
   std::vector<std::string> subjects{};
+  bool is_changing = false; // its peers
 };
 
 /// Bytes by the streams' number of replicas, each message counted once.

@@ -266,7 +266,9 @@ void source_core::on_refusal(api_error why, std::int64_t now) {
     if (is_mirror_) new_identity_.emplace();
     else at_ = {at_.key};
   }
-  origin_is_old_ = code == api_errc::required_api_level || code == api_errc::invalid_json;
+  // A server that ignores `sourcing` takes a second start for an update of the first.
+  origin_is_old_ = code == api_errc::required_api_level || code == api_errc::invalid_json
+                   || why.description.ends_with("can not be updated");
   retry(std::move(why), now);
 }
 
