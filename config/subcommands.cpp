@@ -11,12 +11,11 @@
 namespace troupe::config {
 namespace {
 
-std::vector<subcommand> make_subcommands() {
-  const auto flag = [](const char* name, const char* value, const char* doc) {
-    return flag_help{"", {name}, value, doc};
-  };
-  const auto json = flag("--json", "", "Print each result or error as one line of JSON");
-  const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
+flag_help flag(const char* name, const char* value, const char* doc) {
+  return {"", {name}, value, doc};
+}
+
+std::vector<subcommand> server_commands(const flag_help& json, const flag_help& timeout) {
   const auto ca = flag("--tlscacert", "<file>", "Trust these authorities for https");
   const std::string address =
       "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n";
@@ -45,6 +44,11 @@ std::vector<subcommand> make_subcommands() {
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
         flag("--limit", "<number>", "Connections to show (default: 20)")},
        ""},
+  };
+}
+
+std::vector<subcommand> data_commands(const flag_help& json, const flag_help& timeout) {
+  return {
       {"cluster",
        "<command> [<pid>|<pid file>]",
        "Found or rescue a JetStream cluster, or raise its protocol level",
@@ -85,6 +89,14 @@ std::vector<subcommand> make_subcommands() {
        {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")},
        "check dump import"},
   };
+}
+
+std::vector<subcommand> make_subcommands() {
+  const auto json = flag("--json", "", "Print each result or error as one line of JSON");
+  const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
+  std::vector<subcommand> all = server_commands(json, timeout);
+  std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
+  return all;
 }
 
 bool is_among_words(const std::string& word, std::string_view all) {

@@ -80,7 +80,7 @@ class AtRest(MigrationCase):
         self.make("TOLD")
         self.make("JOBS", retention="workqueue")
         self.make("MIRROR", mirror={"name": "S"}, mirror_direct=True, allow_direct=True)
-        self.make("TODO", sources=[{"name": "S"}], retention="workqueue")
+        self.make("WORK", sources=[{"name": "S"}], retention="workqueue")
         self.make("DONE", sources=[{"name": "JOBS"}])
         self.make("FAR", b, sources=[{"name": "S", "external": {"api": "of_a", "deliver": "to_b"}}])
         copies = [(a, "TOLD"), (a, "MIRROR"), (a, "DONE"), (b, "FAR")]
@@ -90,14 +90,14 @@ class AtRest(MigrationCase):
             a.store("jobs.a", str(n))
             for client, name in copies:
                 wait_until(lambda c=client, s=name: list(c.bodies(s).values()) == [b"%d" % k for k in range(n + 1)], name, 5)
-            job = self.reader(nodes[2]).pull("TODO.C").next()
+            job = self.reader(nodes[2]).pull("WORK.C").next()
             self.assertEqual(job.body, b"%d" % n)
             a.ask(job.reply, "+ACK")
 
-        a.consumer(stream="TODO")
+        a.consumer(stream="WORK")
         wait_until(lambda: b.api("STREAM.INFO.FAR")["sources"][0]["active"] >= 0, "the source of another account")
         add(0)
-        for n, name in enumerate(("FAR", "TODO", "S", "JOBS"), 1):
+        for n, name in enumerate(("FAR", "WORK", "S", "JOBS"), 1):
             self.migrate("--stream", name)
             add(n)
         self.assertIn("0 moved now, 7 before, 0 left", self.migrate())
@@ -170,8 +170,9 @@ class AtRest(MigrationCase):
         self.assertRegex(failures["FAR"], 'it copies "X" of another account or domain')
         self.assertRegex(failures["S"], 'server "n2": .*lacks `migrate: true`')
         self.assertRegex(failures["ANY"], "begin with a wildcard")
-        self.assertRegex(failures["IMPORTED"], 'it stores "to_b.>" of account "A"')
         self.assertIn("nats-server has no such stream", self.migrate("--stream", "NONE", code=1))
+        nodes[2].reload(MIGRATING)
+        wait_until(lambda: 'it stores "to_b.>" of account "A"' in self.migrate("--stream", "IMPORTED", code=1), "the refusal")
         self.assertEqual(self.served_here(), {"BOTH"})
 
     def test_a_consumer_of_new_messages_keeps_its_start(self) -> None:

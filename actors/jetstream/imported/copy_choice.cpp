@@ -41,9 +41,13 @@ copy_choice choose_copy(const held_copy& own, std::span<const remote_copy> other
   copy_choice out;
   std::set<std::string_view> servers(own.servers.begin(), own.servers.end());
   bool is_best = true, is_rescued = own.is_rescued, is_superseded = false;
+  storage::copy_extent dated = own.extent; // a copy without a date is of the latest stream
+  if (dated.created == 0)
+    for (const auto& [node, other] : others)
+      dated.created = std::max(dated.created, other.extent.created);
   for (const auto& [node, other] : others) {
-    if (!is_same_stream(own.extent, other.extent)) {
-      is_superseded = is_superseded || other.extent.created > own.extent.created;
+    if (!is_same_stream(dated, other.extent)) {
+      is_superseded = is_superseded || other.extent.created > dated.created;
       continue;
     }
     out.holders.push_back(node);

@@ -102,7 +102,9 @@ moved_consumer foreign_side::moved(const foreign_consumer& now,
   moved_consumer out{now.name, to_json(config), now.created, now.summary, {}};
   const foreign_consumer* const watched = find_consumer(watched_, now.name);
   if (watched != nullptr && watched->created != now.created) return out;
-  for (const seen_acks& one : std::ranges::equal_range(acks, now.name, {}, &seen_acks::consumer)) {
+  for (auto at = std::ranges::lower_bound(acks, now.name, {}, &seen_acks::consumer);
+       at != acks.end() && at->consumer == now.name; ++at) {
+    const seen_acks& one = *at;
     if (one.stream != name()) continue;
     if (one.is_void) {
       out.acked.clear();

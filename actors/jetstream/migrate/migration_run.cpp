@@ -172,7 +172,7 @@ private:
     for (const std::string& name : *names) {
       if (is_interrupted()) return;
       if (!is_asset_name(name)) continue;
-      run_.journal.set_progress("reading " + account + " > " + name);
+      run_.journal.set_progress(std::string("reading ").append(account).append(" > ").append(name));
       const bool counts = is_wanted(account, name);
       has_found_wanted_ = has_found_wanted_ || counts;
       const auto info = api.info(name);

@@ -84,8 +84,8 @@ routing::account_ptr traffic_desk::account_named(std::string_view name) const {
   return at == reactors_.front().guards.end() ? nullptr : at->second->account();
 }
 
-void traffic_desk::at_all_guards(std::function<void(reactor_part&)> first, guard_task task,
-                                 answer_to then) {
+void traffic_desk::at_all_guards(const std::function<void(reactor_part&)>& first,
+                                 const guard_task& task, answer_to then) {
   const auto self = shared_from_this();
   const auto state =
       std::make_shared<gathered_answer>([self, then = std::move(then)](desk_answer sum) {

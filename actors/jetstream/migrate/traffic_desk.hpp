@@ -63,7 +63,8 @@ private:
   void release(const order_ptr& order, const answer_to& answer);
   void end(bool has_moved, const answer_to& answer);
   /// Calls `then` with the sum of the answers, once the batches of those turns have left.
-  void at_all_guards(std::function<void(reactor_part&)> first, guard_task task, answer_to then);
+  void at_all_guards(const std::function<void(reactor_part&)>& first, const guard_task& task,
+                     answer_to then);
   void on_alarm();
   routing::account_ptr account_named(std::string_view name) const;
 
