@@ -236,6 +236,17 @@ TEST_CASE("waiting pulls: a new leader takes the subjects once, and clears them 
   CHECK(first.replies.empty());
 }
 
+TEST_CASE("waiting pulls: a client that was away at the takeover is told later, unless it pulls") {
+  waiting_pulls pulls;
+  pulls.on_absent("a", 5s);
+  pulls.on_absent("b", 5s);
+  CHECK(pulls.next_due() == 6s);
+  CHECK(pulls.take_absent(5999ms).empty());
+  pulls.on_pull("a");
+  CHECK(pulls.take_absent(6s) == waiting_pulls::reply_set{"b"});
+  CHECK(pulls.next_due() == not_due);
+}
+
 TEST_CASE("waiting pulls: neither clients nor a leader make the list grow without bound") {
   waiting_pulls pulls;
   pulls_note flood{false, {"", std::string(257, 'x')}};

@@ -68,7 +68,8 @@ class Flags(StreamCase):
         name = op.split()[1].decode().removeprefix("far.CONSUMER.DELETE.O.")
         self.assertRegex(reply_of(op), rf"^\$JSC\.R\.D\.\w{{8}}\.O\.{name}\.\w+$")
         self.js.create("N", mirror={"name": "O", "external": {"api": "far"}})
-        op = origin.read_op()
+        while b".DELETE." in (op := origin.read_op()):  # a replicated stream may ask twice
+            pass
         name = json.loads(Asker.parts(op)[1])["config"]["name"]
         self.assertRegex(reply_of(op), rf"^\$JSC\.R\.D\.\w{{8}}\.O\.{name}\.\w+$")
 

@@ -33,8 +33,13 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
   version_after_ = g_.member.applied().index;
   update_config();
   for (const std::string& reply : g_.pulls.take_all())
-    if (s_.bus.has_interest(reply))
-      s_.bus.post({reply, status_headers(pull_statuses::leadership_change)});
+    if (!end_pull(reply)) g_.pulls.on_absent(reply, s_.turns.home().now());
+}
+
+bool replica_leader::end_pull(const std::string& reply) {
+  if (!s_.bus.has_interest(reply)) return false;
+  s_.bus.post({reply, status_headers(pull_statuses::leadership_change)});
+  return true;
 }
 
 replica_leader::~replica_leader() {
@@ -132,6 +137,8 @@ void replica_leader::release() {
 }
 
 void replica_leader::tell_pulls() {
+  for (const std::string& reply : g_.pulls.take_absent(s_.turns.home().now()))
+    end_pull(reply);
   const auto waiting = [this] {
     std::vector<std::string_view> replies;
     for (const auto& [name, consumer] : s_.service.consumers()->all())

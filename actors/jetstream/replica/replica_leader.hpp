@@ -73,6 +73,8 @@ private:
   void update_config();
   void seal();
   void tell_pulls();
+  /// Of an earlier leader. False: nobody listens there.
+  bool end_pull(const std::string& reply);
 
   routing::requester_text describe_requester(const routing::requester_view&) const override {
     return {};

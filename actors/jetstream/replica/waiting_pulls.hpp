@@ -7,6 +7,7 @@
 // Pure; times are those of the steady clock.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -30,6 +31,17 @@ public:
 
   void on_pull(std::string_view reply) {
     if (add(reply)) untold_.emplace_back(reply);
+    if (const auto back = absent_.find(reply); back != absent_.end()) absent_.erase(back);
+  }
+  /// The subject had no subscriber at the takeover. A client of the failed server may be
+  /// reconnecting, and its new request may just have found no responders.
+  void on_absent(std::string reply, nanos now) {
+    absent_.insert(std::move(reply));
+    absent_until_ = now + time_to_reconnect;
+  }
+  /// Those of them that have not pulled in that time.
+  reply_set take_absent(nanos now) {
+    return now < absent_until_ ? reply_set{} : std::exchange(absent_, {});
   }
   /// At the end of a turn. `waiting()` lists the reply subjects that wait.
   template <class F>
@@ -52,7 +64,7 @@ public:
   }
   /// The next note is the whole list.
   void list_soon() { list_at_ = nanos::min(); }
-  nanos next_due() const { return list_at_; }
+  nanos next_due() const { return absent_.empty() ? list_at_ : std::min(list_at_, absent_until_); }
 
   // On a follower.
 
@@ -64,13 +76,14 @@ public:
   /// It leads now: the subjects to answer.
   reply_set take_all() {
     untold_.clear();
+    absent_.clear();
     list_soon();
     return std::exchange(replies_, {});
   }
 
 private:
   static constexpr std::size_t most_replies = 64 * 1024, longest_reply = 256, most_additions = 4096;
-  static constexpr std::chrono::seconds list_interval{1};
+  static constexpr std::chrono::seconds list_interval{1}, time_to_reconnect{1};
 
   bool add(std::string_view reply) {
     if (reply.empty() || reply.size() > longest_reply || replies_.size() >= most_replies
@@ -80,10 +93,10 @@ private:
     return true;
   }
 
-  reply_set replies_;
+  reply_set replies_, absent_;
   std::vector<std::string> untold_;
   std::size_t added_ = 0; // since the last list
-  nanos list_at_ = nanos::max();
+  nanos list_at_ = nanos::max(), absent_until_{};
 };
 
 } // namespace troupe::jetstream
