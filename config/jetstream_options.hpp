@@ -10,6 +10,8 @@ namespace troupe::config {
 
 enum class store_cipher : std::uint8_t { chacha, aes };
 
+enum class extension_wish : std::uint8_t { unstated, will_extend, no_extend };
+
 /// Limits of atomic batches: the block `limits.batch`. 0: the default.
 struct batch_options {
   std::int64_t max_inflight_per_stream = 0;
@@ -44,6 +46,7 @@ struct jetstream_options {
   std::int64_t info_queue_limit = 10'000;    // ... of those that only read
   std::int64_t max_concurrent_io = 0;        // 0: the default
   std::string unique_tag;
+  extension_wish extension = extension_wish::unstated;
   bool migrate = false; // streams that this cluster lacks are those of a nats-server behind a route
 
   bool operator==(const jetstream_options&) const = default;

@@ -100,6 +100,9 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   o.request_queue_limit = positive_in(block, "request_queue_limit", o.request_queue_limit);
   o.info_queue_limit = positive_in(block, "info_queue_limit", o.request_queue_limit);
   o.max_concurrent_io = block.integer("max_concurrent_io");
+  const std::string hint = lower_case(block.text("extension_hint"));
+  if (hint == "will_extend") o.extension = extension_wish::will_extend;
+  if (hint == "no_extend") o.extension = extension_wish::no_extend;
   o.migrate = block.flag("migrate");
   o.unique_tag = block.text("unique_tag");
   tell_unbuilt(ctx, v, "jetstream");

@@ -4,6 +4,8 @@
 #include <system_error>
 #include <utility>
 
+#include "actors/observe/thread_name.hpp"
+
 namespace troupe {
 
 bool wait_pool::run(std::function<void()> job) {
@@ -56,6 +58,7 @@ std::chrono::nanoseconds wait_pool::step() {
 }
 
 void wait_pool::work() {
+  observe::name_this_thread(name_);
   std::unique_lock lock(mutex_);
   while (true) {
     ++idle_;

@@ -21,8 +21,8 @@ namespace troupe {
 
 class wait_pool {
 public:
-  explicit wait_pool(size_t most_threads = 64, size_t most_waiting = 4096)
-      : most_threads_(most_threads), most_waiting_(most_waiting) {}
+  explicit wait_pool(size_t most_threads = 64, size_t most_waiting = 4096, const char* name = "worker")
+      : most_threads_(most_threads), most_waiting_(most_waiting), name_(name) {}
   ~wait_pool() { stop(); }
   wait_pool(const wait_pool&) = delete;
   wait_pool& operator=(const wait_pool&) = delete;
@@ -38,6 +38,7 @@ private:
   std::chrono::nanoseconds step();
 
   const size_t most_threads_, most_waiting_;
+  const char* const name_;  // of its threads
   std::mutex mutex_;  // of what follows
   std::condition_variable work_there_;
   std::deque<std::function<void()>> waiting_;

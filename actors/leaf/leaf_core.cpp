@@ -161,7 +161,8 @@ void leaf_core::on_connect(std::string_view json) {
                 .is_troupe = who->go.starts_with(troupe_runtime),
                 .is_hub = who->is_hub,
                 .isolated = settings_->isolate || who->isolate,
-                .takes_new_terms = who->takes_new_terms});
+                .takes_new_terms = who->takes_new_terms,
+                .extends = who->extends});
   denied_by_peer_ = who->deny_pub;
   state_ = state::waiting;
   // A service or a resolver that decides about the login has a time of its own.
@@ -223,6 +224,7 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
   login.takes_new_terms = self.go.starts_with(troupe_runtime);
   login.headers = peer_->headers;
   login.is_hub = settings_->hub;
+  login.extends = settings_->extends && peer_->is_troupe;
   login.isolate = settings_->request_isolation;
   login.deny_pub = settings_->deny_imports;
   login.compress_mode = to_text(compression_);
@@ -239,6 +241,7 @@ void leaf_core::on_first_info(const leaf_info& info, nanos now) {
 void leaf_core::on_welcome(const leaf_info& info) {
   leaf_peer known = *peer_;
   known.account = info.remote_account;
+  known.extends = settings_->extends && info.extends;
   known.limits_groups = info.import_subjects
                         && names_a_group(info.import_subjects->allow, info.import_subjects->deny);
   peer_ = std::make_shared<const leaf_peer>(std::move(known));
@@ -274,6 +277,7 @@ void leaf_core::send_terms(const std::optional<config::permissions>& user) {
   welcome.connect_info = true;
   welcome.remote_account = account_;
   welcome.account_is_system = is_of_system_;
+  welcome.extends = permissions_->border().replicates;
   if (user) {
     welcome.import_subjects = for_info(user->subscribe);
     welcome.export_subjects = for_info(user->publish);
@@ -343,7 +347,7 @@ void leaf_core::renew(leaf_settings_ptr settings) {
                            || (is_open() && compression_ == compression_mode::not_supported);
   const auto terms = [](const leaf_settings& s) {
     return std::tie(s.isolate, s.hub, s.request_isolation, s.deny_imports, s.deny_exports,
-                    s.ping_interval, s.ping_max);
+                    s.ping_interval, s.ping_max, s.extends);
   };
   if (!same_stream || terms(*before) != terms(*settings_))
     return end(closed_reason::client_closed, {});

@@ -43,6 +43,7 @@ struct leaf_settings {
   bool isolate = false;
   // Of a remote.
   bool hub = false, request_isolation = false;
+  bool extends = false; // it asks to join the hub's JetStream cluster
   std::vector<std::string> deny_imports, deny_exports;
 };
 using leaf_settings_ptr = std::shared_ptr<const leaf_settings>;
@@ -55,6 +56,7 @@ struct leaf_peer {
   bool isolated = false;        // it hears nothing of other leaf nodes
   bool takes_new_terms = false; // it has dialed, and applies the permissions of a later INFO
   bool limits_groups = false;   // it was dialed, and its rules for what it sends name queue groups
+  bool extends = false;         // it has asked for one JetStream cluster, or has granted that
 };
 using leaf_peer_ptr = std::shared_ptr<const leaf_peer>;
 

@@ -172,7 +172,7 @@ void leaf_permissions::deny_outbound(const std::vector<std::string>& subjects,
 
 bool leaf_permissions::stops_at_border(std::string_view subject) const {
   if (!subject.starts_with('$')) return false;
-  if (is_private_subject(subject)) return true;
+  if (is_private_subject(subject)) return !border_.replicates;
   if (border_.cluster && (subject.starts_with("$JSC.") || subject.starts_with("$NRG.")))
     return true;
   return border_.api

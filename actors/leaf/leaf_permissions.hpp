@@ -50,6 +50,7 @@ struct domain_border {
   bool cluster = false;    // $JSC.> and $NRG.>
   std::string own_api;     // "$JS.<domain>.API.": never sent; empty: none
   std::string own_store{}; // "$MQTT.store.<domain>.": likewise
+  bool replicates = false; // both sides are one JetStream cluster: private subjects pass
 
   bool operator==(const domain_border&) const = default;
 };

@@ -104,16 +104,21 @@ void leaf_registry::join(leaf_member& link, const std::string& account_name) {
   account->add_leafs(1);
   apply_bounds(link);
   const std::string& domain = link.peer->domain;
-  const user_rules_ptr& user = link.user;
-  link.border = border_of(*rules_, account_name, domain);
+  const auto user = link.user ? listed_permissions(*link.user) : std::nullopt;
+  link.border = border_of(*rules_, account_name, *link.peer, user);
   leaf_links::tell(link, std::make_shared<const leaf_admission>(leaf_admission{
-                             account_name, account->is_system(),
-                             user ? listed_permissions(*user) : std::nullopt, link.border}));
-  if (domain != rules_->self.domain)
+                             account_name, account->is_system(), user, link.border}));
+  if (link.is_dialed() && account->is_system()) node_.roster.set_uplink(link.border.replicates);
+  if (link.border.replicates)
+    log::info("{} - Extending JetStream domain {} as System Account connected from server {}",
+              link.label(), go_quote(domain), go_quote(link.peer->name));
+  else if (domain != rules_->self.domain)
     log::info("{} - JetStream using domains: local {}, remote {}", link.label(),
               go_quote(rules_->self.domain), go_quote(domain));
   else if (account->is_system() && (rules_->self.jetstream || !domain.empty()))
-    log::warn("{} - JetStream not extended: give each side a domain of its own", link.label());
+    log::warn("{} - JetStream not extended: give each side a domain of its own, or see "
+              "docs/regions.md",
+              link.label());
   if (!node_.events) return;
   node_.events->connected(as_connection(link));
   node_.events->account_changed(*account);
@@ -167,7 +172,8 @@ void leaf_registry::renew(leaf_member& link) {
   if (node_.accounts->find(account->name()) != account
       || !rules_->client_auth->has_account(account->name()))
     end(link, closed_reason::missing_account, {});
-  if (border_of(*rules_, account->name(), link.peer->domain) != link.border)
+  const auto user = link.user ? listed_permissions(*link.user) : std::nullopt;
+  if (border_of(*rules_, account->name(), *link.peer, user) != link.border)
     end(link, closed_reason::client_closed, {});
   if (exceeds_limit(*account, 0))
     refuse(link, closed_reason::max_account_connections_exceeded,

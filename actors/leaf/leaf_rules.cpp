@@ -9,6 +9,7 @@
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/documents.hpp"
 #include "protocol/service_url.hpp"
+#include "protocol/subject/private_subject.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -168,21 +169,25 @@ result<leaf_rules_ptr> make_leaf_rules(const node_policy& policy, uint16_t port)
     if (const auto good = complete_remote(remote, *rules, contexts); !good)
       return error{good.error().code,
                    "leafnode remote " + std::to_string(i + 1) + ": " + good.error().context};
+    remote.settings.extends = extends_by(*policy.options, remote.options);
   }
   return leaf_rules_ptr(std::move(rules));
 }
 
-domain_border border_of(const leaf_rules& rules, const std::string& account,
-                        const std::string& remote_domain) {
+domain_border border_of(const leaf_rules& rules, const std::string& account, const leaf_peer& peer,
+                        const std::optional<config::permissions>& user) {
   const config::server_options& o = *rules.server;
   const bool is_system = account == rules.system_account;
   // An empty default domain: the account uses the JetStream of the other side as its own.
   const auto fallback = o.default_js_domain.find(account);
   if (!is_system && fallback != o.default_js_domain.end() && fallback->second.empty()) return {};
   domain_border border{.api = true, .cluster = is_system, .own_api = {}};
-  if (o.jetstream && !o.js.domain.empty() && o.js.domain != remote_domain)
+  if (o.jetstream && !o.js.domain.empty() && o.js.domain != peer.domain)
     border.own_api = "$JS." + o.js.domain + ".API.";
   if (o.jetstream && !o.js.domain.empty()) border.own_store = mqtt::store_prefix_of(o.js.domain);
+  const config::subject_permission raft{{std::string(private_prefix) + ">"}, {}};
+  border.replicates = is_system && peer.extends && peer.domain == o.js.domain && may_be_extended(o)
+                      && takes_nothing_away(config::permissions{raft, raft, {}}, user);
   return border;
 }
 

@@ -46,8 +46,8 @@ using leaf_rules_ptr = std::shared_ptr<const leaf_rules>;
 /// `port`: where the listener is bound; 0: there is none.
 result<leaf_rules_ptr> make_leaf_rules(const node_policy& policy, uint16_t port);
 
-/// The border for a connection in `account`. A server with JetStream never extends another domain.
-domain_border border_of(const leaf_rules& rules, const std::string& account,
-                        const std::string& remote_domain);
+/// The border for a connection in `account`. `user`: the permissions of its login here.
+domain_border border_of(const leaf_rules& rules, const std::string& account, const leaf_peer& peer,
+                        const std::optional<config::permissions>& user);
 
 } // namespace troupe::leaf

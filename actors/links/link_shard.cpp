@@ -314,7 +314,8 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
   p.how.from_leaf = from.origin || !op.origin.empty();
   if (const auto way = read_routed_reply(op.subject)) take_routed_reply(p, *way);
   else if (from.origin) take_from_leaf(p, by);
-  else if (!p.how.from_leaf || !is_private_subject(op.subject)) route(p);
+  // Only Troupe asks of a leaf connection that it may carry a private subject.
+  else if (!p.how.from_leaf || by.role().is_troupe || !is_private_subject(op.subject)) route(p);
   if (asked.trace) local_.end_trace(*asked.trace);
 }
 

@@ -35,9 +35,10 @@ void survey_periodically(const std::stop_token& stop, http::pages& pages) {
   std::mutex mutex;
   std::unique_lock lock(mutex);
   std::condition_variable_any pause;
-  while (!pause.wait_for(lock, stop, http::survey_interval, [&] { return stop.stop_requested(); })) {
+  std::chrono::nanoseconds span = http::survey_interval;
+  while (!pause.wait_for(lock, stop, span, [&] { return stop.stop_requested(); })) {
     try {
-      pages.status();
+      span = http::pause_after(pages.status()->evidence);
     } catch (const std::exception& e) {
       log::error("The survey of problems failed: {}", e.what());
     }

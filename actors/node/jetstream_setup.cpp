@@ -80,18 +80,28 @@ void apply_feature_flags(jetstream::subject_formats& formats,
   formats.scoped_replies = flags.at("js_api_reply_v2");
 }
 
+/// A leaf node without a cluster goes by its own name, as at its hub.
+std::string cluster_of(const node_context& node) {
+  const node_policy_ptr policy = node.policy();
+  const std::string name = node.cluster()->name;
+  return name.empty() && may_extend(*policy->options) ? policy->info.server_name : name;
+}
+
 raft::node_facts configured_facts(const node_context& node) {
   const node_policy_ptr policy = node.policy();
   raft::node_facts facts;
   facts.name = policy->info.server_name;
-  facts.cluster = node.cluster()->name;
+  facts.cluster = cluster_of(node);
+  facts.is_outpost = node.census()->uplink != uplink_state::none;
   facts.tags = policy->options->server_tags;
   return facts;
 }
 
 /// nullptr: the node cannot join a JetStream cluster.
 std::shared_ptr<jetstream::cluster_tools>
-make_cluster_tools(const jetstream_service::environment& env, const node_storage& storage) {
+make_cluster_tools(const jetstream_service::environment& env,
+                   const std::shared_ptr<node_storage>& opened) {
+  const node_storage& storage = *opened;
   node_context& node = *env.context;
   const node_policy_ptr policy = node.policy();
   raft::network_setup network;
@@ -114,6 +124,12 @@ make_cluster_tools(const jetstream_service::environment& env, const node_storage
   network.facts.domain = raft::domain_id{identity.domain};
   network.facts.has_streams = !storage.directory->streams().empty();
   network.check_log = [log = storage.log] { return log->health(); };
+  network.check_reluctance = [weak = std::weak_ptr(opened), log = storage.log,
+                              is_lame_duck = tools->is_lame_duck] {
+    const auto store = weak.lock();
+    return (*is_lame_duck ? 1U : 0U) | (log->health().is_full ? 2U : 0U)
+           | (store && store->reserve->is_full() ? 4U : 0U);
+  };
   network.on_failure = env.on_failure;
   tools->network = std::make_shared<raft::raft_network>(std::move(network));
   return tools;
@@ -176,7 +192,7 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   const config::jetstream_options& js = policy->options->js;
   jetstream::manager_parts parts;
   parts.system = env.system;
-  const auto cluster = make_cluster_tools(env, *storage);
+  const auto cluster = make_cluster_tools(env, storage);
   parts.front = std::make_shared<jetstream::api_front>(
       *env.drivers, client_id{node.next_client_id++},
       jetstream::api_identity{policy->info.server_name, policy->info.server_id,
@@ -186,7 +202,7 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
   parts.tools = make_stream_tools(*policy->options, env, storage, cluster);
-  parts.facts = make_stream_facts(*policy, node.cluster()->name);
+  parts.facts = make_stream_facts(*policy, cluster_of(node));
   parts.storage = std::move(storage);
   parts.fetch_account = [operators = env.operators](const std::string& name) {
     const auto resolver = operators.lock();

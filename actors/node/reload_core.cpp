@@ -285,6 +285,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
   const std::pair<const char*, bool> fixed[] = {
     {"scrub_interval", a.scrub_interval != b.scrub_interval},
     {"sync_interval", a.sync_interval != b.sync_interval},
+    {"extension_hint", a.extension != b.extension},
     {"strict", a.strict != b.strict},
     {"max_buffered_msgs", a.max_buffered_msgs != b.max_buffered_msgs},
     {"max_buffered_size", a.max_buffered_size != b.max_buffered_size},

@@ -35,6 +35,7 @@ struct stream_status {
   std::string last_error;      // of its last restart
   std::string replica_trouble; // why it is not current
   bool is_replicated = false;
+  bool is_left_out = false; // of `streams`, by a survey
   std::uint64_t restarts = 0;
   std::chrono::nanoseconds uptime{};
 };
@@ -45,6 +46,7 @@ struct jetstream_account_snapshot {
   jetstream_account_info info;
   std::vector<stream_status> statuses;
   std::vector<stream_snapshot> streams; // those that run
+  std::uint64_t consumers_left_out = 0; // of the streams that are left out
 };
 
 struct replication_snapshot;
@@ -75,6 +77,9 @@ struct jetstream_query {
   jetstream_depth depth = jetstream_depth::totals;
   std::string account{}, stream{}; // empty: all
   bool with_cluster_streams = false;
+  /// Leaves out what cannot be a problem: consumers without pending messages, and on a large node
+  /// the followers that are current.
+  bool is_survey = false;
 };
 
 /// The members of nats-server's JetStreamStats, without braces.

@@ -23,7 +23,8 @@ struct meta_snapshot {
   std::string leader_id; // empty: it knows of no leader
   std::size_t voters = 0;
   std::uint64_t pending = 0; // entries that it has not applied
-  bool is_leader = false, is_voter = false, is_current = false;
+  bool is_leader = false, is_current = false;
+  bool is_voter = false; // or it has joined through a leaf connection, and is not to vote
   bool has_applied_catalog = false; // its streams were opened as a current catalog has them
   std::shared_ptr<const group_snapshot> member; // nullptr: it has none
 };

@@ -13,6 +13,13 @@ constexpr core_time first_probe_delay = std::chrono::milliseconds{20};
 constexpr core_time first_repeat_delay = std::chrono::milliseconds{100};
 constexpr std::size_t most_unacked_appends = 4096;
 
+/// On whole beats, so that many groups share one write to the socket.
+core_time end_of_rest(group_id group, core_time now) {
+  const auto next = static_cast<std::uint64_t>(now / group_beat) + 2;
+  const std::uint64_t wait = (value(group) % beats_of_rest + beats_of_rest - next % beats_of_rest);
+  return group_beat * static_cast<std::int64_t>(next + wait % beats_of_rest);
+}
+
 } // namespace
 
 bool follower_progress::is_active(const member_context& context) const {
@@ -86,6 +93,7 @@ void follower_progress::on_answer(const member_context& context, const append_an
   take_ack(answer.acked);
   reluctant_ = answer.reluctant;
   is_receiving_ = answer.is_receiving;
+  if (std::exchange(is_resting_, false)) beat_at_ = std::min(beat_at_, now + group_beat);
   if (is_receiving_) {
     if (!is_probing_) probe_from(std::max(acked_, tail.before().index) + 1);
     return;
@@ -98,7 +106,9 @@ void follower_progress::on_answer(const member_context& context, const append_an
     next_ = matched + 1;
     if (matched > answer.matched) beat_at_ = {}; // it acks only what an append has matched
   }
-  if (is_settled() && sent_commit_ >= acked_) beat_at_ = now + group_beat;
+  if (!is_settled() || sent_commit_ < acked_) return;
+  is_resting_ = may_rest_ && reluctant_ == reluctance::none && answer.committed.index >= acked_;
+  beat_at_ = is_resting_ ? end_of_rest(context.group, now) : now + group_beat;
 }
 
 void follower_progress::on_unsent(log_index previous, core_time now) {
@@ -128,7 +138,22 @@ void follower_progress::send(member_context& context, append_request append) {
   sent_commit_ = append.commit;
   sent_round_ = append.round;
   commit_at_ = never;
+  may_rest_ = is_resting_ = false;
   context.send(node_, std::move(append));
+}
+
+void follower_progress::send_beat(member_context& context, const leader_facts& facts,
+                                  core_time now) {
+  append_request beat = next_append(context, facts);
+  beat.wants_answer = true;
+  const bool may_rest = facts.is_idle && !is_probing_ && is_following(context)
+                        && acked_ == beat.last && reluctant_ == reluctance::none;
+  if (may_rest) beat.bytes_ahead = patience_in_rest * bytes_per_beat;
+  send(context, std::move(beat));
+  may_rest_ = may_rest;
+  const core_time delay = is_probing_ ? first_probe_delay : first_repeat_delay;
+  if (is_settled()) beat_at_ = now + group_beat;
+  else beat_at_ = now + std::min(group_beat, delay * (1 << std::min(fruitless_beats_++, 6U)));
 }
 
 bool follower_progress::send_entries(member_context& context, const leader_facts& facts) {
@@ -183,12 +208,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   if (has_sent) {
     beat_at_ = now + first_repeat_delay;
   } else if (now >= beat_at_ || facts.round > sent_round_) {
-    append_request beat = next_append(context, facts);
-    beat.wants_answer = true;
-    send(context, std::move(beat));
-    const core_time delay = is_probing_ ? first_probe_delay : first_repeat_delay;
-    if (is_settled()) beat_at_ = now + group_beat;
-    else beat_at_ = now + std::min(group_beat, delay * (1 << std::min(fruitless_beats_++, 6U)));
+    send_beat(context, facts, now);
   } else if (now >= commit_at_) {
     send(context, next_append(context, facts));
   } else if (log.committed() > sent_commit_ && !is_probing_) {

@@ -17,6 +17,7 @@ struct leader_facts {
   log_index held_by_all{};
   std::uint64_t round = 0;
   bool is_established = false;
+  bool is_idle = false; // a follower that has everything may rest
 };
 
 class follower_progress {
@@ -37,6 +38,8 @@ public:
   /// It is an active voter that waits for no transfer. It may not have answered yet.
   bool may_lead(const member_context& context) const;
   bool needs_doubt_entry() const { return is_in_doubt_ && doubt_ends_at_ == log_index{}; }
+  /// It has confirmed that it expects no beats.
+  bool is_resting() const { return is_resting_; }
   core_time deadline() const { return std::min(beat_at_, commit_at_); }
 
   void set_doubt_entry(log_index index) { doubt_ends_at_ = index; }
@@ -48,7 +51,7 @@ public:
   /// The append of the entries behind `previous` did not leave this node.
   void on_unsent(log_index previous, core_time now);
   void on_read(std::vector<log_entry> entries) { cursor_.on_read(std::move(entries)); }
-  void on_beat() { ++silent_beats_; }
+  void on_beat() { silent_beats_ += is_resting_ ? 0 : 1; }
   void flush(member_context& context, const leader_facts& facts, core_time now);
 
 private:
@@ -63,6 +66,7 @@ private:
   append_request next_append(const member_context& context, const leader_facts& facts) const;
   bool send_entries(member_context& context, const leader_facts& facts);
   void send(member_context& context, append_request append);
+  void send_beat(member_context& context, const leader_facts& facts, core_time now);
   bool is_settled() const { return !is_probing_ && acked_ + 1 >= next_ && round_ >= sent_round_; }
 
   node_id node_;
@@ -76,6 +80,7 @@ private:
   unsigned fruitless_beats_ = 0;
   reluctance reluctant_ = reluctance::none;
   bool is_probing_ = false, is_in_doubt_ = false, is_receiving_ = false, was_down_ = false;
+  bool may_rest_ = false, is_resting_ = false; // `may_rest_`: by the last append
 };
 
 } // namespace troupe::raft

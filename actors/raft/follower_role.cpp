@@ -14,8 +14,12 @@ bool contradicts_commit(const member_log& log, const append_request& append) {
 
 bool follower_role::is_leader_alive() const {
   constexpr std::uint64_t most_silent_beats = 3;
-  return !has_resigned_ && !seems_gone_ && silent_beats_ <= most_silent_beats + extra_beats_
+  return !has_resigned_ && !seems_gone_ && silent_beats_ <= most_silent_beats
          && context_.is_up(leader_);
+}
+
+void follower_role::end_patience(core_time now) {
+  if (std::exchange(patient_until_, {}) > now) context_.send(leader_, hello{});
 }
 
 // Entries without a notice for this incarnation could change the members behind the told ones.
@@ -42,12 +46,13 @@ void follower_role::refuse(const append_request& append) {
   if (append.is_oldest) lacked_ = std::max(lacked_, previous.index);
 }
 
-void follower_role::on_append(append_request append) {
+void follower_role::on_append(append_request append, core_time now) {
   constexpr std::uint64_t most_extra_beats = 128;
   member_log& log = context_.log;
   silent_beats_ = 0;
   seems_gone_ = false;
-  extra_beats_ = std::min(append.bytes_ahead / bytes_per_beat, most_extra_beats);
+  const std::uint64_t extra_beats = std::min(append.bytes_ahead / bytes_per_beat, most_extra_beats);
+  patient_until_ = extra_beats > 0 ? now + group_beat * static_cast<int>(extra_beats) : core_time{};
   round_ = std::max(round_, append.round);
   held_by_all_ = append.held_by_all;
   owes_answer_ |= append.wants_answer;

@@ -26,9 +26,13 @@ public:
   log_index held_by_all() const { return held_by_all_; }
   /// The first commit index that the leader named after it had committed in its term.
   std::optional<log_index> first_commit() const { return first_commit_; }
+  /// No beat is missed before this time.
+  core_time patient_until() const { return patient_until_; }
 
-  void on_append(append_request append);
-  void on_beat() { ++silent_beats_; }
+  void on_append(append_request append, core_time now);
+  void on_beat(core_time now) { silent_beats_ += now >= patient_until_ ? 1 : 0; }
+  /// A leader that rests may be gone: it is asked, and has the usual time to answer.
+  void end_patience(core_time now);
   void on_resignation() { has_resigned_ = true; }
   /// The sign may be an old one, so the next append overrules it.
   void on_sign_of_end() { seems_gone_ = true; }
@@ -50,7 +54,8 @@ private:
   std::optional<log_index> first_commit_;
   std::optional<append_refusal> refusal_;
   reluctance told_ = reluctance::none;
-  std::uint64_t round_ = 0, silent_beats_ = 0, extra_beats_ = 0;
+  std::uint64_t round_ = 0, silent_beats_ = 0;
+  core_time patient_until_{};
   bool owes_answer_ = false, has_resigned_ = false, seems_gone_ = false;
 };
 

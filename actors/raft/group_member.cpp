@@ -134,6 +134,12 @@ void group_member::on_peers() {
   const peer_state* state = port_.peer(known_leader_);
   if (state != nullptr && state->start != leader_process_ && leader() == known_leader_)
     core_.on_leader_restart();
+  std::uint64_t processes = 0;
+  for (const auto* nodes : {&members().voters, &members().learners})
+    for (const node_id node : *nodes)
+      if (const peer_state* peer = port_.peer(node); peer != nullptr && peer->is_up)
+        processes += value(peer->start);
+  if (std::exchange(processes_up_, processes) != processes) core_.on_members_nodes();
   wake_();
 }
 
@@ -170,8 +176,8 @@ std::uint64_t group_member::begin_round() {
   return core_.begin_round();
 }
 
-void group_member::want_voters(std::vector<node_id> voters) {
-  if (core_.want_voters(std::move(voters))) wake_soon();
+void group_member::want_voters(std::vector<node_id> voters, std::vector<node_id> observers) {
+  if (core_.want_voters(std::move(voters), std::move(observers))) wake_soon();
 }
 
 bool group_member::hand_over(node_id to) {

@@ -130,7 +130,8 @@ public:
   /// The leader moves the group to these voters, one change at a time; a new one is a learner until
   /// it has caught up. The wish ends with its lead, and a follower ignores it. A leader that is not
   /// wanted hands over, and its successor has to remove it. More than `most_members` are ignored.
-  void want_voters(std::vector<node_id> voters);
+  /// `observers` stay learners.
+  void want_voters(std::vector<node_id> voters, std::vector<node_id> observers = {});
   /// Hands the lead to `to`, or if that is none to the most current voter, once that is sound and
   /// has the whole log; `may_serve` is false meanwhile. Goes on leading if that fails for 1 s.
   /// False: there is no such voter with `may_lead`.
@@ -197,6 +198,7 @@ private:
   timer timer_;
   node_id known_leader_{};
   incarnation leader_process_{};
+  std::uint64_t processes_up_ = 0; // the sum of their incarnations
   std::vector<group_note> notes_;
   std::size_t note_bytes_ = 0;
   std::string failure_;

@@ -119,6 +119,24 @@ core_time leader_role::deadline() const {
   return first;
 }
 
+bool leader_role::has_wanted_members() const {
+  const membership& members = context_.log.members();
+  return wanted_.empty() || (wanted_ == members.voters && observers_ == members.learners);
+}
+
+// An owner that is reluctant or changes its members looks for a successor at each beat.
+bool leader_role::is_idle() const {
+  return commit_a_beat_ago_ == context_.log.last().index && !is_handing_over()
+         && context_.reluctant == reluctance::none
+         && (wanted_.empty() || wanted_ == context_.log.members().voters);
+}
+
+bool leader_role::is_resting() const {
+  return is_idle() && std::ranges::all_of(followers_, [this](const follower_progress& follower) {
+           return follower.is_resting() || !context_.is_up(follower.node());
+         });
+}
+
 bool leader_role::on_answer(follower_progress& follower, const raft_message& message,
                             core_time now) {
   const auto& answer = std::get<append_answer>(message.body);
@@ -135,6 +153,11 @@ void leader_role::on_beat() {
   commit_a_beat_ago_ = std::exchange(commit_at_beat_, context_.log.committed());
   for (follower_progress& follower : followers_)
     follower.on_beat();
+}
+
+void leader_role::beat_now() {
+  for (follower_progress& follower : followers_)
+    follower.beat_now();
 }
 
 void leader_role::commit() {
@@ -158,12 +181,19 @@ void leader_role::answer_doubts() {
     if (follower.needs_doubt_entry()) follower.set_doubt_entry(context_.log.last().index);
 }
 
-bool leader_role::want_voters(std::vector<node_id> voters) {
-  std::ranges::sort(voters);
-  voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-  if (voters.size() > most_members || (!voters.empty() && voters.front() == node_id{}))
+bool leader_role::want_voters(std::vector<node_id> voters, std::vector<node_id> observers) {
+  for (std::vector<node_id>* nodes : {&voters, &observers}) {
+    std::ranges::sort(*nodes);
+    nodes->erase(std::unique(nodes->begin(), nodes->end()), nodes->end());
+    if (!nodes->empty() && nodes->front() == node_id{}) return false;
+  }
+  std::erase_if(observers, [&](node_id node) { return std::ranges::binary_search(voters, node); });
+  if (voters.size() + observers.size() > most_members
+      || (voters == wanted_ && observers == observers_))
     return false;
-  return std::exchange(wanted_, voters) != voters;
+  wanted_ = std::move(voters);
+  observers_ = std::move(observers);
+  return true;
 }
 
 bool leader_role::promote_learner(membership& members) const {
@@ -182,11 +212,12 @@ bool leader_role::promote_learner(membership& members) const {
 membership leader_role::with_wanted_learners() const {
   const membership& members = context_.log.members();
   membership next{members.voters, {}};
-  std::ranges::set_difference(wanted_, next.voters, std::back_inserter(next.learners));
+  for (const auto* nodes : {&wanted_, &observers_})
+    std::ranges::set_difference(*nodes, next.voters, std::back_inserter(next.learners));
   for (const node_id node : members.learners)
     if (const follower_progress* learner = find(node);
-        learner != nullptr && !is_wanted(node) && learner->is_active(context_)
-        && learner->acked() < context_.log.history().newest_since())
+        learner != nullptr && std::ranges::count(next.learners, node) == 0
+        && learner->is_active(context_) && learner->acked() < context_.log.history().newest_since())
       next.learners.push_back(node);
   std::ranges::sort(next.learners);
   return next;
@@ -204,7 +235,7 @@ bool leader_role::demote_voter(membership& members) const {
     std::erase(rest, voter);
     if (!is_active_quorum(rest)) continue;
     members.voters = std::move(rest);
-    members.learners = {voter};
+    members.learners.insert(std::ranges::upper_bound(members.learners, voter), voter);
     return true;
   }
   return false;
@@ -218,13 +249,12 @@ void leader_role::change_members(core_time now) {
       || (rules.changes_singly && log.history().newest_since() > log.committed()))
     return;
   bool must_leave = !log.members().is_voter(context_.self);
-  if (!must_leave && !wanted_.empty()
-      && (wanted_ != log.members().voters || !log.members().learners.empty())) {
+  if (!must_leave && !has_wanted_members()) {
     membership next = with_wanted_learners();
-    if (next != log.members()
-        || (next.learners.empty() ? demote_voter(next) : promote_learner(next)))
+    const bool only_observe = std::ranges::includes(observers_, next.learners);
+    if (next != log.members() || (only_observe ? demote_voter(next) : promote_learner(next)))
       return append_members(next);
-    must_leave = next.learners.empty() && !is_wanted(context_.self);
+    must_leave = only_observe && !is_wanted(context_.self);
   }
   // The pause lets it serve between attempts that fail.
   if (must_leave && (hand_over_ends_ == core_time{} || now >= hand_over_ends_ + hand_over_patience))
@@ -262,7 +292,7 @@ void leader_role::decide(core_time now) {
 }
 
 void leader_role::send(core_time now) {
-  const leader_facts facts{held_by_all(), round_, is_established()};
+  const leader_facts facts{held_by_all(), round_, is_established(), is_idle()};
   for (follower_progress& follower : followers_)
     follower.flush(context_, facts, now);
   const follower_progress* successor = find(successor_);

@@ -31,21 +31,26 @@ public:
   const follower_progress* find(node_id node) const;
   follower_progress* find(node_id node);
   core_time deadline() const;
+  /// Nothing is under way, and no follower that is up expects a beat.
+  bool is_resting() const;
 
   log_position propose(std::string body);
   void set_round(std::uint64_t round) { round_ = round; }
-  bool want_voters(std::vector<node_id> voters);
+  bool want_voters(std::vector<node_id> voters, std::vector<node_id> observers);
   bool hand_over(node_id to, core_time now);
 
   /// False: the follower claims what this leader has never sent.
   bool on_answer(follower_progress& follower, const raft_message& message, core_time now);
   void on_beat();
+  void beat_now();
   /// Commits, and appends the leader's own entries.
   void decide(core_time now);
   void send(core_time now);
 
 private:
   bool is_established() const { return context_.log.committed() >= first_index_; }
+  bool is_idle() const;
+  bool has_wanted_members() const;
   template <class Standing>
   std::uint64_t reached(const Standing& of) const;
   bool is_active_quorum(const std::vector<node_id>& voters) const;
@@ -65,7 +70,8 @@ private:
   log_index first_index_, last_command_{};
   log_index commit_at_beat_, commit_a_beat_ago_;
   std::uint64_t round_;
-  std::vector<node_id> wanted_; // sorted; empty: no wish
+  std::vector<node_id> wanted_;    // sorted; empty: no wish
+  std::vector<node_id> observers_; // sorted; learners for good
   node_id successor_{};
   core_time hand_over_ends_{}, next_timeout_now_{};
 };

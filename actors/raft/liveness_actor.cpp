@@ -149,6 +149,7 @@ void liveness_actor::on_tick() {
       core_.on_message(node, home().now());
   core_.on_tick();
   check_fitness();
+  if (const auto& check = network_->setup.check_reluctance) core_.set_reluctance(check());
   apply_effects(true);
 }
 

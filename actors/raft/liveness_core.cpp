@@ -6,7 +6,9 @@ namespace troupe::raft {
 namespace {
 
 /// The last beats of a process may arrive after the first of its successor, but not for so long.
-constexpr std::uint32_t ticks_of_a_duplicate = 3;
+constexpr std::uint32_t ticks_of_a_duplicate = 5;
+/// Across gateways they may even be the first that are heard of it. The one that goes on is alive.
+constexpr std::uint32_t ticks_of_a_straggler = 3;
 constexpr std::uint64_t ticks_between_duplicate_reports =
     std::chrono::minutes(1) / liveness_core::tick;
 
@@ -70,7 +72,8 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
 
 /// Of two live processes with one id the one that was heard first is ignored.
 bool liveness_core::is_superseded(peer& known, const beat& from) {
-  if (from.start != known.replaced || !known.is_heard) return false;
+  if (from.start != known.replaced || !known.is_heard || known.quiet_ticks >= ticks_of_a_straggler)
+    return false;
   if (std::exchange(known.duplicate_seen, ticks_) != ticks_
       && ++known.duplicate_ticks >= ticks_of_a_duplicate)
     report_duplicate(from.facts.name);

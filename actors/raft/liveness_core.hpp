@@ -53,6 +53,10 @@ public:
 
   void set_facts(node_facts facts);
   void set_fit(bool is_fit);
+  /// Any code for the node's reasons not to lead.
+  void set_reluctance(unsigned reasons) {
+    if (std::exchange(reluctance_, reasons) != reasons) effects_.has_changed = true;
+  }
   /// False: there is no room for another peer.
   bool on_beat(const beat& from, bool has_route, std::chrono::nanoseconds now);
   /// Another message of the peer's present incarnation has come.
@@ -77,6 +81,7 @@ private:
   std::map<node_id, peer> peers_;
   liveness_effects effects_;
   std::uint64_t ticks_ = 1, next_duplicate_report_ = 0;
+  unsigned reluctance_ = 0;
 };
 
 } // namespace troupe::raft

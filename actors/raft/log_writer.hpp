@@ -78,7 +78,7 @@ private:
   std::size_t callers_ = 0; // in commit_here(); no round is scheduled, or they could starve
   bool is_scheduled_ = false, is_tick_due_ = false, lacks_room_ = false, is_stopped_ = false;
 
-  wait_pool commits_{1}, reads_{1, std::size_t{1} << 20};
+  wait_pool commits_{1, 4096, "raft-log"}, reads_{1, std::size_t{1} << 20};
 };
 
 } // namespace troupe::raft

@@ -44,8 +44,12 @@ bool raft_core::on_message(node_id from, raft_message message, core_time now) {
   if (from == self() || value(message.term) > value(log().term()) + longest_term_leap) return false;
   if (is_stopped_) return true;
   const auto& body = message.body;
-  if (std::holds_alternative<append_request>(body)) return on_append(from, message);
+  if (std::holds_alternative<append_request>(body)) return on_append(from, message, now);
   if (std::holds_alternative<append_answer>(body)) return on_append_answer(from, message, now);
+  // Somebody misses the leader, or the leader has started anew.
+  if (follower_ && (std::holds_alternative<vote_request>(body) || from == follower_->leader())
+      && !std::holds_alternative<timeout_now>(body))
+    follower_->end_patience(now);
   if (std::holds_alternative<vote_request>(body)) on_vote_request(from, message, now);
   else if (std::holds_alternative<vote_answer>(body)) on_vote_answer(from, message, now);
   else if (std::holds_alternative<hello>(body)) on_hello(from, message);
@@ -81,7 +85,7 @@ void raft_core::resign() {
   leader_.reset();
 }
 
-bool raft_core::on_append(node_id from, raft_message& message) {
+bool raft_core::on_append(node_id from, raft_message& message, core_time now) {
   auto& append = std::get<append_request>(message.body);
   const bool is_known = is_from_leader(from, message);
   // A member that lags may not know the leader as a member, but then it has no other.
@@ -98,7 +102,7 @@ bool raft_core::on_append(node_id from, raft_message& message) {
     follower_.emplace(context_, from, message.sender);
   }
   if (log().checkpoint().stands_in && context_.rules.replaces_stand_in) begin_receiving();
-  if (follower_) follower_->on_append(std::move(append));
+  if (follower_) follower_->on_append(std::move(append), now);
   return true;
 }
 
@@ -175,12 +179,19 @@ bool raft_core::on_read(const read_order& order, std::vector<log_entry> entries)
 // -- The end of a turn
 // -----------------------------------------------------------------------------
 
+core_time raft_core::beat_due() const {
+  if (leader_ && leader_->is_resting()) return never;
+  const bool is_patient = follower_ && context_.reluctant == reluctance::none && !needs_transfer();
+  return is_patient ? std::max(next_beat_, follower_->patient_until()) : next_beat_;
+}
+
 // Counts beats, not time: a member that was stalled accuses nobody.
 void raft_core::beat(core_time now) {
+  if (follower_ && !context_.is_up(follower_->leader())) follower_->end_patience(now);
   if (now < next_beat_) return;
   next_beat_ = now + group_beat;
   if (leader_) leader_->on_beat();
-  if (follower_) follower_->on_beat();
+  if (follower_) follower_->on_beat(now);
 }
 
 void raft_core::choose_role(core_time now) {
@@ -255,12 +266,13 @@ core_effects raft_core::flush(core_time now) {
 core_time raft_core::deadline() const {
   if (is_stopped_) return never;
   const bool may_send = leader_ && log().has_kept_promises();
-  return std::min({next_beat_, election_.deadline(), may_send ? leader_->deadline() : never});
+  return std::min({beat_due(), election_.deadline(), may_send ? leader_->deadline() : never});
 }
 
 std::vector<addressed_message> raft_core::stop() {
   context_.effects = {};
   resign();
+  if (follower_) follower_->end_patience({}); // a leader that rests would not miss it
   follower_.reset();
   is_stopped_ = true;
   return std::exchange(context_.effects.messages, {});
@@ -376,8 +388,8 @@ void raft_core::seize(core_time now) {
   election_.hurry(now);
 }
 
-bool raft_core::want_voters(std::vector<node_id> voters) {
-  return leader_ && leader_->want_voters(std::move(voters));
+bool raft_core::want_voters(std::vector<node_id> voters, std::vector<node_id> observers) {
+  return leader_ && leader_->want_voters(std::move(voters), std::move(observers));
 }
 
 // -- Transfers and notes

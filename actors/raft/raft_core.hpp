@@ -47,6 +47,10 @@ public:
   void on_unsent(const addressed_message& unsent, core_time now);
   /// The process of the leader has ended.
   void on_leader_restart();
+  /// The node of a member has restarted or come up, so a follower may not know that it rests.
+  void on_members_nodes() {
+    if (leader_) leader_->beat_now();
+  }
   /// Call it after events and calls, when `is_up` has changed, and at the `deadline`.
   core_effects flush(core_time now);
   /// Valid after `flush`.
@@ -86,7 +90,7 @@ public:
   std::uint64_t begin_round();
   std::uint64_t confirmed_round() const { return confirmed_round_; }
   /// False: nothing has changed.
-  bool want_voters(std::vector<node_id> voters);
+  bool want_voters(std::vector<node_id> voters, std::vector<node_id> observers = {});
   void seize(core_time now);
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
 
@@ -114,7 +118,7 @@ private:
 
   bool has_leader() const { return leader_ || (follower_ && follower_->is_leader_alive()); }
   bool is_from_leader(node_id from, const raft_message& message) const;
-  bool on_append(node_id from, raft_message& message);
+  bool on_append(node_id from, raft_message& message, core_time now);
   bool on_append_answer(node_id from, const raft_message& message, core_time now);
   void on_vote_request(node_id from, const raft_message& message, core_time now);
   void on_vote_answer(node_id from, const raft_message& message, core_time now);
@@ -124,6 +128,7 @@ private:
   template <class Body>
   void send_when_durable(node_id to, Body body);
 
+  core_time beat_due() const;
   void beat(core_time now);
   void choose_role(core_time now);
   void take_writes();

@@ -23,6 +23,8 @@ struct network_setup {
   node_facts facts;
   /// Called with each regular beat, on reactor 0.
   std::function<log_health()> check_log;
+  /// Likewise. When its result changes, all groups are woken: those that rest do not look.
+  std::function<unsigned()> check_reluctance;
   /// One of the actors has failed, or a receiver has thrown; any thread.
   std::function<void(std::string reason)> on_failure;
 };

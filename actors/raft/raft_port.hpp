@@ -24,7 +24,7 @@ public:
   /// From a node of this domain. Outside of matches; `body` lives during the call. False: it is
   /// malformed, which the port counts and logs.
   virtual bool on_message(node_id from, std::string_view body) = 0;
-  /// A peer has gone up or down, or has another incarnation or other facts.
+  /// A peer has gone up or down, or has another incarnation or other facts; or this node has.
   virtual void on_peers() = 0;
 
 protected:

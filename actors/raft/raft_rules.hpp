@@ -50,4 +50,8 @@ struct group_limits {
 /// patience for each so many bytes.
 inline constexpr std::uint64_t bytes_per_beat = 4 << 20;
 
+/// An idle group rests: its leader asks for so many beats of patience, as for a large append, and
+/// repeats that after `beats_of_rest` at most.
+inline constexpr std::uint64_t patience_in_rest = 57, beats_of_rest = 20;
+
 } // namespace troupe::raft

@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "actors/observe/logger.hpp"
+#include "actors/observe/thread_name.hpp"
 
 namespace troupe {
 
@@ -90,6 +91,7 @@ void driver_pool::wake(driver& d) {
 }
 
 void driver_pool::run(driver& d) {
+  observe::name_this_thread("driver");
   while (!stopping_.load(std::memory_order_relaxed)) {
     uint32_t seen = d.signal.load();
     if (d.has_incoming.load()) adopt(d);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/subject/subject.hpp"
+
 namespace troupe {
 namespace {
 
@@ -30,12 +32,57 @@ void count_jetstream(link_census& to, const std::string& id, const linked_server
   to.hides_jetstream = to.hides_jetstream || is == relation::nats_server;
 }
 
+bool has_means(const config::server_options& options) {
+  return options.jetstream && !options.server_name.empty()
+         && !config::system_account_of(options).empty();
+}
+
+bool has_peers(const config::server_options& options) {
+  return options.cluster.port != 0 || options.gateway.port != 0;
+}
+
+uplink_state uplink_of(const census_input& known) {
+  if (!known.may_extend || known.is_extended == false) return uplink_state::none;
+  return known.is_extended ? uplink_state::shared : uplink_state::awaited;
+}
+
 } // namespace
 
 bool can_replicate(const config::server_options& options) {
-  return options.jetstream && !options.server_name.empty()
-         && !config::system_account_of(options).empty()
-         && (options.cluster.port != 0 || options.gateway.port != 0);
+  return has_means(options) && (has_peers(options) || may_extend(options));
+}
+
+bool extends_by(const config::server_options& options, const config::leaf_remote_options& remote) {
+  using enum config::extension_wish;
+  const auto denies_raft = [](const std::string& rule) {
+    return subjects_collide(rule, "$NRG.T.>");
+  };
+  return has_means(options) && !remote.disabled
+         && remote.account == config::system_account_of(options)
+         && options.js.extension != no_extend
+         && (has_peers(options) || options.js.extension == will_extend) && may_be_extended(options)
+         && std::ranges::none_of(remote.deny_imports, denies_raft)
+         && std::ranges::none_of(remote.deny_exports, denies_raft);
+}
+
+bool may_extend(const config::server_options& options) {
+  return std::ranges::any_of(options.leafnodes.remotes,
+                             [&](const auto& remote) { return extends_by(options, remote); });
+}
+
+bool may_be_extended(const config::server_options& options) {
+  const bool will_extend = options.js.extension == config::extension_wish::will_extend;
+  // With remotes of its own the hint is about those.
+  if (options.js.extension == config::extension_wish::no_extend
+      && options.leafnodes.remotes.empty())
+    return false;
+  // An account with an empty default domain uses the other side's API as its own.
+  if (std::ranges::any_of(options.default_js_domain,
+                          [](const auto& one) { return one.second.empty(); }))
+    return false;
+  if (!options.jetstream) return will_extend || !options.js.domain.empty();
+  return has_means(options)
+         && (has_peers(options) || (will_extend && !options.leafnodes.remotes.empty()));
 }
 
 api_border link_census::border_to(const std::string& server_id) const {
@@ -52,7 +99,10 @@ link_census take_census(const census_input& known) {
     servers.insert(tally->servers.begin(), tally->servers.end());
   }
   out.peers_up = servers.size();
+  out.uplink = uplink_of(known);
+  out.must_extend = known.will_extend && out.uplink != uplink_state::none;
   for (auto& [id, other] : servers) {
+    if (!other.gateway.empty()) out.gateways.insert(other.gateway);
     const auto word = known.announced.find(id);
     const bool is_heard = word != known.announced.end();
     if (is_heard && other.runs != software::troupe) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,8 +16,21 @@
 
 namespace troupe {
 
-/// Whether the node has JetStream, a configured name, a system account, and routes or gateways.
+/// Whether the node has JetStream, a configured name and a system account; and routes, gateways or
+/// a hub to extend.
 bool can_replicate(const config::server_options& options);
+/// Whether the node asks the hub of this remote to join its JetStream cluster.
+bool extends_by(const config::server_options& options, const config::leaf_remote_options& remote);
+bool may_extend(const config::server_options& options);
+/// Whether it passes a JetStream cluster on to leaf nodes, or to its hub.
+bool may_be_extended(const config::server_options& options);
+
+/// Of a node that `may_extend`.
+enum class uplink_state : uint8_t {
+  none,    // it does not, or its hub has refused
+  awaited, // no hub has answered since the start
+  shared,
+};
 
 /// How much of `$JS.API` passes over the links to one server.
 enum class api_border : uint8_t {
@@ -41,6 +55,9 @@ struct link_census {
   std::vector<std::string> old_troupe_peers;
 
   std::vector<observe::jetstream_peer> jetstream_peers; // by id
+  std::set<std::string> gateways;                       // the clusters that are connected
+  uplink_state uplink = uplink_state::none;
+  bool must_extend = false; // by `will_extend`, unless the hub has refused
 
   // The rest is empty while this server has no JetStream.
 
@@ -86,6 +103,8 @@ struct census_input {
   std::string domain;
   link_tally routes, gateways;
   std::map<std::string, announced_jetstream> announced; // by server id
+  bool may_extend = false, will_extend = false;
+  std::optional<bool> is_extended{}; // as the hubs have answered
 };
 
 link_census take_census(const census_input& known);

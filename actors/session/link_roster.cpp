@@ -43,6 +43,8 @@ void link_roster::configure(const config::server_options& options) {
   known_.can_replicate = can_replicate(options);
   known_.migrates = known_.can_replicate && options.js.migrate;
   known_.domain = options.js.domain;
+  known_.may_extend = may_extend(options);
+  known_.will_extend = options.js.extension == config::extension_wish::will_extend;
   if (!std::exchange(is_configured_, true)) {
     if (options.cluster.port != 0) await_urls(known_.routes, options.cluster.routes);
     for (const config::remote_gateway_options& remote : options.gateway.gateways)
@@ -63,6 +65,12 @@ void link_roster::set_gateways(link_tally tally) {
   std::unique_lock lock(mutex_);
   if (known_.gateways == tally) return;
   known_.gateways = std::move(tally);
+  recount(std::move(lock));
+}
+
+void link_roster::set_uplink(bool is_extended) {
+  std::unique_lock lock(mutex_);
+  known_.is_extended = is_extended || known_.is_extended.value_or(false);
   recount(std::move(lock));
 }
 

@@ -23,6 +23,8 @@ public:
   void configure(const config::server_options& options);
   void set_routes(link_tally tally);
   void set_gateways(link_tally tally);
+  /// A hub has admitted this server's remote in the system account.
+  void set_uplink(bool is_extended);
   /// Nothing: the server has gone.
   void set_announced(const std::string& server_id, std::optional<announced_jetstream> word);
   /// `notify` is called after a border has changed, on the thread of the change. Set it before

@@ -51,11 +51,14 @@ survey status_board::take_survey(observe::wall_time now) {
   s.links = link_states(cluster, leafs, gateways);
   s.jetstream_peers = source_.jetstream_peers();
   s.is_removed = source_.is_removed_from_jetstream();
-  s.jetstream = ask([&] { return source_.jetstream({observe::jetstream_depth::consumers}); });
+  s.jetstream = ask([&] {
+    return source_.jetstream({.depth = observe::jetstream_depth::consumers, .is_survey = true});
+  });
   if (s.jetstream)
     for (const auto& account : s.jetstream->accounts) {
       s.streams += account.statuses.size();
-      s.consumers += static_cast<uint64_t>(account.info.usage.consumers);
+      s.consumers +=
+          static_cast<uint64_t>(account.info.usage.consumers) + account.consumers_left_out;
       for (const observe::stream_snapshot& stream : account.streams)
         if (stream.is_follower())
           s.consumers += static_cast<uint64_t>(stream.info.state.consumer_count);
@@ -69,6 +72,11 @@ std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {
   const uint64_t assets = taken.streams + taken.consumers + taken.links.size();
   const std::chrono::nanoseconds time = 500us * taken.process.descriptors + 5ms * assets;
   return time < 250ms ? 0ns : std::min<std::chrono::nanoseconds>(time, survey_interval);
+}
+
+std::chrono::nanoseconds pause_after(const survey& taken) {
+  using namespace std::chrono_literals;
+  return std::clamp<std::chrono::nanoseconds>(5ms * taken.streams, survey_interval, 1min);
 }
 
 std::shared_ptr<const node_status> status_board::current(observe::wall_time now) {

@@ -14,6 +14,8 @@ namespace troupe::http {
 
 /// The process asks this often, so that problems have their start although nobody looks.
 inline constexpr std::chrono::seconds survey_interval{10};
+/// Longer on a node with thousands of streams, up to a minute.
+std::chrono::nanoseconds pause_after(const survey& taken);
 
 struct node_status {
   survey evidence;

@@ -28,7 +28,7 @@ struct survey {
   std::vector<link_state> links;
   std::vector<observe::jetstream_peer> jetstream_peers; // behind routes and gateways
   observe::actor_snapshot actors;
-  observe::jetstream_snapshot_ptr jetstream; // with consumers; nullptr: it is off
+  observe::jetstream_snapshot_ptr jetstream; // with busy consumers; nullptr: it is off
   bool is_removed = false;                   // from its JetStream cluster
   uint64_t streams = 0, consumers = 0;
 };

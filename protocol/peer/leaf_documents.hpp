@@ -31,6 +31,7 @@ struct leaf_info {
   bool connect_info = false;    // this is that answer, with the members below
   std::string remote_account;
   bool account_is_system = false;
+  bool extends = false; // ours: the hub takes the sender into its JetStream cluster
   /// The subjects that the server that dialed may receive, and may send.
   std::optional<subject_permission> import_subjects, export_subjects;
 
@@ -49,6 +50,7 @@ struct leaf_connect {
   std::string go;               // ours: the runtime, as in INFO
   std::string gateway, lang;    // of a gateway or a client that has dialed the wrong port
   bool takes_new_terms = false; // ours: it applies the permissions of a later INFO
+  bool extends = false;         // ours: it asks to join the hub's JetStream cluster
 
   bool operator==(const leaf_connect&) const = default;
 };

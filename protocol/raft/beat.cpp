@@ -11,7 +11,7 @@ namespace {
 struct beat_document {
   std::uint32_t level = 0, reactors = 0;
   std::uint64_t sender = 0, start = 0, domain = 0;
-  bool is_fit = false, is_leaving = false, has_streams = false;
+  bool is_fit = false, is_leaving = false, has_streams = false, is_outpost = false;
   std::string name, cluster;
   std::vector<std::string> tags;
   std::int64_t memory_room = 0, disk_room = 0;
@@ -35,6 +35,7 @@ struct json_record<beat_document> {
       field_if<&beat_document::tags>("tags"),
       field_if<&beat_document::domain>("domain"),
       field_if<&beat_document::has_streams>("has_streams"),
+      field_if<&beat_document::is_outpost>("outpost"),
       field_if<&beat_document::memory_room>("memory_room"),
       field_if<&beat_document::disk_room>("disk_room"),
       field_if<&beat_document::hears>("hears"),
@@ -52,6 +53,7 @@ std::string write_beat(const beat& from) {
                     .is_fit = from.is_fit,
                     .is_leaving = from.is_leaving,
                     .has_streams = from.facts.has_streams,
+                    .is_outpost = from.facts.is_outpost,
                     .name = from.facts.name,
                     .cluster = from.facts.cluster,
                     .tags = from.facts.tags,
@@ -81,7 +83,8 @@ std::optional<beat> read_beat(std::string_view payload) {
            .is_fit = in.is_fit,
            .is_leaving = in.is_leaving,
            .facts = {std::move(in.name), std::move(in.cluster), std::move(in.tags),
-                     domain_id{in.domain}, in.has_streams, in.memory_room, in.disk_room},
+                     domain_id{in.domain}, in.has_streams, in.memory_room, in.disk_room,
+                     in.is_outpost},
            .hears = {}};
   for (const std::uint64_t peer : in.hears)
     out.hears.push_back(incarnation{peer});

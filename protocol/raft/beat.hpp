@@ -25,6 +25,7 @@ struct node_facts {
   domain_id domain{};
   bool has_streams = false;                    // its domain has some, or without a domain its store
   std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
+  bool is_outpost = false;                     // it extends the JetStream of a hub, or may do so
   bool operator==(const node_facts&) const = default;
 };
 

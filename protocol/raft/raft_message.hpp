@@ -54,7 +54,7 @@ struct append_request {
   log_index commit{}, last{};    // of the leader's log
   log_index held_by_all{};       // the followers that are up have acked it
   std::uint64_t round = 0;       // the newest read round
-  std::uint64_t bytes_ahead = 0; // of a large append that follows
+  std::uint64_t bytes_ahead = 0; // of a large append that follows; the same asks for a rest
   bool wants_answer = false;     // even if there is no new ack
   bool is_oldest = false;        // the leader has no entries up to `previous`
   bool is_established = false;   // `commit` is an entry of this term

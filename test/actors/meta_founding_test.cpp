@@ -15,7 +15,7 @@ struct forming_node {
 
   void hears(std::uint64_t id, std::uint64_t domain = 0, bool has_streams = false) {
     const std::string name = "n" + std::to_string(id);
-    in.peers.push_back({raft::node_id{id}, name, raft::domain_id{domain}, has_streams});
+    in.peers.push_back({raft::node_id{id}, name, raft::domain_id{domain}, has_streams, true});
     links.raft_peers.push_back(name);
     ++links.peers_up;
   }
@@ -153,4 +153,69 @@ TEST_CASE("founding: a node with streams and no domain joins the domain that it 
   f.links.awaited = {"nats://n9"};
   f.hears(1, 6);
   CHECK(f.joins() == 6);
+}
+
+TEST_CASE("founding: a leaf cluster waits for its hub, unless that refuses it") {
+  forming_node f;
+  f.hears(7);
+  f.links.uplink = uplink_state::awaited;
+  f.at(0s);
+  CHECK(f.at(1h).awaited.find("no_extend") != std::string::npos);
+  f.links.uplink = uplink_state::shared;
+  f.in.hub = {{raft::node_id{9}, "hub", {}, false}};
+  CHECK(f.at(2h).awaited == "the JetStream cluster of its hub");
+  SECTION("it joins, once it has heard its own cluster") {
+    f.in.hub[0].domain = raft::domain_id{3};
+    f.links.awaited = {"nats://n8"};
+    CHECK(f.joins() == 0);
+    f.links.awaited.clear();
+    CHECK(f.joins() == 3);
+  }
+  SECTION("an empty domain of its own gives way to the hint alone") {
+    f.in.domain = raft::domain_id{2};
+    f.in.hub[0].domain = raft::domain_id{3};
+    CHECK(f.joins() == 0);
+    f.links.must_extend = true;
+    CHECK(f.joins() == 3);
+  }
+  SECTION("it follows a peer that has stayed apart") {
+    f.in.hub[0].domain = raft::domain_id{3};
+    f.hears(8, 4);
+    CHECK(f.joins() == 4);
+  }
+  SECTION("a peer has no remote") {
+    f.in.hub[0].domain = raft::domain_id{3};
+    f.in.peers[0].is_outpost = false;
+    CHECK(f.at(3h).stays_apart);
+    CHECK(f.founds_at(4h));
+  }
+  SECTION("it founds its own") {
+    f.links.uplink = uplink_state::none;
+    f.at(3h);
+    CHECK(f.founds_at(4h));
+  }
+}
+
+TEST_CASE("founding: a leaf node brings streams to its hub only by the hint") {
+  forming_node f;
+  f.links.uplink = uplink_state::shared;
+  f.in.hub = {{raft::node_id{9}, "hub", raft::domain_id{3}, true}};
+  SECTION("its own") { f.in.has_streams = true; }
+  SECTION("those of a peer") { f.hears(7, 0, true); }
+  CHECK(f.joins() == 0);
+  CHECK(f.at(0s).stays_apart);
+  f.links.must_extend = true;
+  CHECK(f.joins() == 3);
+  f.in.domain = raft::domain_id{2};
+  CHECK(f.at(0s).conflict == "hub");
+}
+
+TEST_CASE("founding: the only JetStream of a hub serves, and founds for a leaf node that waits") {
+  forming_node f;
+  f.in.has_streams = true;
+  f.at(0s);
+  CHECK_FALSE(f.founds_at(1h));
+  f.in.is_hub_wanted = true;
+  CHECK(f.at(1h).is_single);
+  CHECK(f.founds_at(2h));
 }

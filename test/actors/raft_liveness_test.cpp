@@ -119,7 +119,7 @@ TEST_CASE("liveness: two live processes with one id are reported, a late beat is
     for (int i = 0; i < 5; ++i)
       here.core.on_beat(former, true, {});
     reports += here.ticks(1).duplicates.size();
-    CHECK(reports == (tick < 3 ? 0U : 1U));
+    CHECK(reports == (tick < 5 ? 0U : 1U));
     CHECK(here.peer().start == incarnation{21});
   }
   here.ticks(7);
@@ -130,6 +130,20 @@ TEST_CASE("liveness: two live processes with one id are reported, a late beat is
   twin.theirs = beat_of(1, 11);
   CHECK(twin.hear().duplicates == std::vector<std::string>{"n1"});
   CHECK(twin.core.peers().size() == 1);
+}
+
+TEST_CASE("liveness: a late first beat of an ended process displaces its successor briefly",
+          "[raft]") {
+  watching_node here;
+  here.hear();
+  beat ended = here.theirs;
+  ended.start = incarnation{19};
+  here.core.on_beat(ended, true, {});
+  for (int tick = 0; tick < 4; ++tick) {
+    CHECK(here.hear().duplicates.empty());
+    here.ticks(1);
+  }
+  CHECK(here.peer().start == here.theirs.start);
 }
 
 TEST_CASE("liveness: the number of peers is bounded", "[raft]") {

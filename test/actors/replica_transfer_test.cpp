@@ -171,6 +171,17 @@ TEST_CASE("transfer: a slow link is not filled with copies of the slices") {
   }
 }
 
+TEST_CASE("transfer: slices grow with the distance") {
+  transfer_pair f;
+  for (int i = 0; i < 60; ++i)
+    f.append("more", half_a_slice);
+  const auto [round_trip, is_far] = GENERATE(std::pair{5ms, false}, std::pair{200ms, true});
+  int rounds = 0;
+  for (; !f.receiver.is_installed(); ++rounds, f.now += round_trip)
+    f.receive(f.exchange());
+  CHECK((is_far ? rounds <= 9 : rounds > 30));
+}
+
 TEST_CASE("transfer: the stream moves on between the slices") {
   transfer_pair f;
   f.receive(f.exchange());

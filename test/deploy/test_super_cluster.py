@@ -11,6 +11,10 @@ class SuperCluster(ToolCase):
         self.cluster("--super", "--port", "0", "--server", server_binary())
         self.assertRegex(self.cluster("status").stdout, r"edge  healthy .* reaches west1, west2, east1, east2\n")
 
+    def test_with_jetstream(self) -> None:
+        self.cluster("--super", "--jetstream", "--port", "0", "--server", server_binary())
+        self.assertRegex(self.cluster("status").stdout, r"edge  healthy .* east3  has JetStream\n")
+
     def test_too_many_nodes(self) -> None:
         self.assertIn("1 to 7 nodes", self.cluster("--super", "-n", "8", "--server", server_binary(), code=2).stderr)
 

@@ -156,10 +156,54 @@ TEST_CASE("raft group: the commit index costs a busy group no messages", "[raft]
   CHECK(group.messages <= 100 * 4 + 8);
   CHECK(group[2].sum == group[1].sum);
   CHECK(group[1].log().tail().released() == group[1].log().last().index);
-  group.run(1s);
+}
+
+TEST_CASE("raft group: an idle group rests, and wakes for a write or a failure", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  group.run(5s);
   group.messages = 0;
-  group.run(10s);
-  CHECK(group.messages <= 11 * 4);
+  group.run(200s);
+  CHECK(group.messages <= 10 * 4);
+  REQUIRE(group.leader() == 1);
+  CHECK(group[2].core->deadline() > group.time + 30s);
+  SECTION("a write") {
+    REQUIRE(group[1].publish());
+    group.run(20ms);
+    CHECK(group[3].sum == group[1].sum);
+  }
+  SECTION("the leader's node") {
+    group[1].crash();
+    CHECK(serves_within(group, 150ms, 1));
+  }
+  SECTION("a leader that falls silent while its node is up") {
+    group.passes = [](unsigned from, unsigned, const raft_message&) { return from != 1; };
+    CHECK(serves_within(group, 62s, 1));
+  }
+  SECTION("a follower that ends while its node is up") {
+    group.options.noticing = 100000h;
+    group[3].stop();
+    group.run(6s);
+    CHECK_FALSE(group[1].core->peers().at(1).is_current);
+  }
+}
+
+TEST_CASE("raft group: observers follow, and count for no quorum", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  for (const unsigned n : {4U, 5U, 6U})
+    group[n].start();
+  group[1].core->want_voters(ids({1, 2}), ids({3, 4, 5, 6}));
+  REQUIRE(serves_within(group, 2s));
+  CHECK(group[6].log().members() == membership{ids({1, 2}), ids({3, 4, 5, 6})});
+  group.connect_only({1, 2});
+  REQUIRE(group[1].publish());
+  CHECK(serves_within(group, 10s));
+  CHECK(group[2].sum == group[1].sum);
+  CHECK(group[6].sum != group[1].sum);
+  group.heal();
+  group.run(1s);
+  CHECK(group[6].sum == group[1].sum);
 }
 
 TEST_CASE("raft group: a slow follower gets 8 MiB beyond its ack, or one entry", "[raft]") {

@@ -50,6 +50,8 @@ enum class rare_path : uint8_t {
   ended_group,
   deleted_replica,
   removed_server,
+  other_region,
+  region_cut_off,
   // replication
   shifting_majority,
   damaged_log,
@@ -133,6 +135,8 @@ inline constexpr std::array rare_path_names{
     "a group ended with one replica",
     "a node deleted a replica that had left it",
     "a server was removed behind a partition",
+    "a stream was sent to another region",
+    "a region was cut off",
     "a node that lagged met one that had forgotten",
     "a node's log was damaged",
     "a stream's leader stepped down",

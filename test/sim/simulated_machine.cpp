@@ -105,6 +105,7 @@ simulated_end& simulated_machine::connect(simulated_server& from, simulated_serv
     end.number = static_cast<uint16_t>((ends.size() + 1) / 2);
     end.fd = first_fd - static_cast<int>(ends.size() - 1);
     end.longest_delay = 5ms;
+    if (kind != link_port::route) end.shortest_delay = distance;
     end.window = least_window << below(4);
     return end;
   };
@@ -163,7 +164,8 @@ size_t simulated_machine::maybe_less(size_t bytes) {
 /// Calls `arrive` after a delay, and behind all that the end has sent before.
 void simulated_machine::in_order(simulated_end& from, std::function<void()> arrive) {
   if (from.is_mute) return;
-  from.last_arrival = std::max(from.last_arrival, time + up_to(from.longest_delay));
+  from.last_arrival =
+      std::max(from.last_arrival, time + from.shortest_delay + up_to(from.longest_delay));
   after(from.last_arrival - time, [this, &from, arrive = std::move(arrive)] {
     if (from.is_stalled) return from.withheld.push_back(arrive);
     arrive();

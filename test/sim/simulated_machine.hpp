@@ -36,7 +36,7 @@ struct simulated_end {
   uint16_t number = 0; // of the connection; each end sees it as the other's port
   int fd = -1;
 
-  nanos longest_delay{}, last_arrival{};
+  nanos shortest_delay{}, longest_delay{}, last_arrival{}; // a delay is up to their sum
   size_t window = 0, unread = 0; // `unread`: written here, and not read by the other end
   std::string input;
   std::string line;               // the start of the line that is being written
@@ -85,6 +85,7 @@ public:
   /// Of all bytes written so far and their times; equal for two runs that are the same.
   uint64_t digest = 0;
   size_t full_windows = 0; // writes that found no room
+  nanos distance{};        // one way, on each new gateway and leaf connection
   simulated_process* running = nullptr;
 
 protected:

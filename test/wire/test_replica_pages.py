@@ -8,10 +8,12 @@ import tempfile
 import unittest
 from typing import Any
 
-from harness import Server, browser, wait_until
+from harness import Server, browser, pub, wait_until
 from harness.jetstream import Asker
 from harness.openmetrics import parse
 from harness.peer import nats_tool
+from harness.reload_case import troupe_only
+from harness.replica_case import ReplicaCase
 from harness.server import free_port, run_binary
 from harness.status_case import StatusCase, problems
 
@@ -247,6 +249,22 @@ class Founding(PagesCase):
         self.start("c")
         # c may join b's cluster, and reach a before b does
         wait_until(lambda: "other one are b" in self.problem(self.nodes["a"], "cluster_conflict")["reason"], "the conflict with b")
+
+
+@troupe_only
+class LargeNode(ReplicaCase):
+    def test_its_survey_counts_followers_and_finds_their_problems(self) -> None:
+        nodes = self.form()
+        a = self.at(nodes[0])
+        a.c.send(b"".join(pub(f"$JS.API.STREAM.CREATE.S{n}", json.dumps({"name": f"S{n}", "num_replicas": 3, "storage": "memory"}))
+                          for n in range(200)))
+        wait_until(lambda: a.insist("$JS.API.STREAM.NAMES")["total"] == 200, "the streams")
+        for n in range(6):
+            a.consumer(stream=f"S{n}")
+        for node in nodes:
+            wait_until(lambda n=node: [n.server.json("/statusz")["jetstream"][key] for key in ("streams", "consumers")] == [200, 6], "the counts", 30)
+        self.kill(*nodes[1:])
+        wait_until(lambda: "no_stream_leader" in nodes[0].problems(), "the problem", 40)
 
 
 if __name__ == "__main__":

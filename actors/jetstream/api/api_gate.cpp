@@ -8,6 +8,7 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
@@ -77,7 +78,8 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
   const auto keep = [&served](routing::subscription* sub) {
     if (sub != nullptr) served.subscriptions.push_back(sub);
   };
-  if (is_clustered() && served.counters && !std::exchange(served.takes_forwarded, true)) {
+  if (is_clustered() && (served.counters || account->is_system())
+      && !std::exchange(served.takes_forwarded, true)) {
     const raft::node_id self = front_.identity().node;
     keep(shard.subscribe_private(this, forward_subject(self), {}, account->name()));
     keep(shard.subscribe_private(this, answer_subject(self, home_.index(), "*"), {},
@@ -161,7 +163,9 @@ bool api_gate::has_interest(routing::account& in, std::string_view subject) cons
 
 bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // A response is never a request, whatever reply subject the client has chosen.
-  if (m.producer.id == id_ || (m.trace != nullptr && m.trace->only())) return false;
+  if ((m.producer.id == id_ && !is_answer_subject(m.subject))
+      || (m.trace != nullptr && m.trace->only()))
+    return false;
   const served_account& served = accounts_.find(sub.sid())->second;
   routing::account& in = *served.account;
   // nats-server copies each request of its clients into the system account. The original comes in
@@ -169,7 +173,9 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   if (in.is_system() && m.producer.is_remote() && find_header(m.headers(), "Nats-Request-Info"))
     return true;
   if (m.subject.starts_with(raft::subject_prefix))
-    return is_answer_subject(m.subject) ? take_answer(served, m) : take_forwarded(served, m);
+    return is_answer_subject(m.subject) ? take_answer(served, m)
+           : in.is_system()             ? take_detoured(served, m)
+                                        : take_forwarded(served, m);
   const api_subject what = parse_api_subject(m.subject);
   const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
   request_route route;
@@ -202,16 +208,18 @@ void api_gate::enter_cluster(api_request_ptr request, const api_subject& what) {
   await_turn_end();
 }
 
-bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request) {
-  routing::account& in = *request->account;
+bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request,
+                       bool is_detour) {
+  routing::account& in = is_detour ? *front_.identity().system_account : *request->account;
   const request_route& route = request->route;
   const std::string subject = forward_subject(to);
-  const std::string body = encode_forwarded({request->subject, request->headers, request->body,
-                                             route.requester, route.purpose, route.version,
-                                             std::max(route.deadline - home_.now(), nanos{})});
+  std::string body = encode_forwarded({request->subject, request->headers, request->body,
+                                       route.requester, route.purpose, route.version,
+                                       std::max(route.deadline - home_.now(), nanos{})});
+  if (is_detour) body = encode_fields(detoured_request{request->account->name(), std::move(body)});
   if (request->reply.empty()) return client().publish(in, {subject, {}, {}, body, true});
   const auto number = front_.with_awaited(
-      [&](awaited_answers& all) { return all.add(request, to, start, home_.now()); });
+      [&](awaited_answers& all) { return all.add(request, to, start, home_.now(), &in); });
   if (!number) return false;
   const std::string reply =
       answer_subject(front_.identity().node, front_.gate_of(request->producer).home().index(),
@@ -260,15 +268,51 @@ bool api_gate::take_forwarded(const served_account& in, const routing::message& 
   if (!asked || !m.producer.is_remote()
       || &front_.gate_of(in.account->name(), parse_api_subject(asked->subject).stream) != this)
     return false;
-  dispatch(std::make_shared<const api_request>(
-      api_request{in.account,
-                  std::move(asked->subject),
-                  std::string(m.reply),
-                  std::move(asked->headers),
-                  std::move(asked->body),
-                  m.producer,
-                  {asked->purpose, asked->version, home_.now() + asked->time_left,
-                   std::move(asked->requester)}}));
+  dispatch(request_of(in, std::move(*asked), m, std::string(m.reply)));
+  return true;
+}
+
+api_request_ptr api_gate::request_of(const served_account& in, forwarded_request asked,
+                                     const routing::message& m, std::string reply) const {
+  return std::make_shared<const api_request>(api_request{
+      in.account,
+      std::move(asked.subject),
+      std::move(reply),
+      std::move(asked.headers),
+      std::move(asked.body),
+      m.producer,
+      {asked.purpose, asked.version, home_.now() + asked.time_left, std::move(asked.requester)}});
+}
+
+/// This node asks in the client's account, and passes the answer back in the system account.
+bool api_gate::take_detoured(const served_account& system, const routing::message& m) {
+  const auto detour = decode_fields<detoured_request>(m.payload);
+  auto asked = detour ? decode_forwarded(detour->request) : std::nullopt;
+  if (!asked || !m.producer.is_remote()) return false;
+  const api_subject what = parse_api_subject(asked->subject);
+  if (&front_.gate_of(detour->account, what.stream) != this) return false;
+  const api_call call = what.call;
+  const auto outer = std::make_shared<const api_request>(
+      api_request{system.account, asked->subject, std::string(m.reply), {}, {}, m.producer, {}});
+  const auto in = accounts_.find(detour->account);
+  const raft::node_id self = front_.identity().node;
+  const auto number = front_.with_awaited([&](awaited_answers& all) {
+    return in == accounts_.end() || !in->second.counters
+               ? std::nullopt
+               : all.add(outer, self, {}, home_.now(), in->second.account.get());
+  });
+  if (!number) {
+    front_.respond(outer, error_response(call, make_api_error(api_errc::cluster_not_avail)));
+    return true;
+  }
+  // The sender has chosen this node for those; for the others it only knows that it is near.
+  const bool is_for_here =
+      call == api_call::stream_restore || asked->purpose == request_purpose::last_resort;
+  const api_request_ptr inner =
+      request_of(in->second, std::move(*asked), m,
+                 answer_subject(self, home_.index(), std::to_string(*number)));
+  if (is_for_here) dispatch(inner);
+  else if (!front_.route_again(call, inner)) refuse_overload(inner, call);
   return true;
 }
 

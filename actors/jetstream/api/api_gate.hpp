@@ -70,8 +70,9 @@ public:
   /// Hands the request to its stream if that is attached here, otherwise to the manager.
   void dispatch(const api_request_ptr& request);
   /// Outside of matches. `start`: of that node's process. False: one of the two nodes has no gate
-  /// in the account, or too many requests await their answers.
-  bool forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request);
+  /// in the account, or too many requests await their answers. A detour takes the system account.
+  bool forward(raft::node_id to, raft::incarnation start, const api_request_ptr& request,
+               bool is_detour);
   /// Outside of matches.
   void send_answer(const api_request& request, std::string_view payload,
                    std::int32_t header_bytes = -1) const;
@@ -114,6 +115,9 @@ private:
   std::vector<routing::subscription*> subscribe_to_api(routing::account& in);
   void weigh(served_account& in, std::size_t extra);
   bool take_forwarded(const served_account& in, const routing::message& m);
+  bool take_detoured(const served_account& system, const routing::message& m);
+  api_request_ptr request_of(const served_account& in, forwarded_request asked,
+                             const routing::message& m, std::string reply) const;
   bool take_answer(const served_account& in, const routing::message& m);
   void enter_cluster(api_request_ptr request, const api_subject& what);
   api_target* target_of(const api_request& request, const api_subject& what) const;

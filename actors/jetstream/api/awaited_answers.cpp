@@ -8,10 +8,12 @@
 namespace troupe::jetstream {
 
 std::optional<std::uint64_t> awaited_answers::add(api_request_ptr request, raft::node_id to,
-                                                  raft::incarnation start, nanos now) {
+                                                  raft::incarnation start, nanos now,
+                                                  const routing::account* via) {
   if (open_.size() >= most_requests || bytes_ >= most_bytes) return std::nullopt;
   const std::size_t weight = api_queue::weight(*request);
-  open_[next_number_] = {std::move(request), to, start, now + patience};
+  if (via == nullptr) via = request->account.get();
+  open_[next_number_] = {std::move(request), to, start, now + patience, via};
   bytes_ += weight;
   return next_number_++;
 }
@@ -25,7 +27,7 @@ api_request_ptr awaited_answers::extract(by_number::iterator at) {
 
 api_request_ptr awaited_answers::take(std::uint64_t number, const routing::account* in) {
   const auto at = open_.find(number);
-  return at == open_.end() || at->second.request->account.get() != in ? nullptr : extract(at);
+  return at == open_.end() || at->second.via != in ? nullptr : extract(at);
 }
 
 std::vector<api_request_ptr>

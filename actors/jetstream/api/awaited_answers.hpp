@@ -29,9 +29,11 @@ public:
   /// `seed` is random, since answers to an earlier start of this node may still arrive.
   explicit awaited_answers(std::uint64_t seed) : next_number_(seed >> 1) {}
 
-  /// Returns its number; nothing if too many wait.
+  /// Returns its number; nothing if too many wait. `via`: the account in which the answer comes, if
+  /// that is not the request's.
   std::optional<std::uint64_t> add(api_request_ptr request, raft::node_id to,
-                                   raft::incarnation start, nanos now);
+                                   raft::incarnation start, nanos now,
+                                   const routing::account* via = nullptr);
 
   /// nullptr unless that request waits, and in that account.
   api_request_ptr take(std::uint64_t number, const routing::account* in);
@@ -47,6 +49,7 @@ private:
     raft::node_id to{};
     raft::incarnation start{};
     nanos due{};
+    const routing::account* via = nullptr;
   };
   using by_number = std::map<std::uint64_t, open_request>;
 

@@ -30,6 +30,12 @@ struct forwarded_request {
   std::chrono::nanoseconds time_left{};
 };
 
+/// The same in the system account, across a leaf connection.
+struct detoured_request {
+  std::string account, request;
+};
+void fields(auto& io, detoured_request& x) { io(x.account, x.request); }
+
 std::string encode_forwarded(const forwarded_request& request);
 std::optional<forwarded_request> decode_forwarded(std::string_view bytes);
 

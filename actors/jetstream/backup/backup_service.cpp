@@ -186,7 +186,7 @@ bool backup_service::answer_if_done(restored_stream& restored) {
   } else if (stream->is_listed) {
     restored.was_adopted = true;
     if (stream->actor)
-      report_streams(*parts_.system, {&stream->actor, 1}, false,
+      report_streams(*parts_.system, {&stream->actor, 1}, {false},
                      [&](std::size_t, const observe::stream_snapshot& s) {
                        restored.info = std::make_shared<const stream_info>(s.info);
                      });

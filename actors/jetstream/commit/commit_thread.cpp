@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "actors/observe/thread_name.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe::jetstream {
@@ -79,6 +80,7 @@ bool commit_thread::await(std::vector<entry>& jobs) {
 }
 
 void commit_thread::work() {
+  observe::name_this_thread("commit");
   for (std::vector<entry> jobs; await(jobs); jobs.clear())
     commit_all(jobs);
   chores_.finish();

@@ -80,6 +80,8 @@ public:
   const std::string& name() const { return name_; }
   const consumer_config& config() const { return config_; }
   const message_cursor& cursor() const { return cursor_; }
+  /// No message waits for a delivery or an ack.
+  bool is_idle() const { return cursor_.remaining() == 0 && ledger_.pending().size() == 0; }
   const pull_queue& pulls() const { return pulls_; }
   stream_seq ack_floor() const { return ledger_.floor().stream; }
   bool is_stored() const { return log_ != nullptr; }

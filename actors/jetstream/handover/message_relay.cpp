@@ -96,8 +96,7 @@ void message_relay::advance(role now_is) {
   if (!port_.is_up(core_.predecessor())) core_.stop_awaiting();
   const raft::node_id leader = member_.leader();
   has_successor_ = now_is == role::other && leader != raft::node_id{} && !member_.is_leader()
-                   && leader != core_.predecessor()
-                   && s_.bus.shard().core().has_interest(leader_subject(s_.setup.place.id, leader));
+                   && leader != core_.predecessor() && serves(leader);
   if (now_is == role::serving) replay();
   else if (has_successor_) pass_on(leader);
 
@@ -116,6 +115,15 @@ void message_relay::advance(role now_is) {
   s_.service.divert(nullptr);
   s_.turns.once_published([this] { held_.release(); });
   report_drops();
+}
+
+bool message_relay::is_unseen(raft::node_id node) const {
+  return !s_.bus.shard().core().has_interest(forward_subject(node));
+}
+
+bool message_relay::serves(raft::node_id leader) const {
+  if (is_unseen(leader)) return member_.last_committed().term == member_.term();
+  return s_.bus.shard().core().has_interest(leader_subject(s_.setup.place.id, leader));
 }
 
 void message_relay::report_drops() {
@@ -142,7 +150,7 @@ void message_relay::replay() {
 }
 
 void message_relay::pass_on(raft::node_id successor) {
-  core_.on_successor(now());
+  core_.on_successor(now(), is_unseen(successor));
   if (!core_.is_catching()) unsubscribe();
   if (!core_.is_passing()) return give_up(); // it was deposed before it could serve them
   while (std::optional<relay_note> taken = core_.take_note()) {

@@ -45,6 +45,9 @@ public:
 private:
   void take(const routing::message& m, bool is_for_consumer);
   void replay();
+  /// A leaf connection lies between, which private subjects of the account do not cross.
+  bool is_unseen(raft::node_id node) const;
+  bool serves(raft::node_id leader) const;
   void pass_on(raft::node_id successor);
   void refuse(const relayed_message& m);
   void report_drops();

@@ -8,6 +8,7 @@ namespace {
 
 /// A nats-server draws among all members of a queue group, so its messages never cease.
 constexpr std::chrono::milliseconds quiet_before_last_note{25}, longest_overlap{500};
+constexpr std::chrono::milliseconds wait_for_unseen{200};
 constexpr std::chrono::seconds wait_for_next_note{2};
 constexpr std::size_t relay_note_bytes = 256 * 1024;
 
@@ -29,9 +30,9 @@ void relay_core::begin(raft::term_number term) {
   succeeded_at_.reset();
 }
 
-void relay_core::on_successor(nanos now) {
+void relay_core::on_successor(nanos now, bool is_unseen) {
   stop_awaiting();
-  if (!succeeded_at_) succeeded_at_ = now;
+  if (!succeeded_at_) succeeded_at_ = is_unseen ? now + wait_for_unseen : now;
   if (now >= std::max(*succeeded_at_, caught_at_) + quiet_before_last_note
       || now >= *succeeded_at_ + longest_overlap)
     is_catching_ = false;

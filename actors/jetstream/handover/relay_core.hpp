@@ -36,8 +36,9 @@ public:
   /// From `begin` to the last note.
   bool is_passing() const { return owes_last_; }
   bool is_catching() const { return is_catching_; }
-  /// In each turn in which another replica serves. That may end the catching.
-  void on_successor(nanos now);
+  /// In each turn in which another replica serves. That may end the catching. `is_unseen`: its
+  /// subscriptions come on another connection than the word that it serves.
+  void on_successor(nanos now, bool is_unseen = false);
   /// For that replica. Unless it leaves, call `put_back`.
   std::optional<relay_note> take_note();
   void put_back(relay_note note);

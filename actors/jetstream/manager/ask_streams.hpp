@@ -51,9 +51,9 @@ void order_streams(caf::actor_system& system, std::span<const stream_handle> str
 /// Calls `on_report(index, stream_snapshot)`.
 template <class F>
 bool report_streams(caf::actor_system& system, std::span<const stream_handle> streams,
-                    bool with_consumers, F on_report) {
+                    report_stream wanted, F on_report) {
   return ask_streams<stream_snapshot_ptr>(
-      system, streams, report_stream{with_consumers}, stream_patience,
+      system, streams, wanted, stream_patience,
       [&](std::size_t i, const stream_snapshot_ptr& report) { on_report(i, *report); });
 }
 

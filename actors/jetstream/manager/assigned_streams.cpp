@@ -9,6 +9,7 @@
 
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/manager/in_parallel.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/regrouping.hpp"
 #include "actors/observe/logger.hpp"
@@ -174,6 +175,7 @@ plan_outcome assigned_streams::apply(const apply_plan& plan) {
   };
   for (const stream_tombstone& tombstone : plan.tombstones)
     if (check(tombstone, remove(tombstone))) out.removed.push_back(tombstone.id);
+  create_new(plan);
   std::vector<stream_ref> unopened;
   for (const assignment_ptr& stream : plan.streams)
     if (!has_node(stream->moves.leaving, parts_.tools->cluster->self))
@@ -275,6 +277,23 @@ result<void> assigned_streams::refresh(account_entry& of, stream_entry& local,
   return info.error();
 }
 
+void assigned_streams::create_new(const apply_plan& plan) {
+  const raft::node_id self = parts_.tools->cluster->self;
+  std::vector<std::pair<account_entry*, const stream_assignment*>> fresh;
+  for (const assignment_ptr& stream : plan.streams)
+    if (const auto of = catalog_.accounts.find(stream->account);
+        of != catalog_.accounts.end() && of->second.find(stream->name) == nullptr
+        && has_node(stream->peers, self) && !has_node(stream->moves.leaving, self))
+      fresh.emplace_back(&of->second, stream.get());
+  for_each_in_parallel(fresh.size(), [&](std::size_t n) {
+    try {
+      static_cast<void>(create(*fresh[n].first, *fresh[n].second, plan));
+    } catch (const std::exception& e) {
+      log::error("JetStream manager: {}", e.what());
+    }
+  });
+}
+
 result<void> assigned_streams::create(account_entry& of, const stream_assignment& stream,
                                       const apply_plan& plan) {
   const auto config = read_stream_config(stream.config);
@@ -330,7 +349,7 @@ offer_call assigned_streams::unlisted(raft::domain_id domain) {
         one.stream.peers.push_back(raft::node_id{peer});
       if (meta.peers.empty()) one.stream.peers.push_back(parts_.tools->cluster->self);
       if (stream.actor)
-        report_streams(*parts_.system, {&stream.actor, 1}, false,
+        report_streams(*parts_.system, {&stream.actor, 1}, {false},
                        [&](std::size_t, const observe::stream_snapshot& s) {
                          one.last = s.info.state.last_seq;
                        });
@@ -362,7 +381,7 @@ node_report assigned_streams::report(const report_call& wanted) const {
   if (!wanted.update.empty() && !actors.empty()
       && !read_request(wanted.update, unknown_fields::ignored, update))
     out.consumers_beyond = supervisor_.consumers_beyond(actors[0], update.config);
-  report_streams(*parts_.system, actors, false,
+  report_streams(*parts_.system, actors, {false},
                  [&](std::size_t i, const observe::stream_snapshot& s) {
                    out.streams[places[i]].info = to_json(s.info);
                  });

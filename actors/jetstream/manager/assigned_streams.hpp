@@ -40,6 +40,9 @@ private:
   /// Gives it the catalog's version of configuration, peers and wish.
   result<void> refresh(account_entry& of, stream_entry& local, const stream_assignment& stream,
                        const apply_plan& plan);
+  /// Those whose names are free here, side by side. `place` repeats a failure, and reports it.
+  void create_new(const apply_plan& plan);
+  /// Any thread, several at a time.
   result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
   result<void> report_empty_start(const storage::stream_meta& meta) const;
   void forget_group(raft::group_id group) const;

@@ -16,6 +16,7 @@
 #include "actors/jetstream/manager/manager_requests.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/thread_name.hpp"
 #include "actors/raft/raft_network.hpp"
 #include "actors/reactor/own_thread.hpp"
 
@@ -186,6 +187,7 @@ using manager_future = std::shared_future<std::shared_ptr<manager>>;
 
 manager_handle::behavior_type manager_actor(manager_handle::pointer self,
                                             const manager_future& started) {
+  if (machine_port::current == nullptr) observe::name_this_thread("manager");
   const std::shared_ptr<manager>& state = started.get();
   const auto is_check_due = std::make_shared<bool>(false);
   const auto check_later = [state, self, is_check_due] {

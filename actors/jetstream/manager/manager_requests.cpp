@@ -107,7 +107,7 @@ std::string manager_requests::describe(const call& c, const stream_entry& stream
                                        std::string (*response_of)(const stream_info&)) const {
   std::string response = c.refuse(stream.offline_error());
   report_streams(
-      *parts_.system, {&stream.actor, 1}, false,
+      *parts_.system, {&stream.actor, 1}, {false},
       [&](std::size_t, const observe::stream_snapshot& s) { response = response_of(s.info); });
   return response;
 }
@@ -195,7 +195,7 @@ std::string manager_requests::list(const call& c) const {
     if (stream.actor) actors.push_back(stream.actor);
   }
   std::vector<stream_info> infos;
-  report_streams(*parts_.system, actors, false,
+  report_streams(*parts_.system, actors, {false},
                  [&](std::size_t, const observe::stream_snapshot& s) {
                    offline.erase(s.info.config.name);
                    infos.push_back(s.info);

@@ -136,6 +136,11 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   all.options.key = all.options.prev_key = "";
   all.memory = as_bytes(usage->memory.used);
   all.storage = as_bytes(usage->disk.used);
+  constexpr std::size_t streams_of_a_large_node = 200;
+  std::size_t streams = 0;
+  for (const auto& [name, account] : accounts)
+    streams += account.streams.size();
+  const bool spares_followers = query.is_survey && streams >= streams_of_a_large_node;
   for (const auto& [name, account] : accounts) {
     if (account.share.empty()) continue;
     ++all.account_count;
@@ -150,15 +155,20 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
       if (stream.restoring || (!query.stream.empty() && query.stream != stream_name)) continue;
       all.accounts.back().statuses.push_back(status_of(stream));
       if (query.depth == depth::statuses || !stream.actor) continue;
+      observe::stream_status& status = all.accounts.back().statuses.back();
+      status.is_left_out = spares_followers && status.is_replicated && !stream.link->is_attached()
+                           && status.replica_trouble.empty();
+      if (status.is_left_out) continue;
       asked.push_back(stream.actor);
       owners.push_back(all.accounts.size() - 1);
     }
   }
   lock.unlock();
-  const bool complete = report_streams(system, asked, query.depth == depth::consumers,
-                                       [&](std::size_t i, const observe::stream_snapshot& stream) {
-                                         all.accounts[owners[i]].streams.push_back(stream);
-                                       });
+  const bool complete =
+      report_streams(system, asked, {query.depth == depth::consumers, query.is_survey},
+                     [&](std::size_t i, const observe::stream_snapshot& stream) {
+                       all.accounts[owners[i]].streams.push_back(stream);
+                     });
   if (!complete) return error{errc::unavailable, "a stream did not answer in time"};
   return all;
 }

@@ -8,29 +8,15 @@
 
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/manager/in_parallel.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/reactor/machine_port.hpp"
-#include "actors/reactor/processors.hpp"
 #include "storage/files/memory_file_system.hpp"
 
 namespace troupe::jetstream {
 namespace {
-
-/// Calls `work(i)` for each i below `count`, on this thread and as many others as the system gives.
-void for_each_in_parallel(std::size_t count, std::size_t threads,
-                          const std::function<void(std::size_t)>& work) {
-  std::atomic<std::size_t> next{0};
-  const auto drain = [&] {
-    for (std::size_t i = next++; i < count; i = next++)
-      work(i);
-  };
-  wait_pool helpers(threads, threads);
-  for (std::size_t n = 1; n < std::min(threads, count); ++n)
-    helpers.run(drain);
-  drain();
-}
 
 /// For a change that may free space: on a full disk it gets the room of the spare file.
 result<void> with_reserve(node_storage& node,
@@ -63,10 +49,6 @@ std::string obstacle_to(const stream_entry& stream, const stream_config& config,
   if (std::ranges::count(stream.meta.peers, value(tools.cluster->self)) == 0)
     return "it is the replica of another server";
   return {};
-}
-
-std::size_t opening_threads() {
-  return std::clamp<std::size_t>(2 * static_cast<std::size_t>(usable_processors()), 4, 32);
 }
 
 } // namespace
@@ -184,7 +166,7 @@ void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) co
 }
 
 void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
-  for_each_in_parallel(streams.size(), opening_threads(), [&](std::size_t i) {
+  for_each_in_parallel(streams.size(), [&](std::size_t i) {
     try {
       if (auto ok = spawn(streams[i]); !ok) set_offline(*streams[i].stream, ok.error().context);
     } catch (const std::exception& e) {
@@ -301,7 +283,7 @@ std::string stream_supervisor::consumers_beyond(const stream_handle& stream,
           || exceeds(one.config.max_ack_pending, limits.max_ack_pending))
         names.append(names.empty() ? "" : ", ").append(one.name);
   };
-  report_streams(*parts_.system, {&stream, 1}, true, check);
+  report_streams(*parts_.system, {&stream, 1}, {true}, check);
   return names;
 }
 

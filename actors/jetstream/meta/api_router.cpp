@@ -58,6 +58,7 @@ nanos api_router::next_due() const {
 
 void api_router::on_peers() {
   const auto is_gone = [this](raft::node_id node, raft::incarnation start) {
+    if (node == context_.port.self()) return false;
     const raft::peer_state* peer = context_.port.peer(node);
     return peer == nullptr || !peer->is_up || peer->start != start;
   };
@@ -174,6 +175,12 @@ void api_router::to_stream(const routed_ptr& r) {
   if (r->request->route.deadline != nanos{} || !what.attempt()) later(std::move(what));
 }
 
+bool api_router::needs_detour(routing::account& in, raft::node_id node) const {
+  const raft::peer_state* peer = context_.port.peer(node);
+  return peer != nullptr && peer->is_up && context_.is_beyond_leaf(peer->facts)
+         && !in.shard(context_.port.home().index()).core().has_interest(forward_subject(node));
+}
+
 bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_search>& search) {
   if (!meta_) return false;
   const assignment_ptr stream = meta_->catalog().find(r->account(), r->what.stream);
@@ -181,6 +188,12 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
           stream ? leader_of(*r->request->account, *stream) : raft::node_id{};
       leader != raft::node_id{}) {
     pass(r, leader, r->route.purpose);
+    return true;
+  }
+  // Only the nodes on its own side know the leader.
+  for (const raft::node_id peer : stream ? stream->peers : std::vector<raft::node_id>{}) {
+    if (!needs_detour(*r->request->account, peer)) continue;
+    pass(r, peer, r->route.purpose);
     return true;
   }
   if (!rules_in_force.confirms_absence) search->current_at = meta_->applied();
@@ -222,7 +235,8 @@ void api_router::pass(const routed_ptr& r, raft::node_id to, request_purpose pur
     });
   const raft::peer_state* peer = context_.port.peer(to);
   api_gate& gate = front_.gate_at(context_.port.home().index());
-  if (peer == nullptr || !gate.forward(to, peer->start, next))
+  if (peer == nullptr
+      || !gate.forward(to, peer->start, next, needs_detour(*r->request->account, to)))
     later({r,
            [this, r] {
              to_stream(r);

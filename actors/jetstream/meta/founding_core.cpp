@@ -50,23 +50,80 @@ founding_step choose_domain(const founding_input& in) {
   return out;
 }
 
+/// Whether this node or one beside it has streams that are not of `domain`.
+bool has_other_streams(const founding_input& in, raft::domain_id domain) {
+  const auto is_other = [domain](raft::domain_id its) {
+    return its != domain || its == raft::domain_id{};
+  };
+  return (in.has_streams && is_other(in.domain))
+         || std::ranges::any_of(in.peers, [&](const beating_node& peer) {
+              return peer.has_streams && is_other(peer.domain);
+            });
+}
+
+/// Without the hint only a new leaf cluster joins its hub: applications that know their own streams
+/// must not meet the hub's under the same names. Each of its nodes needs a way to the hub.
+bool may_join(const founding_input& in, raft::domain_id hub) {
+  if (!std::ranges::all_of(in.peers, &beating_node::is_outpost)) return false;
+  if (in.links.must_extend) return in.domain == raft::domain_id{} || !has_other_streams(in, hub);
+  const auto is_other = [hub](raft::domain_id its) {
+    return its != raft::domain_id{} && its != hub;
+  };
+  return !has_other_streams(in, hub) && !is_other(in.domain)
+         && std::ranges::none_of(in.peers, is_other, &beating_node::domain);
+}
+
+std::string awaited_of_hub(const founding_input& in, raft::domain_id hub) {
+  if (in.links.uplink == uplink_state::none || !may_join(in, hub)) return {};
+  return in.links.uplink == uplink_state::shared
+             ? "the JetStream cluster of its hub"
+             : "the system account's leaf connection (or set `extension_hint: no_extend`)";
+}
+
+raft::domain_id domain_of_hub(const founding_input& in) {
+  raft::domain_id out{};
+  for (const beating_node& node : in.hub)
+    if (node.domain != raft::domain_id{} && (out == raft::domain_id{} || node.domain == in.domain))
+      out = node.domain;
+  return out;
+}
+
 } // namespace
 
 founding_step founding_core::step(const founding_input& in, nanos now) {
   founding_step out = choose_domain(in);
-  if (out.domain != raft::domain_id{}) return out;
+  if (const raft::domain_id hub = domain_of_hub(in); hub != raft::domain_id{}) {
+    if (hub == in.domain) {
+      out.domain = hub;
+      out.what = founding_step::action::none;
+    } else if (!may_join(in, hub)) {
+      out.stays_apart = true;
+      if (in.links.must_extend && has_other_streams(in, hub)) out.conflict = in.hub.front().name;
+    } else if (in.links.must_extend || awaited_peers(in, now).empty()) {
+      out.domain = hub;
+      out.what = founding_step::action::join;
+    }
+  }
+  return out.domain != raft::domain_id{} ? out : form(in, std::move(out), now);
+}
+
+founding_step founding_core::form(const founding_input& in, founding_step out, nanos now) {
   const link_census& links = in.links;
   const bool is_alone = in.peers.empty() && links.raft_peers.empty();
-  out.is_single =
-      !links.old_troupe_peers.empty()
-      || (is_alone && (in.has_streams || !links.has_routes_to_dial || links.peers_up > 0));
-  if (!(is_alone && out.is_single)) out.awaited = awaited_by(in, now);
+  out.is_single = !links.old_troupe_peers.empty()
+                  || (is_alone && !links.must_extend
+                      && (in.has_streams || !links.has_routes_to_dial || links.peers_up > 0));
+  const bool stays_alone = is_alone && !in.is_hub_wanted && !out.stays_apart;
+  if (!(stays_alone && out.is_single)) {
+    out.awaited = awaited_peers(in, now);
+    if (out.awaited.empty()) out.awaited = awaited_of_hub(in, domain_of_hub(in));
+  }
   if (in.is_forced) {
     out = {};
     out.what = founding_step::action::found;
     return out;
   }
-  if (is_alone || !out.awaited.empty()) {
+  if (stays_alone || !out.awaited.empty()) {
     ready_since_.reset();
     return out;
   }
@@ -80,7 +137,7 @@ founding_step founding_core::step(const founding_input& in, nanos now) {
   return out;
 }
 
-std::string founding_core::awaited_by(const founding_input& in, nanos now) const {
+std::string founding_core::awaited_peers(const founding_input& in, nanos now) const {
   const link_census& links = in.links;
   if (!links.old_troupe_peers.empty())
     return "these servers to be able to replicate: " + comma_list(links.old_troupe_peers);

@@ -2,7 +2,8 @@
 //
 // Two nodes on empty disks must not found a second domain while the third, which has the data,
 // starts slowly. So a node founds only when all its configured routes and gateways are up, and no
-// JetStream peer has a domain.
+// JetStream peer has a domain. A leaf cluster that extends its hub founds none, and its nodes count
+// for nothing at the hub until they have joined.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -24,6 +25,7 @@ struct beating_node {
   std::string name;
   raft::domain_id domain{};
   bool has_streams = false;
+  bool is_outpost = false; // it has a remote by which it may extend a hub
 };
 
 struct founding_input {
@@ -33,6 +35,8 @@ struct founding_input {
   std::vector<beating_node> peers;
   bool is_forced = false;           // by the operator
   std::chrono::nanoseconds delay{}; // of this step, against the time for which it was planned
+  std::vector<beating_node> hub{};  // nodes beyond the leaf connection that this one extends
+  bool is_hub_wanted = false;       // an empty node below this one waits for its domain
 };
 
 struct founding_step {
@@ -41,6 +45,7 @@ struct founding_step {
   bool is_single = false;   // it serves the API alone, as without a cluster
   std::string awaited;      // why it neither founds nor joins
   std::string conflict;     // with another domain
+  bool stays_apart = false; // from a hub that it could extend
 };
 
 class founding_core {
@@ -51,7 +56,8 @@ public:
   founding_step step(const founding_input& in, nanos now);
 
 private:
-  std::string awaited_by(const founding_input& in, nanos now) const;
+  founding_step form(const founding_input& in, founding_step out, nanos now);
+  std::string awaited_peers(const founding_input& in, nanos now) const;
 
   raft::node_id self_;
   nanos started_;

@@ -54,8 +54,9 @@ private:
   void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
-  founding_input founding_of(const link_census& links, const raft::node_facts& own) const;
-  domain_view view_of(const raft::node_facts& own);
+  bool is_beyond_leaf(const raft::node_facts& other) const;
+  founding_input founding_of() const;
+  domain_view view_of();
   void follow(founding_step step);
   void open(raft::domain_id domain, bool founds);
   void attract_requests();
@@ -69,6 +70,9 @@ private:
   std::vector<local_order_ptr> orders_;
   std::optional<founding_core> founding_;
   founding_step standing_;
+  link_census_ptr links_ = setup_.census(); // these two as of the last survey
+  raft::node_facts own_ = setup_.configured();
+  std::set<std::string> gateways_; // the clusters that have ever been connected by one
   raft::domain_id domain_;
   std::optional<call_port> calls_;
   std::optional<meta_replica> meta_;
@@ -102,7 +106,8 @@ meta_actor::meta_actor(caf::actor_config& cfg, meta_setup setup)
                                            if (const auto meta = caf::actor_cast<meta_handle>(to))
                                              caf::anon_send(meta, work_done{std::move(then)});
                                          },
-                                         [this] { return setup_.configured().cluster; }},
+                                         [this] { return setup_.configured().cluster; },
+                                         std::bind_front(&meta_actor::is_beyond_leaf, this)},
       alarm_(home(), [this] { wake(); }), domain_(setup_.domain) {}
 
 meta_actor::behavior_type meta_actor::make_behavior() {
@@ -254,14 +259,15 @@ void meta_actor::obey(const operator_order& order) {
 // The domain.
 
 void meta_actor::survey() {
-  const link_census_ptr links = setup_.census();
-  const raft::node_facts own = own_facts();
-  context_.tools.network->set_facts(own);
+  links_ = setup_.census();
+  gateways_.insert(links_->gateways.begin(), links_->gateways.end());
+  own_ = own_facts();
+  context_.tools.network->set_facts(own_);
   context_.tools.log->tick();
-  if (meta_) meta_->set_view(view_of(own));
+  if (meta_) meta_->set_view(view_of());
   if (dismissal_) dismissal_->call_removed();
   if (meta_ && reconciler_->has_applied_catalog()) copies_->survey(domain_);
-  if (!is_opening_) follow(founding_->step(founding_of(*links, own), home().now()));
+  if (!is_opening_) follow(founding_->step(founding_of(), home().now()));
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
   attract_requests();
@@ -281,29 +287,45 @@ raft::node_facts meta_actor::own_facts() const {
   return own;
 }
 
-founding_input meta_actor::founding_of(const link_census& links,
-                                       const raft::node_facts& own) const {
-  founding_input in{domain_, own.has_streams, links, {}, is_forced_, home().now() - survey_at_};
-  for (const raft::peer_state& peer : context_.port.peers())
-    if (peer.is_up)
-      in.peers.push_back({peer.id, peer.facts.name, peer.facts.domain, peer.facts.has_streams});
+bool meta_actor::is_beyond_leaf(const raft::node_facts& other) const {
+  return (own_.is_outpost || other.is_outpost) && other.cluster != own_.cluster
+         && !gateways_.contains(other.cluster);
+}
+
+founding_input meta_actor::founding_of() const {
+  founding_input in{domain_, own_.has_streams, *links_, {}, is_forced_, home().now() - survey_at_};
+  for (const raft::peer_state& peer : context_.port.peers()) {
+    if (!peer.is_up) continue;
+    const raft::node_facts& facts = peer.facts;
+    const beating_node node{peer.id, facts.name, facts.domain, facts.has_streams, facts.is_outpost};
+    if (!is_beyond_leaf(facts)) {
+      // The hub of another server of this cluster is heard too.
+      if (facts.cluster == own_.cluster || std::ranges::count(links_->raft_peers, facts.name) != 0)
+        in.peers.push_back(node);
+    } else if (!facts.is_outpost) {
+      in.hub.push_back(node);
+    } else if (!facts.has_streams && facts.domain == raft::domain_id{}) {
+      in.is_hub_wanted = true;
+    }
+  }
   return in;
 }
 
-domain_view meta_actor::view_of(const raft::node_facts& own) {
+domain_view meta_actor::view_of() {
   domain_view view;
   view.now = home().now();
   view.wall = observe::wall_nanoseconds();
   const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up,
                        std::uint32_t level) {
     view.nodes.push_back({id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room,
-                          facts.disk_room, level});
+                          facts.disk_room, level, facts.is_outpost && is_beyond_leaf(facts)});
     context_.tools.set_name(id, facts.name);
   };
-  add(context_.port.self(), own, true, raft::protocol_level);
+  add(context_.port.self(), own_, true, raft::protocol_level);
   for (const raft::peer_state& peer : context_.port.peers()) {
     if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up, peer.level);
-    else if (peer.is_up && peer.facts.domain == raft::domain_id{}) view.joining.push_back(peer.id);
+    else if (peer.is_up && peer.facts.domain == raft::domain_id{} && !is_beyond_leaf(peer.facts))
+      view.joining.push_back(peer.id);
   }
   view.size_of = [board = context_.tools.board](std::uint64_t id) {
     return board->with_directory(
@@ -320,6 +342,9 @@ void meta_actor::follow(founding_step step) {
     log::error("JetStream: these servers have streams of another JetStream cluster: {}. The two "
                "do not merge; separate them, or start the servers of one with empty stores",
                step.conflict);
+  if (step.stays_apart && !standing_.stays_apart)
+    log::warn("JetStream not extended: this side has a JetStream of its own, or a server without "
+              "the system account's remote. Give it a domain of its own, or set `extension_hint`");
   if (!step.awaited.empty() && home().now() >= warn_at_) {
     log::warn("JetStream is waiting for {} before it forms its cluster", step.awaited);
     warn_at_ = home().now() + 6 * warn_of_wait_after;
@@ -385,7 +410,8 @@ void meta_actor::report() {
     if (member.leader() != raft::node_id{}) out.leader_id = raft::to_text(member.leader());
     out.is_leader = member.is_leader();
     out.voters = member.members().voters.size();
-    out.is_voter = member.members().is_voter(member.self());
+    out.is_voter = member.members().is_voter(member.self())
+                   || (own_.is_outpost && member.members().contains(member.self()));
     out.is_current = member.is_current();
     out.has_applied_catalog = reconciler_->has_applied_catalog();
     out.pending = member.last().index - std::min(member.last().index, meta_->applied());

@@ -23,6 +23,8 @@ struct meta_context {
   /// Any thread: runs the function in the actor, which then works.
   std::function<void(call)> courier;
   std::function<std::string()> cluster; // this node's
+  /// Whether a leaf connection lies between this node and that one.
+  std::function<bool(const raft::node_facts&)> is_beyond_leaf;
 
   nanos now() const { return port.home().now(); }
 

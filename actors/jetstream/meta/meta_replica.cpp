@@ -162,7 +162,10 @@ void meta_replica::want_voters() {
     std::erase_if(voters, [this](raft::node_id node) {
       return !member_.members().is_voter(node) && !context_.port.is_up(node);
     });
-  member_.want_voters(std::move(voters));
+  std::vector<raft::node_id> observers;
+  for (const heard_node& node : view_.nodes)
+    if (node.is_observer && std::erase(voters, node.id) > 0) observers.push_back(node.id);
+  member_.want_voters(std::move(voters), std::move(observers));
 }
 
 void meta_replica::on_return(raft::node_id node, bool is_empty) {

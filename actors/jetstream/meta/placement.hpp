@@ -22,6 +22,7 @@ struct heard_node {
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
   std::uint32_t level = 1;                       // the highest of the protocol that it speaks
+  bool is_observer = false;                      // beyond a leaf connection: it does not vote
 };
 
 /// The domain as this node sees it now.

@@ -54,6 +54,7 @@ public:
   /// The gets up to this one may be answered.
   std::uint64_t readable() const { return readable_; }
   bool is_withdrawn(nanos now) const { return now < withdrawn_until_; }
+  nanos withdrawn_until() const { return withdrawn_until_; }
   nanos next_due() const { return is_open_round() ? due_ : nanos::max(); }
 
 private:

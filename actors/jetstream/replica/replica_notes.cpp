@@ -13,7 +13,9 @@ void fields(auto& io, head_request& x) { io(x.transfer); }
 void fields(auto& io, head_note& x) {
   io(x.transfer, x.at, x.members, x.last, x.log_end, x.snapshot, x.ids);
 }
-void fields(auto& io, slice_request& x) { io(x.transfer, x.at, x.from, x.theirs, x.last); }
+void fields(auto& io, slice_request& x) {
+  io(x.transfer, x.at, x.from, x.theirs, x.last, x.mebibytes);
+}
 void fields(auto& io, slice_note& x) { io(x.transfer, x.from, x.next, x.log_end, x.bytes); }
 void fields(auto& io, ids_request& x) { io(x.term, x.last, x.before); }
 void fields(auto& io, ids_note& x) { io(x.request, x.page.begin, x.page.ids); }

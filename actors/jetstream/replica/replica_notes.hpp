@@ -41,9 +41,12 @@ struct head_note {
   std::vector<known_id> ids;
 };
 struct slice_request {
+  static constexpr std::uint32_t most_mebibytes = 8;
+
   std::uint64_t transfer = 0;
   raft::log_index at{}; // of the head
   stream_seq from{}, theirs{}, last{};
+  std::uint32_t mebibytes = 1; // of the slice
 };
 struct slice_note {
   std::uint64_t transfer = 0;

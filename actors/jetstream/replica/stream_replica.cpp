@@ -249,6 +249,7 @@ void stream_replica::serve_gets() {
       && (reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
   const bool takes_gets = has_been_current_ && !leaves_them;
   s_.service.take_gets_as_follower(takes_gets ? &s_.setup.config : nullptr);
+  if (reads_.is_withdrawn(now())) s_.alarm.not_after(reads_.withdrawn_until());
   if (!takes_gets || member_.is_leader()) return;
   s_.service.serve_gets_as_follower(s_.core, *commits_, reads_.readable());
   s_.alarm.not_after(reads_.next_due());

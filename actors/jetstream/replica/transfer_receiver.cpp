@@ -11,6 +11,15 @@ constexpr std::chrono::nanoseconds most_patience = std::chrono::seconds{20};
 /// The copies of a smaller slice load no link, and its delay is rather that of a lost request.
 constexpr std::size_t least_timed_slice_bytes = 256 * 1024;
 
+/// One slice is under way at a time, so a distant leader needs larger ones. A near one keeps its
+/// turns short, and a slow link stays free for other messages.
+std::uint32_t next_slice_size(std::uint32_t mebibytes, std::chrono::nanoseconds took) {
+  using namespace std::chrono_literals;
+  if (took < 40ms || took > 600ms) return std::max(mebibytes / 2, 1U);
+  return took > 300ms || took < 80ms ? mebibytes
+                                     : std::min(2 * mebibytes, slice_request::most_mebibytes);
+}
+
 } // namespace
 
 std::optional<replica_note> transfer_receiver::take_request(const storage::stream_store& store,
@@ -22,11 +31,12 @@ std::optional<replica_note> transfer_receiver::take_request(const storage::strea
     patience_ = was_slice_large_
                     ? std::clamp(2 * (now - first_asked_), least_patience, most_patience)
                     : least_patience;
+    if (was_slice_large_) mebibytes_ = next_slice_size(mebibytes_, now - first_asked_);
     first_asked_ = now;
   }
   ask_at_ = now + patience_;
   if (!head_) return head_request{id_};
-  return slice_request{id_, head_->at.index, next_, store.totals().last, head_->last};
+  return slice_request{id_, head_->at.index, next_, store.totals().last, head_->last, mebibytes_};
 }
 
 void transfer_receiver::on_note(replica_note note, const storage::stream_store& store) {

@@ -46,6 +46,7 @@ private:
   raft::log_index log_end_{};
   nanos ask_at_ = nanos::min();      // the minimum: a new request is due
   nanos first_asked_{}, patience_{}; // of the request under way
+  std::uint32_t mebibytes_ = 1;
   bool was_slice_large_ = false, is_installed_ = false;
 };
 

@@ -6,7 +6,6 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::size_t transfer_slice_bytes = 1 << 20;
 /// Bounds the turn that makes a head. Messages that are still there bring their ids themselves, and
 /// `id_recall` fetches the rest afterwards.
 constexpr std::size_t transferred_id_bytes = 1 << 20;
@@ -27,8 +26,8 @@ result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source&
           from.at.index, now);
     } else if (const auto& asked = std::get<slice_request>(request);
                asked.at <= from.at.index && asked.from <= asked.last && asked.last <= last) {
-      auto slice =
-          from.files.read_slice(asked.from, asked.theirs, asked.last, transfer_slice_bytes);
+      const std::size_t mebibytes = std::clamp(asked.mebibytes, 1U, slice_request::most_mebibytes);
+      auto slice = from.files.read_slice(asked.from, asked.theirs, asked.last, mebibytes << 20);
       if (!slice) return slice.error();
       if (slice->needs_read) missing = slice->needs_read;
       if (slice->next <= asked.from) {

@@ -21,6 +21,16 @@ void add_other_nodes(observe::jetstream_account_snapshot& account, cluster_board
     if (const stream_config& config = stream.info.config; config.num_replicas > 1)
       used_bytes(info.usage, config.storage) +=
           stream.info.state.bytes * static_cast<std::uint64_t>(config.num_replicas - 1);
+  board.with_directory([&](const stream_directory& all) {
+    for (const observe::stream_status& status : account.statuses) {
+      const auto stream = status.is_left_out ? all.find({account.name, status.name}) : nullptr;
+      if (!stream) continue;
+      const stream_figures figures = all.figures_of(stream->id);
+      account.consumers_left_out += figures.consumers;
+      used_bytes(info.usage, stream->storage) +=
+          figures.bytes * static_cast<std::uint64_t>(stream->replicas - 1);
+    }
+  });
   for (const storage_type kind : {storage_type::file, storage_type::memory}) {
     const bytes_by_tier elsewhere = board.with_directory(
         [&](const stream_directory& all) { return all.elsewhere(account.name, kind); });

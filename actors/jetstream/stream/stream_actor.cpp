@@ -39,7 +39,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         change(*what);
         return describe_once_known();
       },
-      [this](const report_stream& what) { return report(what.with_consumers); },
+      [this](const report_stream& what) { return report(what); },
       [this](const consumer_limits& limits) { setup_.limits = limits; },
       [this](const inspect_stream& what) -> caf::result<caf::unit_t> {
         const consumer_set* consumers = service_.consumers();
@@ -199,12 +199,14 @@ void stream_actor::deliver_infos() {
     promise.deliver(std::make_shared<const stream_info>(describe()));
 }
 
-caf::result<stream_snapshot_ptr> stream_actor::report(bool with_consumers) {
-  stream_report next(describe(), replica_ ? replica_->report().snapshot() : nullptr);
+caf::result<stream_snapshot_ptr> stream_actor::report(report_stream wanted) {
+  stream_report next(describe(), replica_ ? replica_->report().snapshot() : nullptr,
+                     wanted.only_busy);
   consumer_set* consumers = service_.consumers();
-  if (with_consumers && consumers == nullptr && replica_)
+  if (wanted.with_consumers && !wanted.only_busy && consumers == nullptr && replica_)
     next.add(replica_->report().stored_consumers());
-  if (!with_consumers || consumers == nullptr || next.add_some(*consumers)) return next.take();
+  if (!wanted.with_consumers || consumers == nullptr || next.add_some(*consumers))
+    return next.take();
   turns_.next_turn();
   return reports_.emplace_back(std::move(next), make_response_promise<stream_snapshot_ptr>())
       .second;

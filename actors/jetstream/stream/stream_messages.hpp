@@ -39,6 +39,7 @@ struct change_stream {
 };
 struct report_stream {
   bool with_consumers = false;
+  bool only_busy = false; // those that this replica serves, and that have pending messages
 };
 struct finish_stream {
   bool deleted = false; // its consumers and sources end for good

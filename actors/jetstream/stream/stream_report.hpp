@@ -19,7 +19,9 @@ public:
   static constexpr std::size_t consumers_at_once = 256;
 
   explicit stream_report(stream_info info,
-                         std::shared_ptr<const observe::group_snapshot> member = {}) {
+                         std::shared_ptr<const observe::group_snapshot> member = {},
+                         bool only_busy = false)
+      : only_busy_(only_busy) {
     out_->info = std::move(info);
     out_->member = std::move(member);
   }
@@ -27,10 +29,10 @@ public:
   /// True once it has all consumers.
   bool add_some(consumer_set& consumers) {
     const auto& all = consumers.all();
-    out_->consumers.reserve(all.size());
+    if (!only_busy_) out_->consumers.reserve(all.size());
     auto at = all.lower_bound(next_);
     for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n)
-      if (!at->second.config().direct)
+      if (!at->second.config().direct && !(only_busy_ && at->second.is_idle()))
         out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
     if (at == all.end()) return true;
     next_ = at->first;
@@ -42,6 +44,7 @@ public:
 private:
   std::shared_ptr<observe::stream_snapshot> out_ = std::make_shared<observe::stream_snapshot>();
   std::string next_;
+  bool only_busy_;
 };
 
 } // namespace troupe::jetstream

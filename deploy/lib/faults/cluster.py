@@ -49,6 +49,7 @@ class Node:
     link_ports: dict[str, int] = field(default_factory=dict)
     link_advertised: dict[str, int] = field(default_factory=dict)
     jetstream: bool = False
+    domain: str = ""
 
     @property
     def address(self) -> Address:
@@ -134,6 +135,13 @@ def give_jetstream(nodes: list[Node]) -> None:
         raise Problem(f"{plain(routed[0].server)} is nats-server, which needs JetStream on several nodes of a cluster: start more")
     for node in chosen or routed:
         node.jetstream = True
+
+
+def give_domains(nodes: list[Node]) -> None:
+    """In a super-cluster: the leaf node gets JetStream of its own."""
+    for node in nodes:
+        node.jetstream = node.jetstream or node.cluster == EDGE
+        node.domain = EDGE if node.cluster == EDGE else "hub"
 
 
 class Cluster:
@@ -251,7 +259,8 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
 
     def _jetstream(self, node: Node) -> str:
         sync = ", sync_interval: always" if self.sync_always else ""
-        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)}{sync} }}\n" if node.jetstream else ""
+        domain = f", domain: {node.domain}" if node.domain else ""
+        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)}{sync}{domain} }}\n" if node.jetstream else ""
 
     def _seeds(self, cluster: str) -> list[Node]:
         return [n for n in self.nodes if n.cluster == cluster][:self.seeds]
@@ -311,8 +320,8 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
                           f"the stores in {self.folder} may be those of a cluster with other nodes") from None
 
     def _jetstream_fault(self) -> str:
-        members = [n for n in self.nodes if n.jetstream]
-        for node in filter(Node.alive, members):
+        for node in (n for n in self.nodes if n.jetstream and n.alive()):
+            members = [n for n in self.nodes if n.jetstream and n.domain == node.domain]
             status, health = pages.answer(node.monitor, "healthz")
             if status != 200:
                 return f"{node.name} is not healthy: {(health or {}).get('error', 'it does not answer')}"

@@ -16,6 +16,7 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
   std::vector<rare_path> all{kill,          power_cut, crash_in_disk_call, crash_in_disk_call,
                              clean_restart, pause,     clock_step,         slow_disk};
   if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
+  if (shape.regions > 1) all.insert(all.end(), {region_cut_off, region_cut_off});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
   const bool has_bad_disks = shape.has_bad_disks || !shape.faults.empty()
                              || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
@@ -111,6 +112,8 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
     calm_from_ =
         std::max(calm_from_, world_.time + duration + 8 * host.disk_delay); // its last step
     return end_after(duration, [&host] { host.disk_delay = simulated_host::usual_disk_delay; });
+  case rare_path::region_cut_off:
+    return cut_off_region(node / jetstream_shape::region_size, 2 * duration);
   default:
     return part(kind, node, duration);
   }
@@ -173,6 +176,19 @@ void fault_injector::part(rare_path kind, size_t node, nanos duration) {
     if (coin) world_.stall(node, other);
     if (is_one_way != coin) world_.stall(other, node);
   }
+  end_after(duration, [this] { world_.heal(); });
+}
+
+void fault_injector::cut_off_region(size_t region, nanos duration) {
+  const bool is_silent = world_.below(2) == 0;
+  for (size_t a = 0; a < shape_.nodes; ++a)
+    for (size_t b = 0; b < shape_.nodes; ++b) {
+      if ((a / jetstream_shape::region_size == region)
+          == (b / jetstream_shape::region_size == region))
+        continue;
+      if (is_silent) world_.stall(a, b);
+      else world_.part(a, b, false);
+    }
   end_after(duration, [this] { world_.heal(); });
 }
 

@@ -12,6 +12,7 @@
 #include "test/sim/jetstream/fault_injector.hpp"
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/member_operator.hpp"
+#include "test/sim/jetstream/regions.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/jetstream/workload.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -36,7 +37,8 @@ constexpr std::array<std::pair<std::string_view, rare_path>, 8> logged_paths{{
     {"of an interrupted write", rare_path::torn_write},
 }};
 /// Any other error in a log fails the run, unless a fault of that node explains it.
-constexpr std::array<std::string_view, 2> expected_errors{"Route", "route"};
+constexpr std::array<std::string_view, 5> expected_errors{"Route", "route", "ateway", "eafnode",
+                                                          " - lid:"};
 
 void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes) {
   world.on_log = [&world, &faults, removes, elected = std::set<std::string>()](
@@ -124,7 +126,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
   while (world.time < faults.calm_from() && !clients.is_idle())
     world.run_until(world.time + 50ms);
   // A transfer may bring further faults, and the time for the recovery follows the last of them.
-  nanos calm_from = world.time;
+  nanos calm_from = world.time + 100 * world.distance; // links and founding take round trips
   while (!world.run_until([&] { return clients.is_idle(); }, calm_from + recovery_time)
          && faults.calm_from() > calm_from)
     calm_from = faults.calm_from();
@@ -161,10 +163,10 @@ void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
   await_check(world, recovered_by + recovery_time, [&] { return check_health(world, shape); });
   if (!world.fault.empty()) return;
   clients.read_back();
-  await_clients(world, clients, world.time + recovery_time);
+  await_clients(world, clients, world.time + recovery_time + 600 * world.distance);
   if (shape.jetstream_nodes == 1) return;
   await_check(world, world.time + recovery_time, [&] { return compare_reports(world, shape); });
-  world.run_until(world.time + 300ms); // for the files
+  world.run_until(world.time + 300ms + 2 * world.distance); // for the files
 }
 
 } // namespace
@@ -178,13 +180,15 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   sizes.journal_bytes = uint64_t{4096} << world.below(3);
   sizes.log_part_bytes = uint64_t{2048} << world.below(4);
   sizes.spare_step_bytes = 4096;
+  if (shape.regions > 1 && world.below(4) != 0) world.distance = 100ms;
   for (const size_t node : all) {
     const bool has_jetstream = node < shape.jetstream_nodes;
     std::string config = fmt::format("server_name: {}\nsystem_account: SYS\n", host_of_node(node));
     if (has_jetstream) config += "jetstream { store_dir: /store, max_mem: 1G, max_file: 1G }\n";
     std::vector<size_t> others = all;
     std::erase(others, node);
-    if (!others.empty()) config += cluster_block(node, others, "name: west, pool_size: 1");
+    if (shape.regions > 1) config += region_blocks(node, shape);
+    else if (!others.empty()) config += cluster_block(node, others, "name: west, pool_size: 1");
     world.add(config, "SYS {}, B { jetstream: enabled }");
     world.hosts[node].sizes = sizes;
   }

@@ -13,7 +13,7 @@ namespace troupe::test {
 class cluster_simulation;
 
 /// The orders of `member_operator`.
-enum class member_changes : uint8_t { none, three_or_more, through_one, server_removal };
+enum class member_changes : uint8_t { none, three_or_more, through_one, server_removal, regions };
 
 struct jetstream_shape {
   size_t nodes = 1;
@@ -22,10 +22,16 @@ struct jetstream_shape {
   bool is_in_memory = false;  // needs three replicas or more
   bool has_bad_disks = false; // in each seed, instead of in half of them
   member_changes changes = member_changes::none;
+  /// With more than one, each is a cluster of `region_size` nodes, and gateways join them.
+  size_t regions = 1;
+  bool has_leaf_region = false;    // the last one extends the first by leaf connections instead
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error
   /// Called before the servers start: to show that the checkers notice a broken rule.
   std::function<void(cluster_simulation&)> sabotage{};
+
+  static constexpr size_t region_size = 3;
+  size_t meta_voters() const { return jetstream_nodes - (has_leaf_region ? region_size : 0); }
 };
 
 } // namespace troupe::test

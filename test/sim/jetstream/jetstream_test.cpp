@@ -23,6 +23,9 @@ const jetstream_shape three_in_memory{
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
   if (!shape.faults.empty()) return shape.faults;
+  if (shape.changes == member_changes::regions)
+    return {other_region, region_cut_off, deleted_replica};
+  if (shape.regions > 1) return {region_cut_off, failover, meta_failover};
   if (shape.has_bad_disks)
     return {replaced_peer,  cancelled_change, deleted_replica, empty_disk, damaged_log,
             flipped_stream, cut_stream,       rotten_segment,  full_disk,  repair};
@@ -81,6 +84,17 @@ void search_seeds(jetstream_shape shape, uint64_t usual_seeds) {
 /// As Jepsen ran them: five replicas, and few kinds of faults.
 void search_jepsen_seeds(std::vector<rare_path> faults) {
   search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 5, .faults = std::move(faults)},
+               TROUPE_SIM_SEEDS / 16);
+}
+
+void search_region_seeds(size_t regions, bool has_leaf_region, member_changes changes) {
+  const size_t nodes = regions * jetstream_shape::region_size;
+  search_seeds({.nodes = nodes,
+                .jetstream_nodes = nodes,
+                .replicas = 3,
+                .changes = changes,
+                .regions = regions,
+                .has_leaf_region = has_leaf_region},
                TROUPE_SIM_SEEDS / 16);
 }
 
@@ -182,6 +196,19 @@ TEST_CASE("simulated JetStream: membership change with partition and kill as in 
   search_seeds(
       {.nodes = 4, .jetstream_nodes = 4, .replicas = 3, .changes = member_changes::server_removal},
       TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: two regions with gateways", "[jetstream][regions][search]") {
+  search_region_seeds(2, false, member_changes::none);
+}
+
+TEST_CASE("simulated JetStream: a leaf cluster extends its hub", "[jetstream][regions][search]") {
+  search_region_seeds(2, true, member_changes::none);
+}
+
+TEST_CASE("simulated JetStream: streams move in a tree of regions",
+          "[jetstream][regions][search]") {
+  search_region_seeds(3, true, member_changes::regions);
 }
 
 TEST_CASE("simulated JetStream: process crashes as in Jepsen", "[jetstream][jepsen][search]") {

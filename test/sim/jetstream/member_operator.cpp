@@ -39,7 +39,7 @@ jetstream_shape shape_for_faults(jetstream_shape shape) {
 }
 
 member_operator::member_operator(cluster_simulation& world, const jetstream_shape& shape)
-    : world_(world), shape_(shape), user_(world, 100, 1, 1s),
+    : world_(world), shape_(shape), user_(world, 100, 1, 1s + 30 * world.distance),
       admin_(world, 101, simulated_system_account, 1s) {}
 
 void member_operator::burst() {
@@ -55,7 +55,7 @@ void member_operator::burst() {
         user_.sleep(world_.up_to(world_.below(2) == 0 ? 5ms : 150ms));
       }
     });
-  if (!admin_.is_busy() && world_.below(4) == 0)
+  if (!admin_.is_busy() && shape_.changes != member_changes::regions && world_.below(4) == 0)
     admin_.start([this] {
       if (world_.below(2) == 0) ask_api(admin_, "ACCOUNT.STREAM.MOVE.B.log", "{}");
       else ask_api(admin_, "SERVER.EVACUATE", peer_body(world_.below(shape_.nodes)));
@@ -67,6 +67,10 @@ void member_operator::change_stream(const std::string& stream) {
   if (choice == 0) {
     if (is_success(ask_api(user_, "STREAM.CANCEL_MOVE." + stream)))
       ++world_.paths[rare_path::cancelled_change];
+  } else if (shape_.changes == member_changes::regions) {
+    const auto region = static_cast<char>('0' + world_.below(shape_.regions));
+    set_digit(stream, R"("cluster":"region)", region);
+    ++world_.paths[rare_path::other_region];
   } else if (choice <= 2) {
     if (is_success(
             ask_api(user_, "STREAM.PEER.REMOVE." + stream, peer_body(world_.below(shape_.nodes)))))
@@ -79,13 +83,16 @@ void member_operator::change_stream(const std::string& stream) {
 }
 
 bool member_operator::scale(const std::string& stream, uint64_t replicas) {
-  constexpr std::string_view head = R"("config":)", count = R"("num_replicas":)";
+  return set_digit(stream, R"("num_replicas":)", static_cast<char>('0' + replicas));
+}
+
+bool member_operator::set_digit(const std::string& stream, std::string_view before, char wanted) {
+  constexpr std::string_view head = R"("config":)";
   const std::string info = ask_api(user_, "STREAM.INFO." + stream);
   if (!is_success(info)) return false;
   const size_t begin = info.find(head) + head.size();
   std::string config = info.substr(begin, info.find(R"(,"created":)", begin) - begin);
-  char& digit = config.at(config.find(count) + count.size());
-  const auto wanted = static_cast<char>('0' + replicas);
+  char& digit = config.at(config.find(before) + before.size());
   const bool was_so = std::exchange(digit, wanted) == wanted;
   const std::string answer = ask_api(user_, "STREAM.UPDATE." + stream, config);
   return was_so && is_success(answer) && !mentions(answer, R"("desired")");

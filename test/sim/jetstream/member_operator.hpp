@@ -26,6 +26,8 @@ private:
   void remove_under_partition();
   /// True if the stream has so many already, and no change is under way.
   bool scale(const std::string& stream, uint64_t replicas);
+  /// The same for the digit behind `before` in its configuration.
+  bool set_digit(const std::string& stream, std::string_view before, char wanted);
   void replace_disk(size_t node);
   void insist(simulated_connection& by, const std::string& what, const std::function<bool()>& step);
 

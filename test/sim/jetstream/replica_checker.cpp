@@ -25,7 +25,8 @@ observe::jetstream_snapshot_ptr statuses_of(const simulated_server& server) {
 
 std::string trouble_of(const observe::jetstream_snapshot& node, const jetstream_shape& shape) {
   if (shape.jetstream_nodes > 1) {
-    if (node.meta->voters != shape.jetstream_nodes) return "the meta group lacks a voter";
+    if (node.meta->voters != shape.meta_voters()) return "the meta group lacks a voter";
+    if (!node.meta->is_voter) return "it has not joined the meta group";
     // Until the routes are back a follower may take a silent node for its leader.
     for (const replica_info& peer : node.meta->group.replicas)
       if (peer.offline) return "it does not hear " + peer.name;

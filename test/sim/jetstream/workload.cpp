@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "test/sim/jetstream/regions.hpp"
+
 using namespace std::chrono_literals;
 
 namespace troupe::test {
@@ -31,6 +33,11 @@ constexpr size_t publish_attempts = 4;
 /// Leaves room for the calls under way and for the last one.
 constexpr size_t most_catalog_steps = catalog_history::most_steps - 8;
 
+std::string placement_in(cluster_simulation& world, const jetstream_shape& shape) {
+  if (shape.regions == 1) return {};
+  return R"(,"placement":{"cluster":")" + region_name(world.below(shape.regions)) + R"("})";
+}
+
 } // namespace
 
 workload::workload(cluster_simulation& world, const jetstream_shape& shape)
@@ -39,12 +46,15 @@ workload::workload(cluster_simulation& world, const jetstream_shape& shape)
                {.name = "queue", .is_work_queue = true, .has_consumer = true}}},
       world_(world), shape_(shape),
       storage_(fmt::format(R"(,"num_replicas":{},"storage":"{}")", shape.replicas,
-                           shape.is_in_memory ? "memory" : "file")),
+                           shape.is_in_memory ? "memory" : "file")
+               + placement_in(world, shape)),
       commons_{world} {
   for (stream_history& stream : streams)
     stream.has_one_replica = shape.replicas == 1 || shape.changes == member_changes::through_one;
   for (size_t role = 0; role < role_count; ++role)
-    clients_.emplace_back(commons_, role, 200ms + world.up_to(world.below(4) == 0 ? 2500ms : 500ms),
+    clients_.emplace_back(commons_, role,
+                          200ms + 20 * world.distance
+                              + world.up_to(world.below(4) == 0 ? 2500ms : 500ms),
                           role == system_operator);
 }
 
@@ -209,6 +219,7 @@ void workload::read_back() {
     for (stream_history& stream : streams) {
       if (stream.has_consumer)
         insist(client, "the last ack in " + stream.name, [&] {
+          if (shape_.has_leaf_region) client.connection.reconnect(); // pulls stay on their side
           client.consume(stream, 100, false);
           return client.is_consumed(stream);
         });

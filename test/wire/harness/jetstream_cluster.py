@@ -16,6 +16,7 @@ class Node:
         self.name, self.store, self.config = name, store, config
         self.url = f"nats://127.0.0.1:{free_port()}"
         self.routes: list[Node] = []
+        self.cluster = "west"  # empty: it has no cluster block
         self.is_up = False
         self.binary: str | None = None
         self.env: dict[str, str] = {}
@@ -25,8 +26,10 @@ class Node:
         return self.name
 
     def _file(self) -> str:
+        if not self.cluster:
+            return self.config
         routes = ", ".join(f'"{node.url}"' for node in self.routes)
-        return f'{self.config}\ncluster {{ name: west, listen: "{self.url.removeprefix("nats://")}", routes: [{routes}] }}\n'
+        return f'{self.config}\ncluster {{ name: {self.cluster}, listen: "{self.url.removeprefix("nats://")}", routes: [{routes}] }}\n'
 
     def start(self) -> None:
         assert not self.is_up, f"{self} runs already"
