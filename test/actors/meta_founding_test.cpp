@@ -170,6 +170,9 @@ TEST_CASE("founding: a leaf cluster waits for its hub, unless that refuses it") 
     CHECK(f.joins() == 0);
     f.links.awaited.clear();
     CHECK(f.joins() == 3);
+    f.in.domain = raft::domain_id{3};
+    f.in.hub[0].domain = raft::domain_id{2}; // the hub had founded twice
+    CHECK(f.joins() == 2);
   }
   SECTION("an empty domain of its own gives way to the hint alone") {
     f.in.domain = raft::domain_id{2};

@@ -63,6 +63,7 @@ private:
   nanos started_;
   std::optional<nanos> ready_since_;
   std::size_t ready_peers_ = 0;
+  raft::domain_id of_hub_{}; // the last one that it has shared with its hub
 };
 
 } // namespace troupe::jetstream
