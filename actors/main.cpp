@@ -5,13 +5,13 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "actors/main/banner.hpp"
+#include "actors/main/last_words.hpp"
 #include "actors/main/operator_commands.hpp"
 #include "actors/main/process_title.hpp"
 #include "actors/main/process_windows.hpp"
@@ -73,8 +73,6 @@ void log_tls(const config::server_options& options) {
     log::warn("Clients that are not using \"TLS Handshake First\" option will fail to connect");
 }
 
-[[noreturn]] void cannot_start();
-
 /// Everything around the node, in the order it starts.
 class process {
 public:
@@ -103,13 +101,13 @@ public:
       return 1;
     }
     if (listening && *opened) {
-      std::set_terminate(usual_end_);
       log_websocket_listener(options(), node_.websocket_port());
       log_mqtt_listener(options(), node_.mqtt_port());
       log::info("Listening for client connections on {}", join_host_port(options().host, node_.client_port()));
       if (options().proxy_protocol) log::info("PROXY protocol enabled for client connections");
       log_tls(options());
       windows_.start_background();
+      expect_no_faults();
       windows_.write_ports_file(options());
       ::malloc_trim(0); // the start has made copies of the options, which may be large
       log::info("Server is ready");
@@ -142,7 +140,6 @@ private:
 
   const config::cli_result& cli_;
   service_notify& service_;
-  const std::terminate_handler usual_end_ = std::set_terminate(cannot_start);
   node node_;
   process_windows windows_;
   bool failed_ = false;
@@ -164,21 +161,6 @@ int test_reload(const config::cli_result& cli) {
   return 0;
 }
 
-/// Until the server is ready: what nobody catches (a constructor that gets no thread ends so, below
-/// its own hands) is told, and the exit code is that of a server which could not start.
-[[noreturn]] void cannot_start() {
-  std::string why = "the system gives no thread, memory or descriptor";
-  try {
-    if (const auto failure = std::current_exception()) std::rethrow_exception(failure);
-  } catch (const std::exception& e) {
-    why = e.what();
-  } catch (...) {
-  }
-  log::fatal("Cannot start: {}", why);
-  log::stop();
-  std::_Exit(1);
-}
-
 /// They are in the log before anybody can connect.
 void log_notices(const config::cli_result& cli) {
   const std::vector<std::string> subjects = subject_warnings(cli.options);
@@ -196,6 +178,7 @@ int run(const config::cli_result& cli) {
     return fail(valid.error().context);
   }
   log_notices(cli);
+  expect_failed_start();
   int code = process(cli, service).run();
   log::stop();
   return code;

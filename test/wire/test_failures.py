@@ -6,6 +6,7 @@ import re
 import resource
 import signal
 import subprocess
+import threading
 import time
 import unittest
 
@@ -176,13 +177,23 @@ class Start(unittest.TestCase):
                 good += got
         self.assertGreater(good, 0)
 
+    @unittest.skipIf(SANITIZED, "a sanitizer needs memory and descriptors of its own")
+    def test_just_enough_memory(self):
+        """Halving ends at the edge, wherever the size of the binary has put it."""
+        lacks, suffices = 20 << 20, 1 << 32
+        while suffices - lacks > 16 << 10:
+            middle = (lacks + suffices) // 2
+            lacks, suffices = (lacks, middle) if self.start_with(resource.RLIMIT_AS, middle) else (middle, suffices)
+        self.assertLess(suffices, 1 << 32)
+
     def start_with(self, what, limit):
         def lower():
             resource.setrlimit(what, (limit, limit))
 
         process = subprocess.Popen([server_binary(), "-a", "127.0.0.1", "-p", "-1", "-m", "-1"], stdout=subprocess.DEVNULL,
                                    stderr=subprocess.PIPE, preexec_fn=lower)
-        said = b""
+        said, patience = b"", threading.Timer(30, process.kill)
+        patience.start()
         try:
             for line in process.stderr:
                 said += line
@@ -190,13 +201,15 @@ class Start(unittest.TestCase):
                     process.send_signal(signal.SIGINT)
             code = process.wait(timeout=20)
         finally:
+            patience.cancel()
             process.kill()
             process.wait()
             process.stderr.close()
         if code == 0:
             self.assertIn(b"Server is ready", said)
             return True
-        if b"error while loading shared libraries" not in said:
+        # The loader and the C library end the process by themselves.
+        if not re.search(rb"error while loading shared libraries|Fatal glibc error: .*out of memory|thread-local data: ABORT", said):
             self.assertEqual(code, 1, said)
             # Without a descriptor of its own the receiver of signals is made anew until its budget is spent.
             self.assertRegex(said, rb"(?i)\[FTL\]|nats-server: ")
