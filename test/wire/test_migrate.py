@@ -1,6 +1,7 @@
 """`troupe migrate` moves the streams of a running nats-server cluster."""
 
 import json
+import os
 import signal
 import threading
 import unittest
@@ -216,6 +217,8 @@ class UnderLoad(MigrationCase):
             if not done.is_set() and sent - len(stored) < 5:
                 sent += 1
                 a.c.send(pub(subject, f"{node.name} {sent}", f"{a.inbox}.{sent}"))
+                if os.environ.get("WIRE_SANITIZED"):  # such a node copies more slowly than nats-server stores
+                    done.wait(0.02)
                 continue
             op = a.c.read_op()
             seq = json.loads(a.parts(op)[1])["seq"]

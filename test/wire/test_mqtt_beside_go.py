@@ -119,7 +119,7 @@ class GoInTheCluster(Neighbours, MqttClusterCase):
         self.cluster.start(*servers)
         go.start()
         for node in servers:
-            wait_until(lambda n=node: go.name in {r["remote_name"] for r in n.server.json("/routez")["routes"]}, "the routes")
+            wait_until(lambda n=node: [r["remote_name"] for r in n.server.json("/routez")["routes"]].count(go.name) == 4, "all routes")
         self.at(go).insist("$JS.API.INFO")
         return servers[0].server, go.server
 
