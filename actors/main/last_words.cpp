@@ -24,7 +24,8 @@ std::atomic<bool> has_started{false};
   static std::atomic_flag is_ending;
   bool is_said = false;
   if (is_ending.test_and_set()) {
-    ::sleep(1); // another thread says it and ends the process, unless it waits for this one: the log's
+    // Another thread says it and ends the process, unless it waits for this one: the log's.
+    ::sleep(1);
   } else {
     try {
       log::fatal("{}: {}", what, why);
@@ -55,7 +56,8 @@ std::atomic<bool> has_started{false};
 }
 
 bool has_spare_memory() {
-  void* const probe = ::mmap(nullptr, least_spare_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  void* const probe = ::mmap(nullptr, least_spare_bytes, PROT_READ | PROT_WRITE,
+                             MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (probe == MAP_FAILED) return false;
   ::munmap(probe, least_spare_bytes);
   return true;
@@ -66,7 +68,8 @@ bool has_spare_memory() {
 void expect_failed_start() { usual_end = std::set_terminate(on_uncaught); }
 
 void expect_no_faults() {
-  if (!has_spare_memory()) end_with_line("Cannot start", "cannot allocate memory: raise the limit of the address space");
+  if (!has_spare_memory())
+    end_with_line("Cannot start", "cannot allocate memory: raise the limit of the address space");
   has_started = true;
 }
 

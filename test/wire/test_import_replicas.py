@@ -69,7 +69,8 @@ class ImportOnEachServer(ReplicaCase):
         for n in range(8):  # they spread over the servers
             a.consumer(f"lone{n}", num_replicas=1)
             self.take(a, "S", f"lone{n}", n)
-        wait_until(lambda: all(len(a.bodies(name)) == 10 for name in ("MIRROR", "SUM")) and len(a.bodies("JOBS")) == 6, "the copies")
+        for name, count in (("MIRROR", 10), ("SUM", 10), ("JOBS", 6)):
+            wait_until(lambda n=name, c=count: len(a.bodies(n)) == c, f"{count} messages in {name} of nats-server")
 
     def make_stores(self) -> str:
         """n0 to n2, and `early`: the store of n2 before the last messages and acks."""

@@ -260,6 +260,7 @@ class LargeNode(ReplicaCase):
                           for n in range(200)))
         wait_until(lambda: a.insist("$JS.API.STREAM.NAMES")["total"] == 200, "the streams")
         for n in range(6):
+            wait_until(lambda n=n: a.insist(f"$JS.API.STREAM.INFO.S{n}").get("cluster", {}).get("leader"), "a leader")
             a.consumer(stream=f"S{n}")
         for node in nodes:
             wait_until(lambda n=node: [n.server.json("/statusz")["jetstream"][key] for key in ("streams", "consumers")] == [200, 6], "the counts", 30)

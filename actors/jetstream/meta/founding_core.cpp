@@ -93,17 +93,16 @@ raft::domain_id domain_of_hub(const founding_input& in) {
 founding_step founding_core::step(const founding_input& in, nanos now) {
   founding_step out = choose_domain(in);
   if (const raft::domain_id hub = domain_of_hub(in); hub != raft::domain_id{}) {
+    // The hub has given up a second, empty domain.
+    const bool follows =
+        in.domain != raft::domain_id{} && in.domain == of_hub_ && !has_other_streams(in, hub);
     if (hub == in.domain) {
       out.domain = of_hub_ = hub;
       out.what = founding_step::action::none;
-    } else if (in.domain != raft::domain_id{} && in.domain == of_hub_
-               && !has_other_streams(in, hub)) {
-      out.domain = of_hub_ = hub; // the hub has given up a second, empty domain
-      out.what = founding_step::action::join;
-    } else if (!may_join(in, hub)) {
+    } else if (!follows && !may_join(in, hub)) {
       out.stays_apart = true;
       if (in.links.must_extend && has_other_streams(in, hub)) out.conflict = in.hub.front().name;
-    } else if (in.links.must_extend || awaited_peers(in, now).empty()) {
+    } else if (follows || in.links.must_extend || awaited_peers(in, now).empty()) {
       out.domain = of_hub_ = hub;
       out.what = founding_step::action::join;
     }
