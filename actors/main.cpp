@@ -107,7 +107,7 @@ public:
       if (options().proxy_protocol) log::info("PROXY protocol enabled for client connections");
       log_tls(options());
       windows_.start_background();
-      expect_no_faults();
+      finish_startup();
       windows_.write_ports_file(options());
       ::malloc_trim(0); // the start has made copies of the options, which may be large
       log::info("Server is ready");
@@ -178,7 +178,7 @@ int run(const config::cli_result& cli) {
     return fail(valid.error().context);
   }
   log_notices(cli);
-  expect_failed_start();
+  install_terminate_handler();
   int code = process(cli, service).run();
   log::stop();
   return code;

@@ -24,7 +24,7 @@ std::atomic<bool> has_started{false};
   static std::atomic_flag is_ending;
   bool is_said = false;
   if (is_ending.test_and_set()) {
-    // Another thread says it and ends the process, unless it waits for this one: the log's.
+    // The first thread logs and exits. It blocks if this one is the log's thread.
     ::sleep(1);
   } else {
     try {
@@ -65,9 +65,9 @@ bool has_spare_memory() {
 
 } // namespace
 
-void expect_failed_start() { usual_end = std::set_terminate(on_uncaught); }
+void install_terminate_handler() { usual_end = std::set_terminate(on_uncaught); }
 
-void expect_no_faults() {
+void finish_startup() {
   if (!has_spare_memory())
     end_with_line("Cannot start", "cannot allocate memory: raise the limit of the address space");
   has_started = true;

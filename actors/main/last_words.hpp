@@ -1,15 +1,13 @@
-// What the process says of an exception that nobody catches, in whichever thread.
+// The terminate handler: how the process ends after an uncaught exception in any thread.
 #pragma once
 
 namespace troupe {
 
-/// From now on it is logged as "Cannot start", and the exit code is 1. A constructor that gets no
-/// thread ends so, below its own hands.
-void expect_failed_start();
+/// Installs the handler. It logs "Cannot start" and exits with 1.
+void install_terminate_handler();
 
-/// From now on only a lack of memory ends with a line and exit code 1; anything else is a fault,
-/// and aborts. Does not return if there is too little memory left to serve a client or to stop in
-/// order.
-void expect_no_faults();
+/// Exits with 1 if less than 4 MiB can be mapped. Afterwards the handler exits with 1 only for
+/// std::bad_alloc, and aborts for other exceptions.
+void finish_startup();
 
 } // namespace troupe

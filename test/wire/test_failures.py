@@ -179,7 +179,7 @@ class Start(unittest.TestCase):
 
     @unittest.skipIf(SANITIZED, "a sanitizer needs memory and descriptors of its own")
     def test_just_enough_memory(self):
-        """Halving ends at the edge, wherever the size of the binary has put it."""
+        """Bisects to the lowest limit that works, which depends on the binary's size."""
         lacks, suffices = 20 << 20, 1 << 32
         while suffices - lacks > 16 << 10:
             middle = (lacks + suffices) // 2
