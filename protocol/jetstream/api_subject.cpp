@@ -94,7 +94,7 @@ constexpr call_row call_rows[] = {
     {api_call::server_remove, "SERVER.REMOVE", part::none, part::none, false,
      "meta_server_remove_response"},
     {api_call::server_evacuate, "SERVER.EVACUATE", part::none, part::none, false,
-     "meta_server_remove_response"},
+     "meta_server_evacuate_response"},
     {api_call::account_purge, "ACCOUNT.PURGE", part::account, part::none, false,
      "account_purge_response"},
     {api_call::account_stream_move, "ACCOUNT.STREAM.MOVE", part::account, part::stream, false,
