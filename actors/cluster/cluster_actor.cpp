@@ -215,8 +215,11 @@ void cluster_actor::on_login(const route_login& login) {
 }
 
 void cluster_actor::on_introduced(const route_introduced& route) {
-  if (const route_entry* const link = links_.find(route.link))
+  if (const route_entry* const link = links_.find(route.link)) {
+    if (route.who->server_id != topology_.self().server_id)
+      history_.answered(route.link, route.who->server_name);
     topology_.on_introduction(route.link, *route.who, link->host, home().now());
+  }
   arm();
 }
 

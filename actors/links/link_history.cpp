@@ -31,9 +31,18 @@ void link_history::dialed(link_id link, std::string_view address) {
       .of = entry(&record::address, address), .address = std::string(address), .complaint = {}};
 }
 
+void link_history::answered(link_id link, std::string_view server_name) {
+  const auto it = links_.find(link);
+  if (it != links_.end() && !server_name.empty()) name(it->second, server_name);
+}
+
 void link_history::admitted(link_id link, std::string_view server_name) {
   open_link& l = links_[link];
   l.admitted = true;
+  name(l, server_name);
+}
+
+void link_history::name(open_link& l, std::string_view server_name) {
   const auto before = std::exchange(l.of, entry(&record::server, server_name));
   if (!before || before == l.of) return;
   before->address.clear(); // another server answers there now

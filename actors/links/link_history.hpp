@@ -31,6 +31,8 @@ public:
 
   /// This server dials. Connections of others begin with `admitted`.
   void dialed(link_id link, std::string_view address);
+  /// A server has told its name, though the connection may turn out to be needless.
+  void answered(link_id link, std::string_view server_name);
   void admitted(link_id link, std::string_view server_name);
   /// The other end, or this one, says what is wrong; the connection's end follows.
   void complained(link_id link, std::string_view text);
@@ -49,6 +51,7 @@ private:
     std::string complaint;
   };
 
+  void name(open_link& l, std::string_view server_name);
   std::shared_ptr<record> entry(std::string record::*key, std::string_view text);
 
   size_t most_;

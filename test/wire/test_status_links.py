@@ -4,6 +4,7 @@ import tempfile
 import unittest
 
 from harness import Server, free_port, pub, wait_until
+from harness.cluster_case import cluster_url
 from harness.leaf_case import remote
 from harness.peer import recent_go_server
 from harness.status_case import StatusCase, metric, problems
@@ -42,6 +43,15 @@ class Links(StatusCase):
         address = f"127.0.0.1:{free_port()}"
         self.up_and_down("gateway", f'gateway {{ name: near, listen: "127.0.0.1:-1", gateways: [{{name: far, url: "nats://u:link-secret@{address}"}}] }}',
                          f'gateway {{ name: far, listen: "{address}", authorization {{ user: u, password: link-secret }} }}')
+
+    def test_a_peer_that_has_dialed_first_keeps_its_name(self) -> None:
+        address = f"127.0.0.1:{free_port()}"
+        near = self.node([f"nats://{address}"], monitor=True)
+        far = Server(config=f'server_name: far\ncluster {{ name: west, listen: "{address}", routes: ["{cluster_url(near)}"] }}')
+        self.addCleanup(far.kill)
+        wait_until(lambda: [(x["peer"], x["state"]) for x in near.json("/statusz?links=1")["links"]] == [("far", "up")], "one link")
+        far.kill()
+        self.assertEqual(self.problem(near, "link_down")["link"], "far")
 
 
 class SecondJetStream(StatusCase):
