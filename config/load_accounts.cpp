@@ -107,6 +107,8 @@ void load_account_field(load_context& ctx, const option_row& row, const std::str
     load_limits(ctx, v, out.limits);
   } else if (name == "slow_consumer_policy") {
     out.slow_consumer_policy = load_slow_consumer_policy(ctx, v);
+  } else if (name == "rate_limit") {
+    out.rate = load_rate_limit(ctx, v);
   } else if (name == "msg_trace") {
     load_trace(ctx, v, key, out);
   } else if (name == "jetstream") {
@@ -173,6 +175,19 @@ std::optional<slow_consumer_policy> load_slow_consumer_policy(load_context& ctx,
   const auto policy = name ? slow_consumer_policy_named(*name) : std::nullopt;
   if (name && !policy) ctx.error(v, "slow_consumer_policy must be 'adaptive', 'evict' or 'pace'");
   return policy;
+}
+
+rate_limit load_rate_limit(load_context& ctx, const value& v) {
+  rate_limit out;
+  const map* const fields = ctx.block(v);
+  if (!fields) return out;
+  for (auto& [key, field] : *fields) {
+    const option_row* const row = ctx.known("rate_limit", key, field);
+    const int64_t* const n = row ? ctx.integer(field) : nullptr;
+    if (n && *n < 0) ctx.error(field, "rate_limit." + key + " must not be negative; 0 is no limit");
+    else if (n) (row->name() == "msgs" ? out.msgs : out.bytes) = *n;
+  }
+  return out;
 }
 
 void load_accounts(load_context& ctx, const value& v) {

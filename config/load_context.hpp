@@ -90,6 +90,8 @@ std::optional<permissions> load_permissions(load_context& ctx, const value& v);
 void load_accounts(load_context& ctx, const value& v);
 /// Of the server or of an account; nothing after an error.
 std::optional<slow_consumer_policy> load_slow_consumer_policy(load_context& ctx, const value& v);
+/// Of a user or of an account.
+rate_limit load_rate_limit(load_context& ctx, const value& v);
 /// Exports and imports of one account.
 std::vector<export_options> load_exports(load_context& ctx, const value& v);
 std::vector<import_options> load_imports(load_context& ctx, const value& v);

@@ -49,6 +49,8 @@ std::optional<user_options> load_user(load_context& ctx, const value& entry) {
       user.perms = load_permissions(ctx, v);
     } else if (name == "allowed_connection_types") {
       user.allowed_connection_types = load_connection_types(ctx, v);
+    } else if (name == "rate_limit") {
+      user.rate = load_rate_limit(ctx, v);
     } else if (auto b = ctx.boolean(v)) {
       user.proxy_required = *b;
     }

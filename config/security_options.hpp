@@ -109,6 +109,12 @@ struct permissions {
   bool operator==(const permissions&) const = default;
 };
 
+/// What clients may publish in a second; 0: any amount.
+struct rate_limit {
+  int64_t msgs = 0, bytes = 0;
+  bool operator==(const rate_limit&) const = default;
+};
+
 struct user_options {
   std::string name;                                   // empty when `nkey` is set
   std::string password;                               // plain text or bcrypt ("$2a$...")
@@ -117,6 +123,7 @@ struct user_options {
   std::optional<permissions> perms;                   // already merged with the block's defaults
   std::vector<std::string> allowed_connection_types;  // upper case; empty: all
   bool proxy_required = false;
+  rate_limit rate{};
   bool operator==(const user_options&) const = default;
 };
 
@@ -199,6 +206,7 @@ struct account_options {
   std::string trace_dest;
   int trace_sampling = 100;
   std::optional<config::slow_consumer_policy> slow_consumer_policy;  // nothing: the server's
+  rate_limit rate{};
   std::optional<account_jetstream_options> jetstream;  // nothing: the account has none
   std::shared_ptr<const account_claims> claims;  // of operator mode, for the monitoring; else nullptr
   // Users of all accounts stand in authorization.users, with `account` set.

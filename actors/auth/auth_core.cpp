@@ -169,6 +169,7 @@ private:
     rules->account = u.account.empty() ? std::string(default_account) : u.account;
     rules->secret_digest = secret_digest(u.password);
     rules->proxy_required = u.proxy_required || proxy_required_;
+    rules->rate = u.rate;
     if (u.perms) limit(*rules, *u.perms);
     entry e{std::move(rules), u.password, u.allowed_connection_types,
             u.proxy_required || proxy_required_, u.password.empty() && may_be_named(o, u)};

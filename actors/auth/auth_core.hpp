@@ -59,6 +59,7 @@ struct user_rules {
   std::shared_ptr<const operator_account> as_of;
   std::vector<std::string> tags;
   int64_t max_subscriptions = no_limit, max_payload = no_limit;  // its own; the account's may be narrower
+  config::rate_limit rate{};                                     // a JWT has it in `tags`
   int64_t issued_at_s = 0;
   /// Wall clock seconds at which the session ends; 0: never. For the user, and for its account.
   int64_t expires_at_s = 0, account_expires_at_s = 0;

@@ -103,7 +103,7 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
   is_parsing_ = true;
   const rollback parsed([this] { is_parsing_ = false; });
   frame next;
-  while (used < in.size() && !is_closed_ && reads(false)) {
+  while (used < in.size() && !is_closed_ && !is_paced_ && reads(false)) {
     flaw bad = read_frame(in.substr(used), max_packet_bytes(), next);
     if (!connect_received() && next.type != packet_type::connect)
       bad = violation("the first packet is no CONNECT: this port speaks MQTT");

@@ -56,6 +56,7 @@ public:
   /// Offers the kept input again, after the reader has waited for something.
   template <class Reader>
   void read_kept(reactor& home, Reader&& reader);
+  size_t kept_bytes() const { return partial_bytes_; }
   /// The block that holds the bytes of the `on_bytes` under way.
   buffer* reading_from() const { return reading_from_; }
 

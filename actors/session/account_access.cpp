@@ -74,6 +74,7 @@ void account_access::apply_bounds() {
   }
   client_.protocol().bound(bounds);
   client_.pacing.choose_policy();
+  client_.pacing.choose_rate_limits();
 }
 
 void account_access::take_rules(user_rules_ptr rules) {

@@ -118,6 +118,7 @@ bool client_connection::publish(const op& o) {
                            .trace = trace_.get()};
   const bool delivered =
     hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
+  client_.pacing.on_published(o.payload.size());
   home().run_early_flushes();
   return delivered;
 }

@@ -52,6 +52,7 @@ private:
   void begin(nanos now) override { core_.greet(now); }
   size_t on_bytes(std::string_view bytes, nanos now) override { return core_.on_bytes(bytes, now); }
   size_t needed() const override { return core_.needed(); }
+  void set_paced(bool is_paced) override { core_.set_paced(is_paced); }
   nanos deadline() const override { return core_.deadline(); }
   void on_deadline(nanos now, bool is_excused) override;
   void on_delivered(nanos now) override { core_.delivered(now); }

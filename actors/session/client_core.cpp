@@ -54,7 +54,7 @@ size_t client_core::on_bytes(std::string_view in, nanos now) {
   bool active = false;
   op o;
   needed_ = 0;
-  while (!closed_ && !pending_login_ && used < in.size()) {
+  while (!closed_ && !paced_ && !pending_login_ && used < in.size()) {
     std::string_view rest = in.substr(used);
     if (awaiting_auth() && (rest[0] | 0x20) != 'c') {
       login_without_connect();

@@ -147,6 +147,7 @@ public:
     if (no_responders_ && !closed_) answer_no_responders(subject, reply);
   }
   bool headers() const { return headers_; }
+  void set_paced(bool is_paced) { paced_ = is_paced; }
   bool connect_received() const { return connect_received_; }
   /// Whether the client understands an INFO after the first one.
   bool takes_async_info() const { return connect_received_ && async_info_ && first_pong_sent_; }
@@ -230,6 +231,7 @@ private:
   bool first_pong_sent_ = false;
   bool async_info_ = false;
   bool closed_ = false;
+  bool paced_ = false;  // it takes no operation
   bool restricted_ = false;
   bool in_system_account_ = false;
   bool mapped_ = false;

@@ -36,6 +36,8 @@ public:
   virtual bool reads(bool is_held) const { return !is_held; }
   /// It is held no more. Called in the middle of a reader's pacing: send nothing here.
   virtual void on_released() {}
+  /// A rate limit: while it is paced, `on_bytes` takes no further operation.
+  virtual void set_paced(bool is_paced) = 0;
   virtual nanos deadline() const = 0;
   /// `is_excused`: the server has kept the client from answering.
   virtual void on_deadline(nanos now, bool is_excused) = 0;

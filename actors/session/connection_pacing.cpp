@@ -68,8 +68,8 @@ void connection_pacing::flush() {
   const bool was_blocked = io.is_blocked();
   if (const io_result sent = io.flush(client_.home()); sent.status != io_status::ok) {
     // After a reset epoll reports the socket until its input has been read to the end.
-    const bool reads_on =
-        (sent.error == EPIPE || sent.error == ECONNRESET) && client_.protocol().hears_last_words();
+    const bool reads_on = (sent.error == EPIPE || sent.error == ECONNRESET)
+                          && (rate_ || client_.protocol().hears_last_words());
     if (client_.is_open() && !reads_on) client_.close(closed_reason::write_error);
     return;
   }
@@ -143,7 +143,8 @@ nanos connection_pacing::deadline() const {
   const nanos write = client_.io.is_blocked()
                           ? write_deadline_.due(client_.hub().policy().settings.write_deadline)
                           : nanos::max();
-  return std::min({write, as_reader_.deadline(), as_publisher_.deadline()});
+  return std::min({write, as_reader_.deadline(), as_publisher_.deadline(),
+                   rate_ ? rate_->deadline() : nanos::max()});
 }
 
 void connection_pacing::on_deadline(nanos now) {
@@ -152,11 +153,19 @@ void connection_pacing::on_deadline(nanos now) {
     as_publisher_.on_deadline(now);
     follow_own_pace();
   }
+  if (rate_ && rate_->deadline() <= now) rate_->resume();
   if (client_.io.is_blocked()) on_write_deadline(now);
 }
 
 bool connection_pacing::take_excuse() {
-  return write_deadline_.take_progress() || (is_held() && !client_.io.is_blocked());
+  const bool was_paced = rate_ && rate_->take_excuse();
+  return write_deadline_.take_progress() || ((is_held() || was_paced) && !client_.io.is_blocked());
+}
+
+bool connection_pacing::allow_last_words() {
+  const bool has_waited = is_paced();
+  if (rate_) rate_->allow_last_words();
+  return has_waited && !is_paced();
 }
 
 void connection_pacing::on_write_deadline(nanos now) {

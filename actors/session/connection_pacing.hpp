@@ -7,11 +7,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "actors/observe/snapshots.hpp"
 #include "actors/session/owed_reports.hpp"
 #include "actors/session/publisher_pacing.hpp"
+#include "actors/session/rate_pacing.hpp"
 #include "actors/session/reader_pacing.hpp"
 #include "actors/session/write_deadline.hpp"
 
@@ -67,6 +69,17 @@ public:
   /// After input that was handled with a haste other than `none`.
   void on_read(size_t bytes);
   bool is_held() const { return as_publisher_.waits(); }
+  void choose_rate_limits() { rate_pacing::choose(client_, rate_); }
+  void on_published(size_t bytes) {
+    if (rate_) [[unlikely]]
+      rate_->on_published(bytes);
+  }
+  bool is_paced() const { return rate_ && rate_->waits(); }
+  /// See rate_pacing. True: input that has waited may go on.
+  bool allow_last_words();
+  void report_unread_input() const {
+    if (rate_) rate_->report_unread_input();
+  }
   haste hurry() const { return as_publisher_.current(); }
 
   // -- time
@@ -103,6 +116,7 @@ private:
   hub_client& client_;
   reader_pacing as_reader_;
   publisher_pacing as_publisher_;
+  std::unique_ptr<rate_pacing> rate_; // null without a limit
   mutable owed_reports owed_reports_; // to the publishers that `keeps_up` has denied
   write_deadline write_deadline_;     // while the socket takes no more
   uint32_t stalls_ = 0;

@@ -197,7 +197,7 @@ struct hub_client::reader {
 
 bool hub_client::reads() const {
   return !closing() && links_full_ == 0 && protocol_.reads(pacing.is_held()) && !login.waits()
-         && !(opening_ && opening_->waits());
+         && !pacing.is_paced() && !(opening_ && opening_->waits());
 }
 
 /// While nothing is read, only this tells that a client has given up.
@@ -246,8 +246,10 @@ void hub_client::handle_io(uint32_t events) {
   if (events & EPOLLIN || is_gone) {
     // The event may be older than a hold. A peer that is gone adds no more than its socket has,
     // which is taken at once.
-    if (is_open() && (reads() || is_gone)) read();
+    if (is_gone && pacing.allow_last_words()) resume_input();
+    if (is_open() && (reads() || (is_gone && !pacing.is_paced()))) read();
     read_what_waits();
+    if (is_gone && pacing.is_paced()) close(closed_reason::read_error);
     // Reading may have left answers of a stage's own to be written.
     if (has_stages_) update_interest();
   }
@@ -296,8 +298,9 @@ void hub_client::close_taken_over() {
 /// A client that reconnects may overtake its own last messages and its DISCONNECT.
 void hub_client::close_behind_input() {
   constexpr int most_reads = 64; // about what a socket holds
+  if (pacing.allow_last_words()) resume_input();
   for (int i = 0; i < most_reads && is_open() && protocol_.reads(false) && !login.waits(); ++i)
-    if (!read()) break;
+    if (pacing.is_paced() || !read()) break;
   close(closed_reason::duplicate_client_id);
 }
 
@@ -396,7 +399,9 @@ void hub_client::on_flow_timer(nanos now) {
     return;
   }
   if (!is_open()) return;
+  const bool was_paced = pacing.is_paced();
   pacing.on_deadline(now);
+  if (was_paced && resumes_) resume_input(); // before more is read, or the input that waits grows
   if (is_open() && reads() && io.socket().has_input()) on_io(EPOLLIN);
   if (is_open()) arm_flow_timer();
 }
@@ -441,6 +446,7 @@ void hub_client::end_turn() {
 void hub_client::begin_lingering() {
   const bool has_few = protocol_.subscriptions().size() <= closed_subs_kept;
   last_words_ = std::make_unique<observe::connection_snapshot>(report.snapshot(has_few));
+  pacing.report_unread_input();
   protocol_.shut(reason_);
   pacing.release_all();
   opening_.reset();

@@ -21,6 +21,7 @@
 #include "actors/routing/account.hpp"
 #include "actors/session/cluster_view.hpp"
 #include "actors/session/link_roster.hpp"
+#include "actors/session/rate_limit_core.hpp"
 #include "actors/session/session_events.hpp"
 #include "actors/session/session_settings.hpp"
 #include "actors/session/websocket_policy.hpp"
@@ -93,6 +94,7 @@ struct node_context {
   uint64_t closed_kept = max_closed_clients_kept;  // of the whole node
   std::atomic<uint64_t> closed{0};  // sessions that ended so far
   link_roster roster;
+  rate_buckets rates;
 
   /// The servers behind routes and gateways. Any thread; costs a lock and a pointer's copy.
   link_census_ptr census() const { return roster.census(); }

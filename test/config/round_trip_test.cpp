@@ -120,6 +120,7 @@ private:
     set("user.permissions", "{publish: x}", "{publish: y}", "user: u");
     set("user.allowed_connection_types", "[STANDARD]", "[WEBSOCKET]", "user: u");
     set("user.proxy_required", "true", "false", "user: u");
+    set("user.rate_limit", "{msgs: 7}", "{msgs: 8}", "user: u");
     set("user.nkey", user, user2);
     set("permissions.publish", "x", "y");
     set("permissions.subscribe", "x", "y");
@@ -145,6 +146,7 @@ private:
     set("account.exports", "[{stream: x}]", "[{stream: y}]");
     set("account.jetstream", "true", "false");
     set("account.limits", "{max_payload: 7}", "{max_payload: 8}");
+    set("account.rate_limit", "{bytes: 7}", "{bytes: 8}");
     set("account.msg_trace", "x", "y");
     set("mapping.destination", "x", "y", "weight: 50");
     set("mapping.weight", "50", "60", "destination: x");
@@ -284,7 +286,8 @@ texts texts_of(const option_row& row) {
 /// How a block gets into a file, by its name: as judged.txt says.
 const std::map<std::string, std::string>& patterns() {
   static const std::map<std::string, std::string> all = [] {
-    std::map<std::string, std::string> out{{"route_auth", "cluster { authorization { @ } }"}};
+    std::map<std::string, std::string> out{{"route_auth", "cluster { authorization { @ } }"},
+                                           {"rate_limit", "accounts { A { rate_limit { @ } } }"}};
     std::ifstream in(troupe::test::data_path("test/config/golden/judged.txt"));
     for (std::string line; std::getline(in, line);) {
       if (!line.starts_with("block ")) continue;

@@ -1,0 +1,147 @@
+#include "actors/session/rate_pacing.hpp"
+
+#include <sys/ioctl.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "actors/observe/incidents.hpp"
+#include "actors/observe/log_interval.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
+#include "actors/session/client_hub.hpp"
+#include "actors/session/hub_client.hpp"
+#include "protocol/client/go_quote.hpp"
+
+namespace troupe {
+namespace {
+
+/// The bucket fills meanwhile, so a high rate costs no timer for each message.
+constexpr std::chrono::milliseconds shortest_rate_pause{2};
+constexpr std::chrono::seconds credit_for_last_words{1};
+
+observe::incident pacing_incident(const hub_client& client) {
+  const observe::connection_snapshot who = client.report.snapshot(false);
+  observe::incident event;
+  event.kind = observe::incident_kind::rate_limited;
+  event.account = client.access.account().name();
+  event.user = who.authorized_user;
+  event.client_name = who.name.empty() ? who.mqtt_client : who.name;
+  event.ip = who.ip;
+  event.cid = who.cid;
+  return event;
+}
+
+/// The key of a callout's user is new for each connection, and its name need not be unique.
+std::string bucket_owner(const hub_client& client, const user_rules& user,
+                         const config::rate_limit& limit) {
+  if (!user.by_callout) return user.name;
+  return fmt::format("{} {} {}", limit.msgs, limit.bytes,
+                     client.report.snapshot(false).authorized_user);
+}
+
+config::rate_limit limit_by_tags(std::span<const std::string> tags, const std::string& account,
+                                 const std::string& user) {
+  const tagged_rate_limit found = rate_limit_of_tags(tags);
+  if (found.ignored.empty()) return found.limit;
+  observe::incident event;
+  event.kind = observe::incident_kind::tag_ignored;
+  event.account = account;
+  event.user = user;
+  event.detail = go_quote(found.ignored.substr(0, 200))
+                 + " is neither troupe.rate_msgs:N nor troupe.rate_bytes:N with a plain number";
+  observe::record_incident(std::move(event));
+  return found.limit;
+}
+
+std::string rates_text(const config::rate_limit& limit) {
+  const std::string msgs = limit.msgs > 0 ? observe::format_count(limit.msgs, "message") : "";
+  const std::string bytes =
+      limit.bytes > 0 ? observe::format_bytes(static_cast<double>(limit.bytes)) : "";
+  return msgs + (msgs.empty() || bytes.empty() ? "" : " and ") + bytes + " a second";
+}
+
+} // namespace
+
+void rate_pacing::choose(hub_client& client, std::unique_ptr<rate_pacing>& kept) {
+  const user_rules_ptr& user = client.access.rules();
+  const routing::account& account = client.access.account();
+  const auto options = account.rules();
+  const auto bucket = [&](config::rate_limit limit, std::optional<std::string> owner) {
+    if (limit == config::rate_limit{}) return std::shared_ptr<rate_bucket>();
+    return client.hub().node().rates.find(account.name(), std::move(owner), limit,
+                                          client.home().now());
+  };
+  std::shared_ptr<rate_bucket> of_user;
+  if (user) {
+    const config::rate_limit limit =
+        user->tags.empty() ? user->rate : limit_by_tags(user->tags, account.name(), user->name);
+    if (limit != config::rate_limit{}) of_user = bucket(limit, bucket_owner(client, *user, limit));
+  }
+  std::shared_ptr<rate_bucket> of_account = bucket(
+      options->claims ? limit_by_tags(options->claims->tags, account.name(), {}) : options->rate,
+      std::nullopt);
+  if (kept && kept->of_user_ == of_user && kept->of_account_ == of_account) return;
+  if (const auto before = std::exchange(kept, nullptr)) before->resume();
+  if (!of_user && !of_account) return;
+  kept = std::make_unique<rate_pacing>(client);
+  kept->of_user_ = std::move(of_user);
+  kept->of_account_ = std::move(of_account);
+}
+
+void rate_pacing::on_published(std::size_t bytes) {
+  const nanos now = client_.home().now();
+  const nanos by_user = of_user_ ? of_user_->charge(bytes, now) : now;
+  const nanos by_account = of_account_ ? of_account_->charge(bytes, now) : now;
+  const nanos free_at = std::max(by_user, by_account);
+  if (free_at <= now + credit_ || !client_.is_open()) return;
+  until_ = std::max(free_at, now + shortest_rate_pause);
+  has_waited_ = true;
+  client_.protocol().set_paced(true);
+  client_.update_interest();
+  client_.arm_flow_timer();
+  ++pauses_;
+  if (now >= reports_at_) report(by_user > by_account ? *of_user_ : *of_account_, now);
+}
+
+void rate_pacing::resume() {
+  if (!waits()) return;
+  until_ = nanos::max();
+  client_.protocol().set_paced(false);
+  client_.resume_later();
+}
+
+void rate_pacing::allow_last_words() {
+  if (std::exchange(credit_, credit_for_last_words) > nanos::zero()) return;
+  if (until_ <= client_.home().now() + credit_) resume();
+}
+
+void rate_pacing::report_unread_input() const {
+  if (!waits()) return;
+  int in_socket = 0;
+  ::ioctl(client_.io.socket().fd(), FIONREAD, &in_socket);
+  const double unread = static_cast<double>(client_.io.kept_bytes()) + in_socket;
+  if (unread == 0) return;
+  observe::incident event = pacing_incident(client_);
+  event.category = event.reason = "unread";
+  event.detail = "its connection from " + event.ip + " ended while at least "
+                 + observe::format_bytes(unread) + " of its input waited";
+  static observe::log_interval interval;
+  if (interval.is_due())
+    log::warn("{} - Paced messages may be lost: {}", client_.report.label(), event.detail);
+  observe::record_incident(std::move(event));
+}
+
+void rate_pacing::report(const rate_bucket& cause, nanos now) {
+  observe::incident event = pacing_incident(client_);
+  event.category = &cause == of_user_.get() ? "user" : "account";
+  event.reason = "its " + event.category + " may publish " + rates_text(cause.limit());
+  event.count = std::exchange(pauses_, 0);
+  if (reports_at_ == nanos::min())
+    log::info("{} - Publisher is paced: {}", client_.report.label(), event.reason);
+  reports_at_ = now + std::chrono::seconds(1);
+  observe::record_incident(std::move(event));
+}
+
+} // namespace troupe
