@@ -35,6 +35,9 @@ struct pending_message {
   bool operator==(const pending_message&) const = default;
 };
 
+/// Not delivered yet: it waits for an earlier message of its key, whose hash `time` is.
+constexpr bool is_held(const pending_message& m) { return m.deliveries == 0 && m.time < 0; }
+
 struct consumer_state {
   consumer_position delivered;
   consumer_position ack_floor;          // everything up to here is acknowledged

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <vector>
 
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/reserved_subject.hpp"
@@ -277,6 +278,7 @@ refusal check_consumer_fields(const consumer_config& config, const stream_config
     return refuse(api_errc::consumer_create_durable_and_name_mismatch);
   }
   if (refusal e = check_metadata(config)) return e;
+  if (refusal e = check_options(config, stream)) return e;
   if (refusal e = check_consumer_lines(config)) return e;
   return check_priority(config);
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
 #include "protocol/json/syntax.hpp"
@@ -131,11 +132,12 @@ refusal check_mirror(stream_config& config, const stream_rules_context& context,
   from.add(*origin);
   if (has_larger_messages(*origin, config))
     return make_api_error(api_errc::mirror_max_message_size_too_big);
-  if (context.pedantic && config.mirror_direct != origin->allow_direct) {
+  const bool shares_gets = origin->allow_direct && !is_linearizable(*origin);
+  if (context.pedantic && config.mirror_direct != shares_gets) {
     return make_api_error(api_errc::pedantic,
                           "origin stream has direct get set, mirror has it disabled");
   }
-  config.mirror_direct = origin->allow_direct;
+  config.mirror_direct = shares_gets;
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "protocol/jetstream/asset_metadata.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/session_stream_rules.hpp"
@@ -302,6 +303,7 @@ refusal check_stream_config(stream_config& config, const stream_rules_context& c
   if (refusal e = check_max_bytes(config, context.account)) return e;
   if (refusal e = check_subject_transform(config)) return e;
   if (refusal e = check_republish(config, context.pedantic)) return e;
+  if (refusal e = check_options(config)) return e;
   if (refusal e = check_stream_lines(config)) return e;
   return check_placement(config);
 }

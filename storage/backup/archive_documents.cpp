@@ -18,7 +18,16 @@ void write_position(json_writer& w, std::string_view name, const consumer_positi
   w.end_object();
 }
 
-std::string consumer_document(const stored_consumer& consumer) {
+/// The format has no place for held messages, so the consumer goes on with the first of them.
+void rewind_to_held(consumer_state& state) {
+  const auto held = std::ranges::find_if(state.pending, is_held);
+  if (held == state.pending.end()) return;
+  state.delivered.stream = held->stream - 1;
+  state.pending.erase(held, state.pending.end());
+}
+
+std::string consumer_document(stored_consumer consumer) {
+  rewind_to_held(consumer.state);
   std::string out;
   json_writer w{out};
   w.begin_object();

@@ -8,8 +8,7 @@
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
-#include "storage/files/memory_file_system.hpp"
-#include "test/actors/stream_fixture.hpp"
+#include "test/actors/fixtures/consumer_bench.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
 
@@ -20,84 +19,6 @@ using namespace std::chrono_literals;
 namespace {
 
 using numbers = std::vector<uint64_t>;
-
-struct consumer_bench : stream_port, consumer_listener, delivery_sink {
-  storage::memory_file_system files;
-  std::optional<stream_core> stream;
-  std::unique_ptr<storage::consumer_log> log;
-  std::optional<consumer_set> set;
-  int64_t now = std::chrono::nanoseconds(1000h).count();
-  std::vector<notice> notices;
-  numbers got;
-  std::map<uint64_t, std::string> acks;
-  bool takes = true;
-
-  consumer_bench() {
-    REQUIRE(files.make_directory("/s"));
-    storage::store_options options;
-    options.directory = "/s";
-    opened_store opened;
-    opened.store = std::move(*storage::stream_store::open(files, options));
-    stream_config config;
-    config.max_msg_size = -1;
-    const auto meter = std::make_shared<usage_meter>();
-    stream.emplace(config, std::move(opened),
-                   std::make_unique<stream_usage>(meter, meter, storage_type::file));
-    reopen();
-  }
-  void reopen() {
-    if (const auto job = log ? log->take_job() : nullptr) REQUIRE(job->run());
-    set.reset();
-    log = std::move(*storage::consumer_log::open(files, "/s", store().state().last));
-    set.emplace(*stream, log.get(), consumer_settings{"S", "", "hash"}, *this, *this);
-    set->set_time(now);
-    for (const auto& one : log->take_consumers())
-      set->load(one);
-  }
-
-  bool has_interest(std::string_view subject) const override { return subject == "inbox"; }
-  void post(notice what) override { notices.push_back(std::move(what)); }
-  void on_added(consumer_core&) override {}
-  void on_updated(consumer_core&) override {}
-  void on_removed(consumer_core&) override {}
-  bool send(const delivery& what) override {
-    if (!takes) return false;
-    got.push_back(parse_ack_subject(what.reply)->stream_seq);
-    acks[got.back()] = what.reply;
-    return true;
-  }
-
-  storage::stream_store& store() { return stream->store(); }
-  consumer_core& c() { return *set->find("C"); }
-  void create(consumer_config config = {}) {
-    config.ack = ack_policy::explicit_acks;
-    config.max_waiting = 10;
-    set->create("C", std::move(config), stream_seq{1});
-  }
-  uint64_t publish(std::string_view subject = "a") {
-    const stream_seq seq = store().append(subject, {}, "x", now);
-    set->set_committed(seq);
-    return value(seq);
-  }
-  numbers after(std::chrono::nanoseconds span) {
-    now += span.count();
-    c().on_time(now);
-    int64_t budget = INT64_MAX;
-    c().deliver(*this, budget, now);
-    return std::exchange(got, {});
-  }
-  numbers pull(std::string_view request) {
-    c().on_pull("inbox", request, now);
-    return after(0s);
-  }
-  void step_clock(std::chrono::nanoseconds by) {
-    jetstream::test::step_clock(stream->clock(), now, by);
-  }
-  void answer(uint64_t seq, std::string_view body) { c().on_ack(acks.at(seq), {}, body, now); }
-  std::chrono::nanoseconds sleeps() {
-    return std::chrono::nanoseconds(c().next_deadline(now) - now);
-  }
-};
 
 } // namespace
 
@@ -122,7 +43,7 @@ TEST_CASE_METHOD(consumer_bench,
   CHECK(c().next_deadline(now) == never);
   reopen();
   CHECK(c().ack_floor() == stream_seq{1});
-  CHECK(c().needs(stream_seq{1}));
+  CHECK(c().needs(stream_seq{1}, "a"));
 }
 
 TEST_CASE_METHOD(consumer_bench, "consumer: a late ack takes back the redelivery") {

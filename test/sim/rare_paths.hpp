@@ -71,6 +71,8 @@ enum class rare_path : uint8_t {
   full_disk,
   repair,
   direct_get,
+  dead_letter,
+  overtaken_key,
   // MQTT
   lost_parcel,
   cut_batch,
@@ -155,6 +157,8 @@ inline constexpr std::array rare_path_names{
     "a disk was full",
     "a replica was repaired",
     "a direct get found a message",
+    "a job became a dead letter",
+    "a job passed an earlier one that waited for its key",
     "the network lost a message",
     "a batch was cut at max_payload",
     "the session store asked for a new greeting",

@@ -12,6 +12,7 @@ ack_ledger::ack_ledger(storage::consumer_log* log, storage::consumer_number numb
       floor_(state.ack_floor) {
   for (const message& m : state.pending) {
     if (m.time == 0) exhausted_.emplace(m.stream, m);
+    else if (is_held(m)) held_.emplace(m.stream, m);
     else pending_.add({m.stream, m.consumer, clock_.steady(m.time), m.deliveries});
   }
   if (!state.pending.empty() && state.pending.front().time == 0) raise_floor();
@@ -25,14 +26,16 @@ stream_seq ack_ledger::first_unacked() const {
 
 storage::consumer_state ack_ledger::state() const {
   storage::consumer_state out{delivered_, floor_, {}};
-  for (const auto& [seq, m] : exhausted_)
-    out.pending.push_back(m);
   pending_.for_each([&](const message& m) {
     out.pending.push_back({m.stream, m.consumer, clock_.wall(m.time), m.deliveries});
   });
-  std::inplace_merge(out.pending.begin(), out.pending.begin() + exhausted_.size(),
-                     out.pending.end(),
-                     [](const message& a, const message& b) { return a.stream < b.stream; });
+  for (const auto* more : {&exhausted_, &held_}) {
+    const std::ptrdiff_t sorted = std::ssize(out.pending);
+    for (const auto& [seq, m] : *more)
+      out.pending.push_back(m);
+    std::inplace_merge(out.pending.begin(), out.pending.begin() + sorted, out.pending.end(),
+                       [](const message& a, const message& b) { return a.stream < b.stream; });
+  }
   // A stored floor lies before all unacked messages.
   if (first_unacked() <= floor_.stream)
     out.ack_floor = {consumer_seq{value(out.pending.front().consumer) - 1}, first_unacked() - 1};
@@ -41,8 +44,9 @@ storage::consumer_state ack_ledger::state() const {
 
 void ack_ledger::deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t now) {
   delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, std::max(delivered_.stream, seq)};
-  if (deliveries == 1) pending_.add({seq, delivered_.consumer, now, 1});
-  else pending_.restart(seq, now, deliveries);
+  if (deliveries > 1) pending_.restart(seq, now, deliveries);
+  else if (held_.empty() || !held_.contains(seq)) pending_.add({seq, delivered_.consumer, now, 1});
+  else pending_.add({seq, held_.extract(seq).mapped().consumer, now, 1}); // as the log has it
   if (log_ != nullptr)
     log_->delivered(number_, seq, delivered_.consumer, clock_.wall(now), deliveries);
 }
@@ -65,8 +69,16 @@ void ack_ledger::exhaust(message m) {
   if (log_ != nullptr) log_->delivered(number_, m.stream, m.consumer, m.time, m.deliveries);
 }
 
+void ack_ledger::hold(stream_seq seq, std::int64_t key_hash) {
+  const message m{seq, delivered_.consumer, key_hash, 0};
+  held_.emplace(seq, m);
+  delivered_.stream = std::max(delivered_.stream, seq);
+  if (log_ != nullptr) log_->delivered(number_, seq, m.consumer, m.time, m.deliveries);
+}
+
 bool ack_ledger::ack(stream_seq seq) {
   if (pending_.find(seq) != nullptr) remove_pending(seq);
+  else if (held_.erase(seq) != 0) raise_floor();
   else if (exhausted_.erase(seq) == 0) return false;
   shown_floor_ = floor_;
   if (log_ != nullptr) log_->acked(number_, seq);
@@ -81,11 +93,14 @@ void ack_ledger::remove_pending(stream_seq seq) {
 
 void ack_ledger::raise_floor() {
   const message* first = pending_.first();
+  if (!held_.empty() && (first == nullptr || held_.begin()->first < first->stream))
+    first = &held_.begin()->second;
   if (first == nullptr) floor_ = delivered_;
   else floor_ = {consumer_seq{value(first->consumer) - 1}, first->stream - 1};
 }
 
 void ack_ledger::pass(stream_seq seq) {
+  if (!held_.empty()) seq = std::min(seq, held_.begin()->first - 1);
   if (seq <= floor_.stream) return;
   floor_.stream = seq;
   shown_floor_ = floor_;
@@ -96,6 +111,7 @@ void ack_ledger::pass(stream_seq seq) {
 void ack_ledger::reset(stream_seq seq) {
   pending_.clear();
   exhausted_.clear();
+  held_.clear();
   shown_floor_ = floor_ = delivered_ = {consumer_seq{}, seq};
   if (log_ != nullptr) log_->reset(number_, state());
 }

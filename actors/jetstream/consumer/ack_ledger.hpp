@@ -3,7 +3,8 @@
 //
 // A message beyond `max_deliver` is *exhausted*: it is not pending any more, but it stays in a work
 // queue until a late ack or a deletion. The log keeps it as a pending message with the time 0.
-// Pure. Times are steady ones, except in the log and in a `consumer_state`.
+// A *held* message (key_order.hpp) is not delivered yet, but stops the ack floor like a pending
+// one. Pure. Times are steady ones, except in the log and in a `consumer_state`.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +31,8 @@ public:
   pending_table& pending() { return pending_; }
   const pending_table& pending() const { return pending_; }
   std::size_t exhausted() const { return exhausted_.size(); }
+  const std::map<stream_seq, message>& all_exhausted() const { return exhausted_; }
+  const std::map<stream_seq, message>& held() const { return held_; }
   /// Pending or exhausted.
   bool is_unacked(stream_seq seq) const {
     return pending_.find(seq) != nullptr || exhausted_.contains(seq);
@@ -44,7 +47,9 @@ public:
   /// A pending message counts as delivered at `time`.
   void restart_wait(message m, std::int64_t time);
   void exhaust(message m);
-  /// False if the message was not unacked.
+  /// `key_hash` is negative. deliver() or ack() follows.
+  void hold(stream_seq seq, std::int64_t key_hash);
+  /// False if the message was neither unacked nor held.
   bool ack(stream_seq seq);
   /// The stream has no messages up to `seq` any more, and none of them is unacked.
   void pass(stream_seq seq);
@@ -60,7 +65,7 @@ private:
   const stream_clock& clock_;
   storage::consumer_position delivered_, floor_, shown_floor_;
   pending_table pending_;
-  std::map<stream_seq, message> exhausted_;
+  std::map<stream_seq, message> exhausted_, held_;
 };
 
 } // namespace troupe::jetstream

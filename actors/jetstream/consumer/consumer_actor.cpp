@@ -40,6 +40,13 @@ consumer_actor::behavior_type consumer_actor::make_behavior() {
 }
 
 void consumer_actor::start() {
+  add_producer(0);
+  core_->wake_by([this] { wake(); });
+  follow_config();
+  wake();
+}
+
+void consumer_actor::subscribe() {
   const consumer_settings& s = tools_.settings;
   const std::string& name = core_->name();
   const std::string short_acks = ack_prefix(s.stream, name);
@@ -47,16 +54,13 @@ void consumer_actor::start() {
   std::set<std::string> filters{"$JS.API.CONSUMER.MSG.NEXT." + s.stream + "." + name};
   // Both forms, since a client may answer a delivery from before a restart or a reload.
   if (core_->config().ack != ack_policy::none) filters.insert({short_acks + ">", long_acks + ">"});
-  if (core_->config().flow_control)
+  if (core_->config().flow_control || core_->sends_dead_letters())
     filters.insert({flow_control_prefix(short_acks) + "*", flow_control_prefix(long_acks) + "*"});
   subscriptions_.set(filters);
-  add_producer(0);
-  core_->wake_by([this] { wake(); });
-  watch_interest();
-  wake();
 }
 
-void consumer_actor::watch_interest() {
+void consumer_actor::follow_config() {
+  subscribe();
   const consumer_config& config = core_->config();
   if (!config.is_push()) return;
   routing::shard_core& shard = tools_.bus.shard().core();
@@ -118,7 +122,7 @@ void consumer_actor::on_message(const routing::message& m) {
   if (m.subject.starts_with("$JS.ACK.")) {
     on_ack(m, body, now);
   } else if (m.subject.starts_with("$JS.FC.")) {
-    core_->on_flow_reply(m.subject, m.headers(), now);
+    core_->on_flow_reply(m.subject, m.headers(), now, body);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
     tools_.bus.on_pull(m.reply);
     core_->on_pull(m.reply, body, now, worker_of(m));
@@ -149,6 +153,26 @@ void consumer_actor::report_dropped(std::uint64_t acks, std::string_view when) c
             go_quote(core_->name()), go_quote(tools_.settings.stream), acks, when);
 }
 
+void consumer_actor::report_letters(const letter_trouble& trouble) const {
+  const auto report = [&](std::uint64_t count, const char* reason, const std::string& detail) {
+    if (count == 0) return;
+    observe::incident event;
+    event.kind = observe::incident_kind::dead_letters;
+    event.reason = reason;
+    event.account = tools_.bus.account_name();
+    event.stream = tools_.settings.stream;
+    event.consumer = core_->name();
+    event.detail = detail;
+    event.count = count;
+    observe::record_incident(std::move(event));
+    if (trouble.is_worth_a_line)
+      log::warn("Consumer {} of stream {}: dead letters {}: {}", go_quote(core_->name()),
+                go_quote(tools_.settings.stream), reason, go_quote(detail));
+  };
+  report(trouble.failures, "wait", trouble.cause);
+  report(trouble.lost, "are lost", "their stream has removed them before another one had them");
+}
+
 bool consumer_actor::take_ack(std::string_view subject, std::string_view reply,
                               std::string_view body, ack_path path, const worker_ptr& worker,
                               std::int64_t now) {
@@ -164,6 +188,7 @@ delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
   };
   const delivery_step step = reads_.run([&] { return waiting_acks_.take_some(budget, take); },
                                         [&] { return deliver_slice(budget, now); });
+  if (core_->sends_dead_letters()) report_letters(core_->take_letter_trouble(now));
   alarm_.not_after(workers_.deadline());
   alarm_.not_after(core_->next_deadline(now), now);
   return step;

@@ -56,8 +56,8 @@ public:
   const bus_subscriptions& subscriptions() const { return subscriptions_; }
   bool has_waiting_acks() const { return !waiting_acks_.empty(); }
   void start();
-  /// Follows the interest in the deliver subject that the consumer has now.
-  void watch_interest();
+  /// Its subscriptions, and the interest in its deliver subject.
+  void follow_config();
   /// One slice of deliveries, outside of any match.
   delivery_step run(std::int64_t& budget, std::int64_t now);
   /// It delivers nothing until each hold has been released.
@@ -71,6 +71,8 @@ protected:
   behavior_type make_behavior() override;
 
 private:
+  void subscribe();
+  void report_letters(const letter_trouble& trouble) const;
   void on_message(const routing::message& m);
   void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
   /// False: it has to wait for its message.

@@ -133,8 +133,17 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   context.unlisted_consumers = consumers.limitable_count() - others.size();
   if (old == nullptr)
     return check_new_consumer(asked.config, asked.action, stream, others, context);
-  return check_consumer_update(old->config(), asked.config, asked.action, stream, others,
-                               old->is_bound() && !asked.config.sourcing);
+  if (auto why = check_consumer_update(old->config(), asked.config, asked.action, stream, others,
+                                       old->is_bound() && !asked.config.sourcing))
+    return why;
+  if (old->holds_messages()
+      && (old->config().filters() != asked.config.filters()
+          || options_of(old->config()).order_by != options_of(asked.config).order_by))
+    return make_api_error(api_errc::consumer_invalid_policy,
+                          "metadata " + std::string(order_by_key)
+                              + " and the filters can not be updated while messages wait for their "
+                                "keys");
+  return std::nullopt;
 }
 
 /// The answer to a create or a reset, once the consumer knows how many messages it has left.
@@ -251,6 +260,7 @@ consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumer
   const auto invalid = [&](std::string_view why) {
     return refused(call, make_api_error(api_errc::consumer_invalid_reset, why));
   };
+  if (consumer.has_waiting_letters()) return invalid("dead letters wait for their stream");
   const consumer_config& config = consumer.config();
   stream_seq from{std::min(asked.seq, highest_start)};
   if (asked.seq == 0) {

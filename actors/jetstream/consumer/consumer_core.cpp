@@ -17,15 +17,11 @@ namespace troupe::jetstream {
 namespace {
 
 using namespace std::chrono_literals;
-using step = delivery_step::outcome;
 
 constexpr std::size_t expiries_at_once = 4096;
-constexpr std::int64_t cost_of_step = consumer_core::cost_of_message / 4; // of a search
 constexpr std::int64_t all_percent = 100;
 /// A client needs a moment between two pull requests, however short the threshold is.
 constexpr auto grace_between_pulls = 100ms;
-/// Under the ack policy `flow_control`, acks wait this long for more deliveries.
-constexpr auto burst_patience = 1s;
 /// September 2001. An ack subject with an earlier time was written by hand, and names no time.
 constexpr std::int64_t earliest_stored_time = 1'000'000'000'000'000'000;
 
@@ -39,6 +35,7 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
       cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(steady(now)) {
   const std::int64_t latest_start = undelayed_start(now);
   for (const message& m : from.state.pending) {
+    if (is_held(m)) continue;
     // A crash may have kept the removal of a message and lost its ack.
     if (!host.store.contains(m.stream)) ledger_.ack(m.stream);
     // A clock that was ahead of this one must not prolong the wait.
@@ -50,6 +47,7 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
   // The log forgets a start behind the end of the stream.
   const stream_seq start{std::min(config_.opt_start_seq, highest_start)};
   seek(std::max(ledger_.delivered().stream + 1, start));
+  apply_options();
 }
 
 void consumer_core::apply_config(std::int64_t now) {
@@ -63,6 +61,23 @@ void consumer_core::apply_config(std::int64_t now) {
   sample_percent_ = std::clamp<std::int64_t>(std::strtoll(config_.sample_freq.c_str(), nullptr, 10),
                                              0, all_percent);
   if (config_.priority != priority_policy::pinned_client) pin_ = {};
+}
+
+void consumer_core::apply_options() {
+  consumer_options options = options_of(config_);
+  naks_back_off_ = options.nak_backoff;
+  has_ignored_options_ = !options.ignored.empty();
+  if (!options.order_by) order_.reset();
+  else if (!order_ || order_->tokens() != *options.order_by)
+    order_ = std::make_unique<key_order>(host_, ledger_, cursor_, *options.order_by);
+  if (options.dead_letter.empty()) return letters_.reset();
+  dead_letters::sender from{name_, std::move(options.dead_letter),
+                            flow_control_prefix(current_ack_prefix()), config_.max_deliver,
+                            [this](stream_seq seq) {
+                              if (ledger_.ack(seq)) host_.release(seq);
+                            }};
+  if (letters_) letters_->redirect(std::move(from.subject), from.max_deliver);
+  else letters_ = std::make_unique<dead_letters>(host_, ledger_, std::move(from));
 }
 
 void consumer_core::seek(stream_seq from) {
@@ -90,7 +105,7 @@ consumer_info consumer_core::info(std::int64_t now) {
     out.num_redelivered =
         static_cast<std::int64_t>(ledger_.pending().redelivered() + ledger_.exhausted());
   out.num_waiting = static_cast<std::int64_t>(pulls_.size());
-  out.num_pending = cursor_.remaining();
+  out.num_pending = undelivered();
   if (host_.settings.cluster_of) out.cluster = host_.settings.cluster_of(config_);
   out.push_bound = bound_;
   out.paused = now < paused_until_;
@@ -100,6 +115,14 @@ consumer_info consumer_core::info(std::int64_t now) {
     out.priority_groups.push_back({config_.priority_groups.front(), pin_.id,
                                    pin_.id.empty() ? api_time{} : api_time::at(pin_.since)});
   return out;
+}
+
+stream_seq consumer_core::oldest_message() {
+  stream_seq oldest = holds_messages() ? ledger_.held().begin()->first : stream_seq{UINT64_MAX};
+  if (const message* first = ledger_.pending().first()) oldest = std::min(oldest, first->stream);
+  if (oldest != stream_seq{UINT64_MAX}) return oldest;
+  const storage::search_result next = cursor_.peek();
+  return next.what == storage::search_result::outcome::found ? next.sequence : stream_seq{};
 }
 
 storage::stored_consumer consumer_core::stored() const {
@@ -145,7 +168,7 @@ std::optional<status_line> consumer_core::refusal_of(const pull_request& request
     pin_.until = later_by(steady(now), config_.priority_timeout);
   }
   if (!request.no_wait) return std::nullopt;
-  const std::uint64_t there = cursor_.remaining() + ledger_.pending().due();
+  const std::uint64_t there = undelivered() + ledger_.pending().due();
   if (there == 0 && request.expires == 0ns) return pull_statuses::no_messages;
   if (there == 0 || pulls_.demand(there + 1) <= there) return std::nullopt;
   pulls_.drop_abandoned();
@@ -205,28 +228,50 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
     if (was_delivered) acknowledge(seq, now, is_doubtful);
     if (said.kind == ack_kind::next && !is_doubtful) on_pull(reply, said.argument, now, worker);
   } else if (said.kind == ack_kind::term && was_delivered) {
-    acknowledge(seq, now, is_doubtful);
-    events(now).terminated(named, said.argument);
+    terminate(named, said.argument, now, is_doubtful);
   } else if (said.kind == ack_kind::progress && pending != nullptr) {
     ledger_.restart_wait(*pending, steady(undelayed_start(now)));
   } else if (said.kind == ack_kind::nak && pending != nullptr) {
     events(now).naked(named);
-    if (said.delay > 0ns) {
-      const auto usual = ledger_.pending().wait_after(pending->deliveries);
-      ledger_.restart_wait(*pending, steady(delayed_start(later_by(now, *said.delay - usual))));
-    } else {
-      redeliver(*pending, now);
-    }
+    on_nak(*pending, said.delay.value_or(0ns), now);
   }
   const bool confirms = !reply.empty() && was_delivered && said.kind != ack_kind::next;
   return confirms ? ack_outcome::confirm : ack_outcome::done;
+}
+
+void consumer_core::on_nak(message m, std::chrono::nanoseconds delay, std::int64_t now) {
+  const auto usual = ledger_.pending().wait_after(m.deliveries);
+  if (delay > 0ns) ledger_.restart_wait(m, steady(delayed_start(later_by(now, delay - usual))));
+  else if (naks_back_off_ && !is_exhausted(m))
+    ledger_.restart_wait(m, steady(undelayed_start(now)));
+  else redeliver(m, now);
+}
+
+void consumer_core::terminate(const message& named, std::string_view reason, std::int64_t now,
+                              bool alone) {
+  if (!letters_) acknowledge(named.stream, now, alone);
+  else if (const message* pending = ledger_.pending().find(named.stream)) give_up(*pending, reason);
+  events(now).terminated(named, reason);
+}
+
+void consumer_core::give_up(message m, std::optional<std::string_view> termination) {
+  ledger_.exhaust(m);
+  if (order_) order_->on_done(m.stream);
+  if (letters_) letters_->add(m.stream, termination);
+}
+
+bool consumer_core::forget(stream_seq seq) {
+  if (!order_) return ledger_.ack(seq);
+  if (!ledger_.is_unacked(seq)) return false; // a held one is not for a client to ack
+  order_->on_done(seq);
+  return ledger_.ack(seq);
 }
 
 void consumer_core::acknowledge(stream_seq seq, std::int64_t now, bool alone) {
   if (config_.ack == ack_policy::none) return;
   last_ack_ = now;
   if (alone || config_.ack == ack_policy::explicit_acks) {
-    if (ledger_.ack(seq)) host_.release(seq);
+    if (forget(seq)) host_.release(seq);
     return;
   }
   for (stream_seq first = ledger_.first_unacked(); first <= seq && ledger_.ack(first);
@@ -240,12 +285,13 @@ bool consumer_core::is_exhausted(const message& m) const {
 
 void consumer_core::redeliver(message m, std::int64_t now) {
   if (!is_exhausted(m)) return ledger_.pending().make_due(m.stream);
-  ledger_.exhaust(m);
+  give_up(m, std::nullopt);
   events(now).exhausted(m);
 }
 
 void consumer_core::on_flow_reply(std::string_view subject, std::string_view headers,
-                                  std::int64_t now) {
+                                  std::int64_t now, std::string_view body) {
+  if (letters_ && letters_->on_reply(subject, headers, body, steady(now))) return wake();
   if (!window_.confirm(subject)) return;
   wake();
   if (config_.ack != ack_policy::flow_control) return;
@@ -272,6 +318,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
     cursor_ = message_cursor(host_.store, config_.filters());
     seek(position);
   }
+  apply_options();
   if (old.inactive_threshold != config_.inactive_threshold) last_use_ = steady(now);
   if (old.pause_until != config_.pause_until)
     events(now).paused(config_.pause_until.value_or(api_time{}));
@@ -284,6 +331,9 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
 void consumer_core::reset(stream_seq from) {
   ledger_.reset(from - 1);
   seek(from);
+  order_.reset();
+  letters_.reset();
+  apply_options();
   window_ = {};
   last_delivery_ = last_ack_ = 0;
   wake();
@@ -314,13 +364,28 @@ bool consumer_core::on_append(stream_seq seq, std::string_view subject) {
 void consumer_core::on_remove(stream_seq seq, std::string_view subject, bool advise,
                               std::int64_t now) {
   cursor_.on_remove(seq, subject);
-  if (seq < cursor_.position()) drop_pending(seq, advise, now);
+  if (seq >= cursor_.position()) return;
+  if (order_ && order_->on_removed({&seq, 1}, subject)) wake();
+  drop_pending(seq, advise, now);
+}
+
+void consumer_core::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
+  cursor_.on_settled(subject, gone);
+  if (order_ && order_->on_removed(gone, subject)) wake();
+}
+
+void consumer_core::on_emptied() {
+  cursor_.on_emptied();
+  if (!holds_messages() || !order_) return;
+  order_->on_emptied();
+  wake();
 }
 
 void consumer_core::drop_pending(stream_seq seq, bool advise, std::int64_t now) {
   if (const message* m = ledger_.pending().find(seq); m != nullptr && advise)
     events(now).terminated(*m, "Unacknowledged message was deleted");
-  if (ledger_.ack(seq)) wake();
+  if (letters_ && ledger_.all_exhausted().contains(seq)) letters_->on_removed(seq);
+  if (forget(seq)) wake();
 }
 
 void consumer_core::on_remove_before(stream_seq seq, bool advise, std::int64_t now) {
@@ -332,7 +397,7 @@ void consumer_core::on_purged(std::string_view filter) {
   const storage::store_state left = host_.store.totals();
   on_remove_before(left.first, false, 0);
   const auto is_purged = [filter](const std::string& own) { return is_subset_match(own, filter); };
-  const bool has_nothing_left = cursor_.remaining() == 0 && ledger_.first_unacked() > left.last
+  const bool has_nothing_left = undelivered() == 0 && ledger_.first_unacked() > left.last
                                 && std::ranges::all_of(cursor_.filters(), is_purged);
   if (has_nothing_left && cursor_.position() <= left.last) cursor_.seek(left.last + 1, false);
   ledger_.pass(has_nothing_left ? left.last : left.first - 1);
@@ -347,6 +412,7 @@ bool consumer_core::on_time(std::int64_t now) {
     if (late == nullptr) break;
     redeliver(*late, now);
   }
+  if (letters_) letters_->on_time(steady_now);
   if (pulls_.next_deadline() <= steady_now) {
     last_use_ = steady_now;
     pulls_.on_time(steady_now, heartbeat(), has_most_pending());
@@ -398,169 +464,10 @@ std::int64_t consumer_core::next_deadline(std::int64_t now) const {
       {ledger_.pending().next_deadline(), pulls_.next_deadline(), pin_.until, inactive_at()});
   if (bound_ && config_.idle_heartbeat > 0ns)
     next = std::min({next, later_by(last_heartbeat_, config_.idle_heartbeat), burst_ends_});
+  if (letters_) next = std::min(next, letters_->next_deadline());
   next = host_.clock.wall(next);
   const std::int64_t resumes = std::max(paused_until_, host_.clock.wall(paced_until_));
   return resumes > now ? std::min(next, resumes) : next;
-}
-
-// Delivery.
-
-bool consumer_core::may_deliver(std::int64_t now) const {
-  if (now < paused_until_ || steady(now) < paced_until_) return false;
-  return config_.is_push() ? bound_ && !window_.is_full() : !pulls_.empty();
-}
-
-bool consumer_core::has_most_pending() const {
-  return config_.max_ack_pending > 0
-         && std::cmp_greater_equal(ledger_.pending().size(), config_.max_ack_pending);
-}
-
-delivery_step consumer_core::deliver(delivery_sink& out, std::int64_t& budget, std::int64_t now) {
-  pulls_.begin_slice();
-  if (now < paused_until_) pulls_.on_drained();
-  // The answer to one request may confirm less than half of what has been sent.
-  if (bound_ && window_.is_half_full()) request_flow_control();
-  while (may_deliver(now)) {
-    if (budget <= 0) return {step::more};
-    if (const auto stop = deliver_next(out, budget, now)) return *stop;
-  }
-  return {};
-}
-
-std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std::int64_t& budget,
-                                                         std::int64_t now) {
-  using found = storage::search_result::outcome;
-  stream_seq seq{};
-  std::uint32_t deliveries = 1;
-  budget -= cost_of_message;
-  if (const message* again = ledger_.pending().next_due()) {
-    if (is_exhausted(*again)) { // by an update of `max_deliver`
-      redeliver(*again, now);
-      return std::nullopt;
-    }
-    seq = again->stream;
-    deliveries = std::max(again->deliveries, again->deliveries + 1); // never wraps to a first one
-  } else {
-    if (has_most_pending()) return delivery_step{};
-    const std::uint64_t steps = host_.store.index().steps;
-    const storage::search_result next = cursor_.peek();
-    budget -= static_cast<std::int64_t>(host_.store.index().steps - steps) * cost_of_step;
-    if (next.what == found::needs_read) return delivery_step{step::needs_read, next.sequence};
-    if (next.what == found::more) {
-      budget = std::min<std::int64_t>(budget, 0);
-      return std::nullopt;
-    }
-    if (next.what == found::none) {
-      pulls_.on_drained();
-      return delivery_step{};
-    }
-    if (next.sequence > host_.committed) return delivery_step{step::uncommitted};
-    seq = next.sequence;
-  }
-  const result<storage::message_view> stored = host_.store.read(seq);
-  if (!stored) return on_unreadable(seq, stored.error());
-  budget -= static_cast<std::int64_t>(stored->headers.size() + stored->body.size());
-  return send(*stored, deliveries, out, now);
-}
-
-std::optional<delivery_step> consumer_core::on_unreadable(stream_seq seq, const error& why) {
-  // An error of the disk may pass, so it costs no message.
-  if (why.code != errc::not_found && why.code != errc::malformed)
-    return delivery_step{step::needs_read, seq};
-  if (!ledger_.ack(seq)) cursor_.pass(seq);
-  if (why.code == errc::malformed) return delivery_step{step::damaged, seq};
-  return std::nullopt;
-}
-
-std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
-                                                 std::uint32_t deliveries, delivery_sink& out,
-                                                 std::int64_t now) {
-  ack_subject about;
-  about.deliveries = deliveries;
-  about.stream_seq = value(m.sequence);
-  about.consumer_seq = value(ledger_.delivered().consumer) + 1;
-  about.time_ns = m.time;
-  about.pending = cursor_.remaining() - (deliveries == 1 && cursor_.remaining() > 0 ? 1 : 0);
-  ack_subject_.clear();
-  append_ack_subject(ack_subject_, current_ack_prefix(), about);
-  delivery d{config_.deliver_subject, m.subject, ack_subject_, m.headers, m.body};
-  std::string headers;
-  if (config_.headers_only) {
-    d.headers = headers = add_header(m.headers, "Nats-Msg-Size", std::to_string(m.body.size()));
-    d.body = {};
-  }
-  const auto bytes = static_cast<std::int64_t>(d.subject.size() + d.reply.size() + d.headers.size()
-                                               + d.body.size());
-  paced_until_ = pace_.earliest(m, bytes);
-  if (steady(now) < paced_until_) return delivery_step{};
-  if (!config_.is_push()) {
-    waiting_pull* request =
-        pulls_.pick({bytes, about.pending + 1, ledger_.pending().size(), pin_.id}, steady(now));
-    if (request == nullptr) {
-      pulls_.on_unwanted();
-      return delivery_step{};
-    }
-    d.to = request->reply;
-    d.worker = request->worker.get();
-    if (config_.priority == priority_policy::pinned_client) {
-      if (pin_.id.empty()) pin(*request, now);
-      d.headers = headers = set_header(d.headers, "Nats-Pin-Id", pin_.id);
-    }
-  }
-  // A closing client keeps its subscriptions until the turn ends, so the message gets a second try.
-  // A client that refuses it again lacks the permission, and must not stop the consumer.
-  if (!out.send(d) && std::exchange(untaken_, m.sequence) != m.sequence)
-    return delivery_step{step::untaken};
-  pace_.sent(m.time, bytes, steady(now));
-  note_delivery(m.sequence, about.time_ns, deliveries, bytes, now);
-  return std::nullopt;
-}
-
-void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,
-                                  std::int64_t bytes, std::int64_t now) {
-  untaken_ = {};
-  const std::int64_t steady_now = steady(now);
-  last_delivery_ = now;
-  last_use_ = last_heartbeat_ = steady_now;
-  if (deliveries == 1) cursor_.pass(seq);
-  if (config_.ack == ack_policy::none) {
-    ledger_.deliver_without_ack(seq);
-    host_.release(seq);
-  } else {
-    ledger_.deliver(seq, deliveries, steady(undelayed_start(now)));
-    ledger_.pending().stamp(seq, stored_at);
-  }
-  if (!config_.is_push()) return pulls_.served(bytes, steady_now);
-  if (!config_.flow_control) return;
-  window_.sent(bytes);
-  if (config_.ack == ack_policy::flow_control) burst_ends_ = later_by(steady_now, burst_patience);
-  if (window_.is_half_full() || (config_.ack == ack_policy::flow_control && has_most_pending()))
-    request_flow_control();
-}
-
-void consumer_core::pin(waiting_pull& request, std::int64_t now) {
-  pin_ = {host_.ids.next(), request.left.priority.group, now,
-          later_by(steady(now), config_.priority_timeout)};
-  request.left.priority.id = pin_.id;
-  events(now).pinned(pin_.group, pin_.id);
-}
-
-const std::string& consumer_core::current_ack_prefix() {
-  const consumer_settings& s = host_.settings;
-  const bool wants_long = s.formats->long_acks.load(std::memory_order_relaxed);
-  if (ack_prefix_.empty() || wants_long != has_long_prefix_) {
-    has_long_prefix_ = wants_long;
-    ack_prefix_ = wants_long ? ack_prefix(s.domain, s.account_hash, s.stream, name_)
-                             : ack_prefix(s.stream, name_);
-  }
-  return ack_prefix_;
-}
-
-void consumer_core::request_flow_control() {
-  if (!window_.open_request().empty()) return;
-  window_.requested(flow_control_prefix(current_ack_prefix()) + host_.ids.next());
-  host_.port.post(
-      {config_.deliver_subject, std::string(flow_control_headers), {}, window_.open_request()});
 }
 
 } // namespace troupe::jetstream

@@ -8,14 +8,19 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "actors/jetstream/consumer/ack_ledger.hpp"
 #include "actors/jetstream/consumer/consumer_events.hpp"
 #include "actors/jetstream/consumer/consumer_host.hpp"
+#include "actors/jetstream/consumer/dead_letters.hpp"
 #include "actors/jetstream/consumer/delivery_pace.hpp"
+#include "actors/jetstream/consumer/delivery_step.hpp"
+#include "actors/jetstream/consumer/key_order.hpp"
 #include "actors/jetstream/consumer/message_cursor.hpp"
 #include "actors/jetstream/consumer/pull_queue.hpp"
 #include "actors/jetstream/consumer/push_window.hpp"
@@ -53,23 +58,9 @@ protected:
   ~delivery_sink() = default;
 };
 
-struct delivery_step {
-  enum class outcome : std::uint8_t {
-    waits,       // for a message, a request, an ack or next_deadline()
-    more,        // the budget is spent
-    untaken,     // nobody took the delivery: try again in the next turn
-    uncommitted, // the next message waits for the disk
-    needs_read,  // another thread has to read `sequence`
-    damaged,     // `sequence` cannot be read and was passed over
-  };
-  outcome what = outcome::waits;
-  stream_seq sequence{};
-};
-
 class consumer_core {
 public:
-  /// Beside its bytes, a delivery takes this much of a budget.
-  static constexpr std::int64_t cost_of_message = 512;
+  static constexpr std::int64_t cost_of_message = cost_of_delivery;
 
   /// `log` is nullptr for a consumer that is not stored. `from.config` is not used.
   consumer_core(consumer_host& host, storage::consumer_log* log, consumer_config config,
@@ -81,7 +72,18 @@ public:
   const consumer_config& config() const { return config_; }
   const message_cursor& cursor() const { return cursor_; }
   /// No message waits for a delivery or an ack.
-  bool is_idle() const { return cursor_.remaining() == 0 && ledger_.pending().size() == 0; }
+  bool is_idle() const { return undelivered() == 0 && ledger_.pending().size() == 0; }
+  bool has_ignored_options() const { return has_ignored_options_; }
+  bool sends_dead_letters() const { return letters_ != nullptr; }
+  bool has_waiting_letters() const { return letters_ && ledger_.exhausted() > 0; }
+  /// Messages wait for earlier ones of their keys.
+  bool holds_messages() const { return !ledger_.held().empty(); }
+  /// Of the messages that wait for a delivery or an ack; 0 if there is none, or it is not known
+  /// yet.
+  stream_seq oldest_message();
+  letter_trouble take_letter_trouble(std::int64_t now) {
+    return letters_->take_trouble(steady(now));
+  }
   const pull_queue& pulls() const { return pulls_; }
   stream_seq ack_floor() const { return ledger_.floor().stream; }
   bool is_stored() const { return log_ != nullptr; }
@@ -105,7 +107,9 @@ public:
   ack_outcome on_ack(std::string_view subject, std::string_view reply, std::string_view body,
                      std::int64_t now, ack_path path = ack_path::closed,
                      const worker_ptr& worker = {});
-  void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now);
+  /// Also the answer to a dead letter.
+  void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now,
+                     std::string_view body = {});
   /// Whether a push consumer's subject has a subscriber.
   void set_bound(bool bound, std::int64_t now);
 
@@ -126,6 +130,9 @@ public:
   bool on_append(stream_seq seq, std::string_view subject);
   /// `advise`: a pending message is reported as terminated.
   void on_remove(stream_seq seq, std::string_view subject, bool advise, std::int64_t now);
+  /// As the cursor's.
+  void on_settled(std::string_view subject, std::span<const stream_seq> gone);
+  void on_emptied();
   /// Drops the pending messages before `seq`.
   void on_remove_before(stream_seq seq, bool advise, std::int64_t now);
   /// Its info may count messages that are gone, until the store has settled.
@@ -135,7 +142,10 @@ public:
   /// Messages that match `filter` were purged.
   void on_purged(std::string_view filter);
   /// For retention.
-  bool needs(stream_seq seq) const { return seq >= cursor_.position() || ledger_.is_unacked(seq); }
+  bool needs(stream_seq seq, std::string_view subject) const {
+    return seq >= cursor_.position() || ledger_.is_unacked(seq)
+           || (order_ && order_->is_waiting(seq, subject));
+  }
 
   // Work.
 
@@ -150,6 +160,20 @@ private:
   std::int64_t steady(std::int64_t wall) const { return host_.clock.steady(wall); }
   void drop_pending(stream_seq seq, bool advise, std::int64_t now);
   void apply_config(std::int64_t now);
+  /// After the cursor is at its place.
+  void apply_options();
+  std::uint64_t undelivered() const {
+    return cursor_.remaining() + (order_ ? order_->waiting() : 0);
+  }
+  /// False if it was not unacked.
+  bool forget(stream_seq seq);
+  /// `termination`: its text, if a client has asked for it.
+  void give_up(message m, std::optional<std::string_view> termination);
+  void terminate(const message& named, std::string_view reason, std::int64_t now, bool alone);
+  void on_nak(message m, std::chrono::nanoseconds delay, std::int64_t now);
+  /// The next new message is delivered or passed over.
+  void pass(stream_seq seq);
+  delivery_step deliver_some(delivery_sink& out, std::int64_t& budget, std::int64_t now);
   void seek(stream_seq from);
   bool may_deliver(std::int64_t now) const;
   bool has_most_pending() const;
@@ -189,6 +213,8 @@ private:
   pull_queue pulls_;
   push_window window_;
   delivery_pace pace_;
+  std::unique_ptr<dead_letters> letters_; // these two are null without their options
+  std::unique_ptr<key_order> order_;
   struct pinned_client {
     std::string id, group;
     std::int64_t since = 0;     // wall
@@ -198,7 +224,7 @@ private:
   std::string ack_prefix_, ack_subject_;
   bool has_long_prefix_ = false;
   stream_seq untaken_{}; // nobody took its last delivery
-  bool bound_ = false;
+  bool bound_ = false, naks_back_off_ = false, has_ignored_options_ = false;
   std::int64_t sample_percent_ = 0, sample_credit_ = 0;
   // Wall times.
   std::int64_t last_delivery_ = 0, last_ack_ = 0, paused_until_ = 0;

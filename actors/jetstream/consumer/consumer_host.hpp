@@ -38,6 +38,10 @@ struct consumer_host {
   stream_seq committed{};
   nuid ids{};
   bool is_work_queue = false;
+  /// Whether the stream takes this subject.
+  std::function<bool(std::string_view)> stores{};
+  /// Interest may have ended for any message.
+  std::function<void()> sweep{};
 };
 
 } // namespace troupe::jetstream

@@ -26,6 +26,10 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
                                  [this](stream_seq seq) { release(seq); },
                                  stream.store().totals().last} {
   host_.is_work_queue = stream.config().retention == retention_policy::workqueue;
+  host_.stores = [this](std::string_view subject) {
+    return stores_subject(stream_.config(), subject);
+  };
+  host_.sweep = [this] { sweep(); };
   stream_.store().observe(this);
   stream_.set_interest([this](std::string_view subject) {
     return !offline_.empty() || by_filter_.any_of(subject, [](consumer_core*) { return true; });
@@ -201,7 +205,7 @@ std::size_t consumer_set::on_settled(std::string_view subject, std::span<const s
   const stream_seq front = stream_.store().index().marks.live;
   std::size_t told = 0;
   by_filter_.any_of(subject, [&](consumer_core* one) {
-    one->cursor().on_settled(subject, gone);
+    one->on_settled(subject, gone);
     one->on_remove_before(front, true, now_);
     ++told;
     return false;
@@ -211,7 +215,7 @@ std::size_t consumer_set::on_settled(std::string_view subject, std::span<const s
 
 void consumer_set::on_emptied() {
   for (auto& [name, consumer] : consumers_) {
-    consumer.cursor().on_emptied();
+    consumer.on_emptied();
     consumer.on_remove_before(stream_.store().index().marks.live, true, now_);
   }
 }

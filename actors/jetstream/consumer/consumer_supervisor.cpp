@@ -63,7 +63,7 @@ void consumer_supervisor::on_answered(std::uint64_t taken, std::uint64_t finishe
 }
 
 void consumer_supervisor::on_updated(consumer_core& consumer) {
-  children_.at(&consumer).actor->watch_interest();
+  children_.at(&consumer).actor->follow_config();
 }
 
 void consumer_supervisor::on_removed(consumer_core& consumer) {

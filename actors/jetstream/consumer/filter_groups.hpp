@@ -62,7 +62,7 @@ public:
   bool is_needed(std::string_view subject, stream_seq seq) {
     for (group* one : index_.match(subject))
       for (std::size_t left = one->members.size(); left > 0; --left, ++one->slowest)
-        if (one->members[one->slowest % one->members.size()]->needs(seq)) return true;
+        if (one->members[one->slowest % one->members.size()]->needs(seq, subject)) return true;
     return false;
   }
 

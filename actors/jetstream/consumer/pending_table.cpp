@@ -54,7 +54,15 @@ bool pending_table::is_due(stream_seq seq) const {
 }
 
 void pending_table::add(const message& first_delivery) {
-  entries_.push_back({first_delivery, phase::waiting});
+  if (empty() || entries_.back().it.stream < first_delivery.stream) [[likely]] {
+    entries_.push_back({first_delivery, phase::waiting});
+  } else {
+    const auto at =
+        std::upper_bound(entries_.begin() + static_cast<std::ptrdiff_t>(head_), entries_.end(),
+                         first_delivery.stream,
+                         [](stream_seq added, const entry& e) { return added < e.it.stream; });
+    entries_.insert(at, {first_delivery, phase::waiting});
+  }
   ++live_;
   if (first_delivery.deliveries > 1) ++redelivered_;
   schedule(first_delivery);

@@ -37,7 +37,7 @@ public:
       if (entries_[i].is != phase::gone) visit(entries_[i].it);
   }
 
-  /// Its sequence is higher than all others.
+  /// O(1) if its sequence is higher than all others.
   void add(const message& first_delivery);
   /// The wait of a pending message begins anew at `time`.
   void restart(stream_seq seq, std::int64_t time, std::uint32_t deliveries);

@@ -9,6 +9,7 @@
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 #include "storage/disk_reserve.hpp"
 
 namespace troupe::jetstream {
@@ -239,18 +240,20 @@ void stream_replica::serve_gets() {
       is_whole() && follower_->is_consistent() && !member_.needs_transfer() && !is_finishing_;
   has_been_current_ = is_able && (has_been_current_ || member_.is_current());
   const bool has_leader = member_.leader() != raft::node_id{};
+  // Then the gets only wait here for a leader.
+  const bool needs_leader = is_linearizable(s_.setup.config);
   // An elected replica serves in a moment.
-  if (has_been_current_ && !member_.is_leader())
+  if (has_been_current_ && !member_.is_leader() && !needs_leader)
     if (const auto request = reads_.advance(
             {s_.service.newest_get(), member_.leader(), member_.applied().index}, now()))
       member_.send_note(member_.leader(), encode_note(*request));
   const bool leaves_them =
       has_leader && !member_.is_leader() && !relay_.is_busy()
-      && (reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
+      && (needs_leader || reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
   const bool takes_gets = has_been_current_ && !leaves_them;
   s_.service.take_gets_as_follower(takes_gets ? &s_.setup.config : nullptr);
   if (reads_.is_withdrawn(now())) s_.alarm.not_after(reads_.withdrawn_until());
-  if (!takes_gets || member_.is_leader()) return;
+  if (!takes_gets || member_.is_leader() || needs_leader) return;
   s_.service.serve_gets_as_follower(s_.core, *commits_, reads_.readable());
   s_.alarm.not_after(reads_.next_due());
 }

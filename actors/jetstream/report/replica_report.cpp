@@ -137,7 +137,7 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
     info.delivered = {value(state.delivered.consumer), value(state.delivered.stream), {}};
     info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
     info.num_ack_pending = std::ranges::count_if(
-        state.pending, [](const storage::pending_message& m) { return m.time != 0; });
+        state.pending, [](const storage::pending_message& m) { return m.time > 0; });
     info.num_redelivered =
         std::ranges::count_if(state.pending, [](const storage::pending_message& m) {
           return m.time == 0 || m.deliveries > 1;

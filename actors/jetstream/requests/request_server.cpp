@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/jetstream/api/awaited_answers.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 
@@ -81,6 +82,7 @@ void request_server::pop(lane& from) {
 request_step request_server::serve_some(stream_core& core, consumer_set& consumers,
                                         commit_log& commits, std::int64_t now) {
   commits_ = &commits;
+  confirms_gets_ = !gets_.requests.empty() && is_linearizable(core.config());
   if (!gets_.requests.empty() || !calls_.requests.empty())
     commits.touch_readers(turns_.home().now());
   const auto serve_one = [&] { return serve_first(core, consumers, now); };
@@ -97,6 +99,7 @@ request_step request_server::serve_some(stream_core& core, consumer_set& consume
 request_step request_server::serve_gets(stream_core& core, commit_log& files, std::uint64_t up_to,
                                         std::int64_t now) {
   commits_ = &files;
+  confirms_gets_ = false;
   files.touch_readers(turns_.home().now());
   const auto serve_one = [&] {
     return serve(gets_.requests.front(), core, setup_.facts, now, *this);
@@ -218,8 +221,8 @@ void request_server::answer(std::string_view headers, std::string_view body,
   if (serving_ == &calls_) note_response(body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
-  // A leader confirms each call with its group; its bus holds the answers to gets.
-  if (setup_.group) request.is_held = serving_ == &calls_;
+  // A leader confirms each call with its group; its bus holds the answers to other gets.
+  if (setup_.group) request.is_held = serving_ == &calls_ || confirms_gets_;
   else if (depends_on > commits_->committed() || is_removal(request.call)) request.is_held = true;
   if (request.is_held)
     commits_->after_messages().add(answer_kind::only_if_committed, request.reply, headers, body,

@@ -85,6 +85,7 @@ private:
   commit_log* commits_ = nullptr;
   lane* serving_ = nullptr;
   const storage::stream_store* store_ = nullptr;
+  bool confirms_gets_ = false;
   bool is_spoiled_ = false; // a replica has met damage: the request is left to another one
   std::int64_t left_ = 0;   // of the slice
 };

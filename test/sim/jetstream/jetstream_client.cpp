@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base64.hpp"
+#include "protocol/headers.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 
 using namespace std::chrono_literals;
@@ -118,9 +119,10 @@ bool jetstream_client::step_down_meta_leader() {
   return call("$JS.API.META.LEADER.STEPDOWN", {}).is_ok();
 }
 
-bool jetstream_client::create_consumer(const stream_history& stream) {
+bool jetstream_client::create_consumer(const stream_history& stream, const std::string& more) {
   const std::string body = R"({"stream_name":")" + stream.name + R"(","config":{"durable_name":)"
-                           + R"("worker","ack_policy":"explicit","ack_wait":300000000}})";
+                           + R"("worker","ack_policy":"explicit","ack_wait":300000000)" + more
+                           + "}}";
   return call_on(stream, "CONSUMER.CREATE", body, ".worker").is_ok();
 }
 
@@ -191,6 +193,20 @@ std::optional<uint64_t> jetstream_client::read_last(stream_history& stream,
   if (!answer.is_ok() && answer.error != message_not_found) return std::nullopt;
   stream.last_reads.push_back({subject, answer.number("/message/seq"), answer.span});
   return stream.last_reads.back().sequence;
+}
+
+std::optional<uint64_t> jetstream_client::read_last_directly(stream_history& stream,
+                                                             const std::string& subject) {
+  const moment began = ++commons_.clock;
+  connection.send("$JS.API.DIRECT.GET." + stream.name + '.' + subject, {});
+  const std::optional<received_message> got = connection.receive();
+  if (!got || (got->is_status && !got->headers.starts_with("NATS/1.0 404"))) return std::nullopt;
+  const uint64_t sequence =
+      std::stoull(std::string(find_header(got->headers, "Nats-Sequence").value_or("0")));
+  stream.last_reads.push_back({subject, sequence, {began, ++commons_.clock}});
+  if (sequence != 0) stream.sightings.push_back({sequence, subject, got->body, commons_.clock});
+  ++world_.paths[rare_path::direct_get];
+  return sequence;
 }
 
 void jetstream_client::read(stream_history& stream, uint64_t sequence) {
@@ -283,6 +299,31 @@ void jetstream_client::acknowledge(stream_history& stream, uint64_t sequence,
       return;
     }
     connection.sleep(publish_again_after);
+  }
+}
+
+void jetstream_client::work_on(job_history& jobs, size_t batch) {
+  const moment began = ++commons_.clock;
+  connection.send(
+      "$JS.API.CONSUMER.MSG.NEXT.jobs.worker",
+      fmt::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
+      batch);
+  std::vector<std::pair<uint64_t, std::string>> taken;
+  for (; batch > 0; --batch) {
+    const std::optional<received_message> got = connection.receive();
+    if (!got || got->is_status) break;
+    const uint64_t sequence = parse_ack_subject(got->reply).value_or(ack_subject{}).stream_seq;
+    jobs.queue.sightings.push_back({sequence, got->subject, got->body, ++commons_.clock});
+    jobs.queue.deliveries.push_back({sequence, {began, commons_.clock}});
+    taken.emplace_back(sequence, got->reply);
+  }
+  for (const auto& [sequence, subject] : taken) {
+    const uint64_t choice = world_.below(8);
+    if (choice == 0) continue;
+    if (choice > 2)
+      (choice == 3 ? jobs.terminations : jobs.acks).emplace(sequence, ++commons_.clock);
+    connection.send(subject, choice < 3 ? "-NAK" : choice == 3 ? "+TERM" : "+ACK");
+    connection.receive();
   }
 }
 

@@ -10,6 +10,7 @@
 #include "protocol/json/reader.hpp"
 #include "test/sim/jetstream/catalog_checker.hpp"
 #include "test/sim/jetstream/history.hpp"
+#include "test/sim/jetstream/job_checker.hpp"
 #include "test/sim/jetstream/simulated_connection.hpp"
 
 namespace troupe::test {
@@ -37,7 +38,7 @@ public:
   /// For the system account.
   bool step_down_meta_leader();
   /// The stream's one durable pull consumer.
-  bool create_consumer(const stream_history& stream);
+  bool create_consumer(const stream_history& stream, const std::string& more = {});
 
   /// A new message with a Nats-Msg-Id, repeated until it is acknowledged.
   bool publish(stream_history& stream, const std::string& subject, size_t attempts);
@@ -45,6 +46,8 @@ public:
 
   /// The sequence; 0 if the subject has no message.
   std::optional<uint64_t> read_last(stream_history& stream, const std::string& subject);
+  /// The same by a direct get, which has to be linearizable.
+  std::optional<uint64_t> read_last_directly(stream_history& stream, const std::string& subject);
   void read(stream_history& stream, uint64_t sequence);
   /// It may be stale, so only a message that it finds is recorded.
   void read_directly(stream_history& stream, uint64_t sequence);
@@ -58,6 +61,8 @@ public:
 
   /// Pulls a batch and acknowledges it with double acks; `may_drop`: not each message.
   void consume(stream_history& stream, size_t batch, bool may_drop);
+  /// Pulls a batch; acknowledges, terminates or refuses each job, or drops it.
+  void work_on(job_history& jobs, size_t batch);
   /// The consumer has nothing pending and awaits no ack.
   bool is_consumed(const stream_history& stream);
 

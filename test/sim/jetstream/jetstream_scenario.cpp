@@ -214,6 +214,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)
     if (world.fault.empty()) world.fail(check_history(stream));
+  if (world.fault.empty() && shape.has_options) world.fail(check_jobs(clients.jobs, world.paths));
   count_paths(world, clients);
 
   clients.give_up();

@@ -25,6 +25,7 @@ struct jetstream_shape {
   /// With more than one, each is a cluster of `region_size` nodes, and gateways join them.
   size_t regions = 1;
   bool has_leaf_region = false;    // the last one extends the first by leaf connections instead
+  bool has_options = false;        // `troupe.*`: linearizable gets, and the stream `jobs`
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error
   /// Called before the servers start: to show that the checkers notice a broken rule.

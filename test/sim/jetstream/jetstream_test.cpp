@@ -23,6 +23,7 @@ const jetstream_shape three_in_memory{
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
   if (!shape.faults.empty()) return shape.faults;
+  if (shape.has_options) return {dead_letter, overtaken_key, direct_get, kill, power_cut};
   if (shape.changes == member_changes::regions)
     return {other_region, region_cut_off, deleted_replica};
   if (shape.regions > 1) return {region_cut_off, failover, meta_failover};
@@ -129,6 +130,12 @@ TEST_CASE("simulated JetStream: so does the only node with JetStream among three
 
 TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][replicas][search]") {
   search_seeds(three_replicas, TROUPE_SIM_SEEDS * 3 / 2);
+}
+
+TEST_CASE("simulated JetStream: dead letters, order by key and linearizable gets",
+          "[jetstream][options][search]") {
+  search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .has_options = true},
+               TROUPE_SIM_SEEDS / 2);
 }
 
 TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas][search]") {

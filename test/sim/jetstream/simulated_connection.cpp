@@ -108,7 +108,8 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
     ++requests_.at(to).answers_left;
   on_answer(to, received_message{std::string(m.shown_subject()), std::string(m.reply),
                                  std::string(m.payload.substr(m.headers().size())),
-                                 parse_header_status(m.headers()).has_value()});
+                                 parse_header_status(m.headers()).has_value(),
+                                 std::string(m.headers())});
   return true;
 }
 

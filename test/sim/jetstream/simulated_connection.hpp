@@ -19,6 +19,7 @@ namespace troupe::test {
 struct received_message {
   std::string subject, reply, body;
   bool is_status = false;
+  std::string headers{};
 };
 
 /// Has to outlive `cluster_simulation::shut_down`.

@@ -82,14 +82,46 @@ void workload::set_up() {
       std::string storage = storage_;
       if (shape_.changes == member_changes::through_one && world_.below(2) == 0)
         storage.at(storage.find(':') + 1) = '1';
+      if (shape_.has_options && &stream == &keys_)
+        storage += R"(,"metadata":{"troupe.linearizable":"true"})";
       insist(client, "the creation of " + stream.name,
              [&] { return client.create_stream(stream.name, storage + more); });
       if (stream.has_consumer)
         insist(client, "the creation of the consumer of " + stream.name,
                [&] { return client.create_consumer(stream); });
     }
+    if (shape_.has_options) set_up_jobs(client);
     is_set_up_ = true;
   });
+}
+
+void workload::set_up_jobs(jetstream_client& client) {
+  const std::string common =
+      storage_ + fmt::format(R"(,"duplicate_window":{})", nanos(24h).count());
+  insist(client, "the creation of the jobs", [&] {
+    return client.create_stream("jobs", common + R"(,"retention":"workqueue")")
+           && client.create_stream("dead", common)
+           && client.create_consumer(
+               jobs.queue, R"(,"max_deliver":3,"backoff":[300000000,100000000],"metadata":{)"
+                           R"("troupe.dead_letter":"dead.jobs","troupe.order_by":"2",)"
+                           R"("troupe.nak_backoff":"true"})");
+  });
+}
+
+void workload::operate_on_jobs(jetstream_client& client) {
+  if (world_.below(2) == 0) return client.work_on(jobs, 1 + world_.below(4));
+  for (uint64_t count = 1 + world_.below(3); count > 0; --count)
+    client.publish(jobs.queue, subject_in(jobs.queue), publish_attempts);
+}
+
+void workload::read_jobs_back(jetstream_client& client) {
+  insist(client, "the end of the jobs", [&] {
+    for (int pulls = 0; pulls < 8; ++pulls)
+      client.work_on(jobs, 4);
+    return client.read_all(jobs.queue) && jobs.queue.remaining.empty()
+           && client.is_consumed(jobs.queue);
+  });
+  insist(client, "a read of the dead letters", [&] { return client.read_all(jobs.dead); });
 }
 
 // -- under faults ---------------------------------------------------------------------------------
@@ -113,6 +145,7 @@ void workload::read_through(size_t node) {
     for (stream_history& stream : streams)
       client.publish(stream, stream.name + ".probe", 1);
     client.connection.stick_to(node);
+    if (shape_.has_options) client.read_last_directly(keys_, "keys.probe");
     for (stream_history& stream : streams)
       client.read_info(stream);
     client.connection.stick_to(std::nullopt);
@@ -131,12 +164,16 @@ uint64_t workload::known_sequence(const stream_history& stream) {
 }
 
 void workload::operate(jetstream_client& client, size_t role) {
-  if (role == log_writer || role == other_log_writer || role == producer) {
+  if (shape_.has_options && role >= producer && role <= other_worker) {
+    operate_on_jobs(client);
+  } else if (role == log_writer || role == other_log_writer || role == producer) {
     stream_history& stream = role == producer ? queue_ : log_;
     client.publish(stream, subject_in(stream), publish_attempts);
   } else if (role == key_writer || role == other_key_writer) {
     const std::string key = subject_in(keys_);
-    if (const auto last = client.read_last(keys_, key)) client.compare_and_set(keys_, key, *last);
+    const auto last =
+        shape_.has_options ? client.read_last_directly(keys_, key) : client.read_last(keys_, key);
+    if (last) client.compare_and_set(keys_, key, *last);
   } else if (role == log_consumer || role == worker || role == other_worker) {
     client.consume(role == log_consumer ? log_ : queue_, 1 + world_.below(3), true);
   } else if (role == janitor) {
@@ -226,6 +263,7 @@ void workload::read_back() {
       insist(client, "a read of " + stream.name,
              [&] { return client.read_info(stream) && client.read_all(stream); });
     }
+    if (shape_.has_options) read_jobs_back(client);
     insist(client, "the info of " + passing.name, [&] { return client.look_up(passing, true); });
   });
 }

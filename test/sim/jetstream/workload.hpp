@@ -35,10 +35,14 @@ public:
 
   std::array<stream_history, 3> streams;
   catalog_history passing{"passing"};
+  job_history jobs; // with `has_options`
 
 private:
   void insist(jetstream_client& client, const std::string& what, const std::function<bool()>& step);
   void operate(jetstream_client& client, size_t role);
+  void set_up_jobs(jetstream_client& client);
+  void operate_on_jobs(jetstream_client& client);
+  void read_jobs_back(jetstream_client& client);
   void tend(jetstream_client& client);
   void change_catalog(jetstream_client& client);
   void step_down(jetstream_client& client, size_t role);

@@ -1,0 +1,56 @@
+// Troupe's own options of streams and consumers: the keys `troupe.*` of their metadata.
+//
+// Requests refuse a malformed value. One that is stored, by an earlier release or by nats-server,
+// has no effect, like an unknown key. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/jetstream/api_error.hpp"
+#include "protocol/jetstream/consumer_config.hpp"
+#include "protocol/jetstream/stream_config.hpp"
+
+namespace troupe {
+
+inline constexpr std::string_view option_prefix = "troupe.";
+inline constexpr std::string_view dead_letter_key = "troupe.dead_letter";
+inline constexpr std::string_view order_by_key = "troupe.order_by";
+inline constexpr std::string_view nak_backoff_key = "troupe.nak_backoff";
+inline constexpr std::string_view linearizable_key = "troupe.linearizable";
+
+/// The tokens of a subject that make its key: bit 0 is the first one. 0: the whole subject.
+enum class key_tokens : std::uint32_t {};
+
+struct ignored_option {
+  std::string key, why;
+  bool is_unknown = false;
+};
+
+struct consumer_options {
+  std::string dead_letter; // a subject; empty: none
+  std::optional<key_tokens> order_by;
+  bool nak_backoff = false;
+  std::vector<ignored_option> ignored;
+};
+
+struct stream_options {
+  bool linearizable = false;
+  std::vector<ignored_option> ignored;
+};
+
+consumer_options options_of(const consumer_config& config);
+stream_options options_of(const stream_config& config);
+/// O(log keys), for each turn.
+bool is_linearizable(const stream_config& config);
+
+std::optional<api_error> check_options(const consumer_config& config, const stream_config& stream);
+std::optional<api_error> check_options(const stream_config& config);
+
+/// Whether one of the stream's subjects matches this literal one.
+bool stores_subject(const stream_config& stream, std::string_view subject);
+
+} // namespace troupe
