@@ -90,6 +90,11 @@ Commands, each with its own --help:
   troupe status    Show the problems, figures, peers and links of a server
   troupe top       Show problems, rates and connections until interrupted
   troupe cluster   End a server's wait for others, so that it founds its JetStream cluster
+  troupe migrate   Move the streams of a running nats-server cluster here
+  troupe backup    Save all streams of a running server or its cluster
+  troupe restore   Restore the streams of a backup
+  troupe redrive   Send dead letters back to where they came from
+  troupe mqtt      Delete the stored session of an MQTT client
   troupe store     Check, dump or import the streams of a stopped server
 
 )";

@@ -91,10 +91,47 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
   };
 }
 
+std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& timeout) {
+  const auto account = flag("--account", "<name>", "Only the streams of this account");
+  const auto stream = flag("--stream", "<name>", "Only the streams of this name");
+  return {
+      {"backup",
+       "<directory> [<pid>|<pid file>]",
+       "Save all streams of a running server or its cluster",
+       "The first run in a directory saves everything, and each later one what is new. All runs "
+       "stay, and each can be restored. The files are not encrypted.\n"
+       "Exit code: 0 all are saved and compared, 1 some are not, 2 wrong use.\n",
+       {json, timeout, account, stream},
+       ""},
+      {"restore",
+       "<directory> [<pid>|<pid file>]",
+       "Restore the streams of a backup to a running server or its cluster",
+       "The accounts have to exist. A stream that exists is only compared, so you can run it "
+       "again.\n"
+       "Exit code: 0 all are there, 1 some are not, 2 wrong use.\n",
+       {json, timeout, account, stream,
+        flag("--run", "<number>", "This run of the backup (default: the last)"),
+        flag("--replicas", "<number>", "Give each stream so many replicas"),
+        flag("--dry-run", "", "Only read the backup through; needs no server")},
+       ""},
+      {"redrive",
+       "<stream> [<pid>|<pid file>]",
+       "Send the dead letters in a stream back to where they came from",
+       "Each is published to its first subject, and deleted once its stream has it again.\n"
+       "Exit code: 0 all are sent back, 1 some are not, 2 wrong use.\n",
+       {json, timeout, flag("--account", "<name>", "The stream's account (default: $G)"),
+        flag("--subject", "<filter>", "Only the letters with such a subject"),
+        flag("--count", "<number>", "At most so many"),
+        flag("--dry-run", "", "Check and count them, and change nothing")},
+       ""},
+  };
+}
+
 std::vector<subcommand> make_subcommands() {
   const auto json = flag("--json", "", "Print each result or error as one line of JSON");
   const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
   std::vector<subcommand> all = server_commands(json, timeout);
+  std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
   return all;
 }
@@ -124,6 +161,12 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     out.client_id = words[0];
     words = words.subspan(1);
   }
+  const bool redrives = out.name == "redrive";
+  if ((redrives || out.name == "backup" || out.name == "restore") && !out.help) {
+    if (words.empty() || words[0].empty()) return redrives ? "name a stream" : "name a directory";
+    (redrives ? out.stream : out.directory) = words[0];
+    words = words.subspan(1);
+  }
   for (const std::string& word : words) {
     // An empty one is mostly a variable that is not set: the default may be another server.
     if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
@@ -140,6 +183,14 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   return flag == "--force" ? &out.force : nullptr;
 }
 
+/// nullptr: its value is no whole number.
+int64_t* number_of(operator_command& out, std::string_view flag) {
+  if (flag == "--count") return &out.count;
+  if (flag == "--limit") return &out.limit;
+  if (flag == "--run") return &out.run;
+  return flag == "--replicas" ? &out.replicas : nullptr;
+}
+
 /// Returns what the flag expects if `text` is not that.
 std::string set_command_flag(operator_command& out, std::string_view flag,
                              const std::string& text) {
@@ -151,6 +202,10 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     (flag == "--account" ? out.account : out.stream) = text;
     return text.empty() ? "a name" : "";
   }
+  if (flag == "--subject") {
+    out.subject = text;
+    return text.empty() ? "a subject" : "";
+  }
   if (flag == "--sort") {
     out.sort = text;
     return is_among_words(text, top_orders) ? "" : "one of " + std::string(top_orders);
@@ -158,9 +213,9 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
   double n = 0;
   const char* const end = text.data() + text.size();
   const bool in_range = std::from_chars(text.data(), end, n).ptr == end && n >= 0.01 && n <= 1e6;
-  if (flag == "--count" || flag == "--limit") {
+  if (int64_t* const number = number_of(out, flag)) {
     if (!in_range || n != std::floor(n)) return "a whole number from 1 to 1000000";
-    (flag == "--count" ? out.count : out.limit) = static_cast<int64_t>(n);
+    *number = static_cast<int64_t>(n);
   } else {
     if (!in_range) return "seconds from 0.01 to 1000000";
     (flag == "--timeout" ? out.timeout : out.interval) =
@@ -200,7 +255,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   if (command == nullptr) return wrong("no such command");
   operator_command out;
   out.name = args[0];
-  if (out.name == "mqtt") out.account = "$G";
+  if (out.name == "mqtt" || out.name == "redrive") out.account = "$G";
   std::vector<std::string> words;
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];

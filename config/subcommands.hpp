@@ -34,11 +34,11 @@ struct operator_command {
   std::string name;
   std::string target; // a pid, a pid file or an address; empty: the default
   std::string verb, stream;
-  std::string client_id, account;
+  std::string client_id, account, directory, subject;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};
-  int64_t count = 0, limit = 20;
+  int64_t count = 0, limit = 20, run = 0, replicas = 0;
 };
 
 /// `args` begin with the command's name.

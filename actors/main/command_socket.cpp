@@ -19,6 +19,8 @@ namespace {
 /// The answer is one packet: '+' and the result, or '-' and the reason.
 constexpr size_t command_answer_max = 32 * 1024;
 
+int command_socket() { return ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); }
+
 /// Calls bind or connect. Containers may share the network and have equal pids, so the name has the
 /// pid namespace in it.
 int at_command_address(int (*call)(int, const sockaddr*, socklen_t), int fd,
@@ -43,6 +45,7 @@ ucred credentials_of_peer(int fd) {
 
 result<std::string> run_command(int fd, const command_listener::command& command) {
   constexpr int patience_ms = 2000;
+  if (command.adopt) return command.adopt(fd);
   if (!command.is_cluster_order) return command.run({});
   std::string argument(command.longest_argument + 1, '\0');
   pollfd waiting{fd, POLLIN, 0};
@@ -85,7 +88,7 @@ void accept_command(int listener, const command_listener::command& command) {
 result<void> command_listener::start(std::vector<command> commands) {
   try {
     for (const command& one : commands) {
-      const int fd = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+      const int fd = command_socket();
       if (fd >= 0) fds_.push_back(fd);
       if (fd < 0 || at_command_address(::bind, fd, one.name, ::getpid()) != 0
           || ::listen(fd, SOMAXCONN) != 0)
@@ -122,14 +125,15 @@ void command_listener::serve(const std::stop_token& stop,
   }
 }
 
-result<std::string> request_command(const std::string& name, pid_t server,
-                                    std::chrono::milliseconds timeout, std::string_view argument) {
+namespace {
+
+/// `fd`: from command_socket().
+result<std::string> ask_by(int fd, const std::string& name, pid_t server,
+                           std::chrono::milliseconds timeout, std::string_view argument) {
   const auto failed = [&](const std::string& why) {
     return error{errc::unavailable, "process " + std::to_string(server) + why};
   };
-  const int fd = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return failed(" cannot be asked: " + system_error_text(errno));
-  const rollback close_socket([fd] { ::close(fd); });
   if (at_command_address(::connect, fd, name, server) != 0 || credentials_of_peer(fd).pid != server)
     return failed(
         std::string(" is not a Troupe server that is ready. Run this in the server's container")
@@ -146,6 +150,23 @@ result<std::string> request_command(const std::string& name, pid_t server,
   std::string text = answer.substr(1, static_cast<size_t>(size) - 1);
   if (answer[0] != '+') return error{errc::malformed, std::move(text)};
   return text;
+}
+
+} // namespace
+
+result<std::string> request_command(const std::string& name, pid_t server,
+                                    std::chrono::milliseconds timeout, std::string_view argument) {
+  const int fd = command_socket();
+  const rollback close_socket([fd] { ::close(fd); });
+  return ask_by(fd, name, server, timeout, argument);
+}
+
+result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout) {
+  const int fd = command_socket();
+  const result<std::string> answer = ask_by(fd, name, server, timeout, {});
+  if (answer) return fd;
+  ::close(fd);
+  return answer.error();
 }
 
 } // namespace troupe

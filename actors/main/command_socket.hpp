@@ -1,5 +1,5 @@
-// Both ends of `troupe reload`, `cluster`, `migrate` and `mqtt`: a signal cannot carry the result
-// back.
+// Both ends of `troupe reload`, `cluster`, `migrate`, `backup` and their like: a signal cannot
+// carry the result back.
 //
 // Each command has an abstract Unix socket named after it and the process, so it needs no file and
 // no option. A connection is the request, and the server reads at most one packet from it. The
@@ -35,6 +35,8 @@ public:
     /// It needs an argument, and its error `io_failed` means that a part may be done.
     bool is_cluster_order = false;
     size_t longest_argument = 1023;
+    /// Instead of `run`: it may keep a copy of the socket, and use that behind the answer.
+    std::function<result<std::string>(int fd)> adopt{};
   };
 
   ~command_listener() { stop(); }
@@ -53,5 +55,7 @@ private:
 result<std::string> request_command(const std::string& name, pid_t server,
                                     std::chrono::milliseconds timeout,
                                     std::string_view argument = {});
+/// For a command that adopts its socket: the descriptor, which the caller owns.
+result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout);
 
 } // namespace troupe

@@ -13,6 +13,7 @@
 #include "actors/main/command_socket.hpp"
 #include "actors/main/migrate_command.hpp"
 #include "actors/main/send_signal.hpp"
+#include "actors/main/stream_commands.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
 #include "protocol/json/writer.hpp"
@@ -168,6 +169,11 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
   if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;
   if (command->name == "status") return run_status(*command);
   if (command->name == "top") return run_top(*command);
+  if (is_stream_command(command->name)) {
+    const result<int> code =
+        run_stream_command(*command, [&] { return find_process(command->target); });
+    return code ? *code : command_failed(*command, code.error());
+  }
   const auto pid = find_process(command->target);
   if (!pid) return command_failed(*command, pid.error());
   if (command->name == "migrate") {

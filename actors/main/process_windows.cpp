@@ -6,6 +6,7 @@
 
 #include "actors/main/profile_hooks.hpp"
 #include "actors/main/migrate_command.hpp"
+#include "actors/main/stream_commands.hpp"
 #include "actors/main/subject_warnings.hpp"
 #include "actors/observe/logger.hpp"
 #include "http/wait_profile.hpp"
@@ -200,9 +201,11 @@ void process_windows::start_background() {
     return node_.mqtt().remove_session(names.substr(0, end), names.substr(std::min(end + 1, names.size())));
   };
   const auto migrate = [this](const std::string& argument) { return answer_migrate(node_, argument); };
+  const auto adopt = [this](int fd) { return adopt_stream_command(node_, fd); };
   const auto listening = commands_.start(
       {{"reload", reload}, {"found", found}, {"rescue", rescue, true}, {"raise-level", raise, true},
        {"migrate", migrate, true},
+       {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
        {std::string(delete_session_command), remove, true, account_and_client_id_max}});
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);

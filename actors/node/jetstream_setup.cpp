@@ -15,6 +15,7 @@
 #include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
@@ -209,6 +210,13 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
     if (resolver && is_public_nkey(name, nkey_role::account))
       resolver->fetch_later(name, [](const auto&) {});
   };
+  parts.operators = std::make_shared<jetstream::operator_bus>(jetstream::operator_bus::parts{
+      parts.front, [context = env.context] { return client_id{context->next_client_id++}; },
+      [context = env.context, fetch = parts.fetch_account](const std::string& name) {
+        routing::account_ptr known = context->accounts->find(name);
+        if (!known) fetch(name);
+        return known;
+      }});
   if (cluster)
     parts.migration = std::make_shared<jetstream::migration_node>(jetstream::migration_node::parts{
         {parts.front, parts.tools, node.roster.migration(), parts.fetch_account},
@@ -405,6 +413,11 @@ bool jetstream_service::order_cluster(jetstream::operator_order order) const {
 std::shared_ptr<jetstream::migration_node> jetstream_service::migration() const {
   const auto now = running();
   return now && !now->finishing ? now->parts.migration : nullptr;
+}
+
+std::shared_ptr<jetstream::operator_bus> jetstream_service::operator_bus() const {
+  const auto now = running();
+  return now && !now->finishing ? now->parts.operators : nullptr;
 }
 
 bool jetstream_service::is_finished() const {

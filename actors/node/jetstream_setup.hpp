@@ -26,6 +26,7 @@ namespace troupe {
 class operator_accounts;
 namespace jetstream {
 class migration_node;
+class operator_bus;
 struct node_storage;
 struct storage_setup;
 enum class node_phase : std::uint8_t;
@@ -64,6 +65,8 @@ public:
   bool order_cluster(jetstream::operator_order order) const;
   /// nullptr: the node is in no JetStream cluster.
   std::shared_ptr<jetstream::migration_node> migration() const;
+  /// nullptr without JetStream.
+  std::shared_ptr<jetstream::operator_bus> operator_bus() const;
   /// From its JetStream cluster. JetStream is off then, although the options have it.
   bool is_removed() const { return *is_removed_; }
 

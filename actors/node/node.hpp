@@ -24,6 +24,7 @@ namespace troupe {
 
 namespace jetstream {
 class migration_node;
+class operator_bus;
 } // namespace jetstream
 
 namespace mqtt {
@@ -106,6 +107,8 @@ public:
   bool is_removed_from_jetstream() const;
   /// nullptr: the node is in no JetStream cluster.
   std::shared_ptr<jetstream::migration_node> migration() const;
+  /// nullptr without JetStream.
+  std::shared_ptr<jetstream::operator_bus> operator_bus() const;
   /// nullptr without JetStream.
   result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.

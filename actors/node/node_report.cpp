@@ -84,6 +84,10 @@ std::shared_ptr<jetstream::migration_node> node::migration() const {
   return p_->jetstream->migration();
 }
 
+std::shared_ptr<jetstream::operator_bus> node::operator_bus() const {
+  return p_->jetstream->operator_bus();
+}
+
 bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(); }
 
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {

@@ -13,13 +13,10 @@
 #include "protocol/utf8.hpp"
 
 namespace troupe::http {
-namespace {
 
-using text_rows = std::vector<std::vector<std::string>>;
-
-std::string printable_at(json_element in, std::string_view path) {
+std::string printable(std::string_view text) {
   std::string out;
-  for (std::string_view rest = text_at(in, path); !rest.empty();) {
+  for (std::string_view rest = text; !rest.empty();) {
     const decoded_rune r = decode_rune(rest);
     if (is_go_printable(r.rune)) append_rune(out, r.rune);
     else if (r.rune == '\n') out += ' ';
@@ -27,6 +24,14 @@ std::string printable_at(json_element in, std::string_view path) {
     rest.remove_prefix(r.bytes);
   }
   return out;
+}
+
+namespace {
+
+using text_rows = std::vector<std::vector<std::string>>;
+
+std::string printable_at(json_element in, std::string_view path) {
+  return printable(text_at(in, path));
 }
 
 std::string whole_text(double n) { return fmt::format("{:.0f}", n); }

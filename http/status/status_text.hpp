@@ -31,4 +31,7 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
 /// The part of `text` that fits a screen.
 std::string clip_to_screen(std::string_view text, size_t columns, size_t rows);
 
+/// One line without anything that a terminal obeys.
+std::string printable(std::string_view text);
+
 } // namespace troupe::http

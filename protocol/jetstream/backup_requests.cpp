@@ -19,6 +19,7 @@ struct json_record<snapshot_request> {
       field_if<&snapshot_request::chunk_size>("chunk_size", "int"),
       field_if<&snapshot_request::window_size>("window_size", "int"),
       field_if<&snapshot_request::check_messages>("jsck"),
+      field_if<&snapshot_request::from>("troupe_from"),
   });
 };
 
@@ -27,6 +28,7 @@ struct json_record<restore_request> {
   static constexpr std::string_view go_name = "JSApiStreamRestoreRequest";
   static constexpr auto fields = std::to_array<record_field<restore_request>>({
       field<&restore_request::config>("config"),
+      field_if<&restore_request::created>("troupe_created"),
       // Skipped: the archive has the state that counts.
       {"state",
        {},

@@ -17,10 +17,12 @@ struct snapshot_request {
   int64_t chunk_size = 0;  // once read: 1 KiB to 1 MiB
   int64_t window_size = 0; // once read: one chunk to 32 MiB
   bool check_messages = false;
+  uint64_t from = 0; // ours: of earlier messages the archive only tells which are gone
 };
 
 struct restore_request {
   stream_config config;
+  int64_t created = 0; // ours: the stream's identity; 0: a new one
 };
 
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,

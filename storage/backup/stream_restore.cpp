@@ -79,7 +79,9 @@ result<void> stream_restore::admit_message(const message_view& m) {
   const auto refuse = [&](const char* why) {
     return bad_backup("message sequence " + std::to_string(value(m.sequence)) + why);
   };
-  if (m.headers.size() + m.body.size() > rules_.max_message_bytes)
+  // A source, for example, adds headers to a message that had the greatest size.
+  if (m.body.size() > rules_.max_message_bytes
+      || m.headers.size() > rules_.max_message_bytes - m.body.size() + UINT16_MAX)
     return refuse(" exceeds maximum payload size");
   if (!is_sendable_subject(m.subject)) return refuse(" has an invalid subject");
   if (!is_sane_time(m.time)) return refuse(" has an invalid time");

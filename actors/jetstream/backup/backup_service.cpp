@@ -100,7 +100,9 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   if (migrates && !parts_.migration->is_on())
     return make_api_error(api_errc::stream_restore,
                           "the server that is to copy it lacks `migrate: true`");
-  const auto created = migrates ? static_cast<std::int64_t>(request->route.version) : 0;
+  const auto created =
+      migrates ? static_cast<std::int64_t>(request->route.version)
+               : std::clamp<std::int64_t>(asked.created, 0, observe::wall_nanoseconds());
   const auto stream = supervisor_.reserve(of, asked.config, true, created);
   if (!stream) return make_api_error(api_errc::stream_restore, stream.error().context);
   auto job = std::make_shared<restore_job>();

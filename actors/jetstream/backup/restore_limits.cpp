@@ -1,5 +1,8 @@
 #include "actors/jetstream/backup/restore_limits.hpp"
 
+#include "protocol/jetstream/asset_options.hpp"
+#include "storage/backup/packed_archive.hpp"
+
 namespace troupe::jetstream {
 
 storage::restore_rules restore_limits::rules() {
@@ -33,10 +36,17 @@ result<void> restore_limits::admit(storage::stored_consumer& consumer) {
   context.server = job_.limits.server;
   if (context.account.max_consumers <= 0 && job_.config.max_consumers <= 0)
     context.account.max_consumers = job_.limits.default_max_consumers;
-  auto why = check_consumer_config(*config, job_.config, context);
-  if (!why)
-    why = check_new_consumer(*config, consumer_action::create, job_.config, others_, context);
+  // A stream keeps its consumers when it lowers their limit, and they keep options without effect.
+  stream_config stream = job_.config;
+  stream.max_consumers = -1;
+  const auto metadata = config->metadata;
+  std::erase_if(config->metadata,
+                [](const auto& one) { return one.first.starts_with(option_prefix); });
+  auto why = check_consumer_config(*config, stream, context);
+  if (!why) why = check_new_consumer(*config, consumer_action::create, stream, others_, context);
   if (why) return error{errc::malformed, to_text(*why)};
+  for (const auto& one : metadata)
+    if (one.first.starts_with(option_prefix)) config->metadata.insert(one);
   consumer.config = to_json(*config);
   const consumer_config& kept = configs_.emplace_back(std::move(*config));
   others_.push_back({kept.name, &kept});
@@ -45,18 +55,11 @@ result<void> restore_limits::admit(storage::stored_consumer& consumer) {
 
 result<void> packed_restore::add(std::string_view packed) {
   while (true) {
-    const auto plain = s2_.next();
+    const auto plain = storage::unpack_some(s2_, packed);
     if (!plain) return plain.error();
     if (*job_.of.stopping) return error{errc::unavailable, "JetStream is stopping"};
-    if (!plain->empty()) {
-      if (auto ok = restore_.add(*plain); !ok) return ok;
-      continue;
-    }
-    if (packed.empty()) return {};
-    const std::span<char> room = s2_.room();
-    const std::size_t taken = packed.copy(room.data(), room.size());
-    s2_.add(taken);
-    packed.remove_prefix(taken);
+    if (plain->empty()) return {};
+    if (auto ok = restore_.add(*plain); !ok) return ok;
   }
 }
 

@@ -14,12 +14,13 @@
 #include "protocol/jetstream/stream_rules.hpp"
 #include "storage/backup/archive.hpp"
 #include "storage/backup/archive_documents.hpp"
+#include "storage/backup/part_chain.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::size_t places_per_turn = 2048;
+constexpr std::size_t places_per_turn = 2048, gap_steps_per_turn = std::size_t{64} << 10;
 /// A place keeps its message readable after the stream has removed it, and keeps its file open.
 constexpr std::uint64_t most_places_ahead = 1 << 20, most_bytes_ahead = std::uint64_t{1} << 30;
 constexpr std::size_t archive_frame_bytes = std::size_t{64} << 10;
@@ -35,24 +36,31 @@ public:
   result<stream_info> begin() {
     stream_info info;
     std::vector<storage::stored_consumer> consumers;
-    const auto seen = inspect([&](const stream_view& view) {
+    bool has_begun = false;
+    const auto look = [&](const stream_view& view) {
+      has_begun = list_gaps(view.store);
+      if (!has_begun) return;
       info = view.info();
       if (!asked_.no_consumers) consumers = view.consumers();
-      next_ = stream_seq{std::max<std::uint64_t>(info.state.first_seq, 1)};
+      next_ = stream_seq{std::max<std::uint64_t>({info.state.first_seq, asked_.from, 1})};
       last_ = stream_seq{info.state.last_seq};
       const std::uint64_t average = info.state.bytes / (info.state.messages + 1) + 1;
       ahead_ = std::clamp<std::uint64_t>(most_bytes_ahead / average, 1, most_places_ahead);
       for (const storage::sequence_range& range : view.store.recovery().lost)
         lost_ += range.count;
       gather(view.store);
-    });
-    if (!seen) return seen.error();
+    };
+    while (!has_begun)
+      if (const auto seen = inspect(look); !seen) return seen.error();
     if (lost_ > 0 && asked_.check_messages)
       return error{errc::malformed,
                    "snapshot check detected " + std::to_string(lost_) + " bad messages"};
     if (auto ok = look_ahead(); !ok) return ok.error();
     std::erase_if(consumers, [](const auto& one) { return !is_asset_name(one.name); });
     plain_ = storage::archive_start(info.state, consumers, of_.start);
+    if (asked_.from != 0)
+      storage::append_archive_entry(plain_,
+                                    {{}, of_.start, storage::archive_gaps_name, {}, gaps_.bytes()});
     return info;
   }
 
@@ -77,7 +85,7 @@ public:
     if (lost_ > 0)
       log::warn("The snapshot of stream {} lacks {} messages that the stream had lost to damage",
                 of_.label(), lost_);
-    if (archived_ < announced.messages)
+    if (asked_.from == 0 && archived_ < announced.messages)
       log::warn("The snapshot of stream {} has {} of {} messages: the others were removed while it "
                 "was sent",
                 of_.label(), archived_, announced.messages);
@@ -98,6 +106,18 @@ private:
     }};
     order_streams(system_, {&stream_, 1}, order);
     return done;
+  }
+
+  /// True once it has those before `from`. A message that goes meanwhile stays in the backup.
+  bool list_gaps(const storage::stream_store& store) {
+    const stream_seq end{asked_.from};
+    if (listed_ >= end || store.totals().deleted == 0) return true;
+    const bool has_more =
+        store.deleted(listed_, gap_steps_per_turn, [&](storage::sequence_range gap) {
+          if (gap.first < end) gaps_.add(gap);
+          return gap.first < end;
+        });
+    return !has_more || listed_ >= end;
   }
 
   /// On the stream's reactor, while this thread waits.
@@ -174,7 +194,8 @@ private:
   const transfer& of_;
   std::string acks_; // the prefix of the chunks' reply subjects
   transfer_channel channel_;
-  stream_seq next_{}, last_{};
+  stream_seq next_{}, last_{}, listed_{};
+  storage::gap_writer gaps_;
   std::uint64_t ahead_ = 0, archived_ = 0, lost_ = 0;
   std::optional<error> unopened_; // the file of `next_`
   std::deque<storage::place> places_;

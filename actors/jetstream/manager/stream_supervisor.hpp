@@ -29,6 +29,8 @@ struct stream_failed {
 };
 
 /// Shared by the manager's components. Immutable once the manager runs.
+class operator_bus;
+
 struct manager_parts {
   caf::actor_system* system = nullptr;
   std::shared_ptr<node_storage> storage;
@@ -37,6 +39,7 @@ struct manager_parts {
   std::shared_ptr<const stream_tools> tools;
   stream_facts facts;                        // common to all streams
   std::shared_ptr<migration_node> migration; // nullptr: the node cannot join a JetStream cluster
+  std::shared_ptr<operator_bus> operators;
   /// Has an account of operator mode loaded, without waiting.
   std::function<void(const std::string&)> fetch_account;
   /// A stream was started that the catalog of a cluster may not have. May be empty.

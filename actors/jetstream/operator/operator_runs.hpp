@@ -1,0 +1,55 @@
+// The work of `troupe backup`, `troupe restore` and `troupe redrive`.
+//
+// Each returns whether all has succeeded, or why it could not begin or go on. One thread, which
+// waits.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/operator/api_client.hpp"
+#include "storage/backup/backup_set.hpp"
+
+namespace troupe::jetstream {
+
+struct run_line {
+  std::string_view event; // "saved", "failed", "summary", ...
+  std::string account, stream, text;
+};
+
+struct run_output {
+  std::function<void(const run_line&)> line;
+  /// Called often, so the text is made on demand.
+  std::function<void(const std::function<std::string()>&)> progress;
+};
+
+struct stream_choice {
+  std::string account, stream; // empty: all
+
+  bool has_account(const std::string& name) const { return account.empty() || account == name; }
+  bool has_stream(const std::string& name) const { return stream.empty() || stream == name; }
+};
+
+result<bool> run_backup(api_client& server, const storage::backup_set& to,
+                        const stream_choice& only, const run_output& out);
+
+struct restore_wishes {
+  stream_choice only;
+  std::uint64_t run = 0;     // 0: the last one
+  std::int64_t replicas = 0; // 0: as they were
+};
+/// Without a server it only reads the backup through.
+result<bool> run_restore(api_client* server, const storage::backup_set& from,
+                         const restore_wishes& wishes, const run_output& out);
+
+struct redrive_wishes {
+  std::string account, stream;
+  std::string subject;     // a filter for the letters; empty: all
+  std::uint64_t count = 0; // 0: all
+  bool is_dry_run = false;
+};
+result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const run_output& out);
+
+} // namespace troupe::jetstream

@@ -1,0 +1,139 @@
+#include <map>
+#include <utility>
+
+#include "actors/jetstream/operator/operator_runs.hpp"
+#include "actors/observe/units.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/dead_letter.hpp"
+#include "protocol/jetstream/stream_rules.hpp"
+#include "protocol/json/writer.hpp"
+#include "protocol/subject/subject.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::size_t most_redrive_causes = 20, most_known_origins = 1024;
+
+class redrive_run {
+public:
+  redrive_run(api_client& server, const redrive_wishes& wishes, const run_output& out,
+              foreign_stream letters)
+      : server_(server), wishes_(wishes), out_(out), letters_(std::move(letters)) {}
+
+  result<bool> run() {
+    std::string filter;
+    append_json_string(filter, wishes_.subject.empty() ? ">" : wishes_.subject);
+    result<void> read;
+    // Those that die again meanwhile lie behind the last one.
+    for (std::uint64_t next = 1; next <= letters_.state.last && !server_.is_broken()
+                                 && (wishes_.count == 0 || sent_ < wishes_.count);) {
+      const auto body =
+          server_.call("STREAM.MSG.GET." + wishes_.stream,
+                       R"({"seq":)" + std::to_string(next) + R"(,"next_by_subj":)" + filter + "}");
+      auto letter = body ? read_foreign_message(*body) : body.error();
+      if (!letter && letter.error().code != errc::not_found) read = letter.error();
+      if (!letter || letter->sequence > letters_.state.last) break;
+      next = letter->sequence + 1;
+      if (const auto ok = send_back(*letter); !ok) on_failure(letter->sequence, ok.error());
+      out_.progress([&] { return observe::format_count(sent_, "dead letter") + " so far"; });
+    }
+    for (const auto& [origin, count] : by_origin_)
+      out_.line({wishes_.is_dry_run ? "would_send" : "sent", wishes_.account, origin,
+                 observe::format_count(count, "dead letter")});
+    std::string text = observe::format_count(sent_, "dead letter")
+                       + (wishes_.is_dry_run ? " could be sent back" : " sent back");
+    if (failed_ > 0) text += "; " + std::to_string(failed_) + " FAILED, and stay";
+    out_.line({"summary", {}, {}, std::move(text)});
+    if (!read) return read.error();
+    return failed_ == 0;
+  }
+
+private:
+  void on_failure(std::uint64_t sequence, const error& why) {
+    if (++failed_ > most_redrive_causes) return;
+    out_.line({"failed", wishes_.account, wishes_.stream,
+               "message " + std::to_string(sequence) + ": " + why.context});
+  }
+
+  /// Any publisher may have written the headers, and the server's own client may publish anything.
+  result<void> check_origin(const std::string& stream, std::string_view subject) {
+    if (!is_asset_name(stream) || !is_valid_subject(stream) || !is_valid_literal_subject(subject)
+        || subject.starts_with("$JS.") || subject.starts_with("$SYS."))
+      return error{errc::malformed, "it is no dead letter"};
+    if (origins_.size() >= most_known_origins) origins_.clear();
+    auto known = origins_.find(stream);
+    if (known == origins_.end()) known = origins_.emplace(stream, server_.stream(stream)).first;
+    const result<foreign_stream>& origin = known->second;
+    if (!origin)
+      return error{origin.error().code,
+                   "stream " + go_quote(stream) + ": " + origin.error().context};
+    if (const auto& change = origin->config.subject_transform;
+        change && (change->src.empty() || matches_filter(subject, change->src)))
+      return error{errc::unavailable,
+                   "stream " + go_quote(stream) + " would transform its subject a second time"};
+    if (stream != wishes_.stream && stores_subject(origin->config, subject)) return {};
+    return error{errc::unavailable,
+                 "stream " + go_quote(stream) + " does not take the subject " + go_quote(subject)};
+  }
+
+  result<void> publish(foreign_message& letter, const std::string& stream, std::string subject) {
+    const std::string id = "redrive." + wishes_.stream + "." + std::to_string(letter.sequence) + "."
+                           + std::to_string(letter.time);
+    for (auto answer =
+             server_.request(std::move(subject), redriven_headers(letter.headers, stream, id),
+                             std::move(letter.body));
+         ; answer = server_.next_answer()) {
+      if (!answer) return answer.error();
+      if (const auto verdict = read_publish_answer(answer->headers, answer->body))
+        return verdict->is_stored ? result<void>{} : error{errc::unavailable, verdict->refusal};
+    }
+  }
+
+  result<void> send_back(foreign_message& letter) {
+    const std::string stream(find_header(letter.headers, dead_stream_header).value_or(""));
+    std::string subject(find_header(letter.headers, dead_subject_header).value_or(""));
+    if (auto ok = check_origin(stream, subject); !ok) return ok;
+    if (!wishes_.is_dry_run) {
+      if (auto ok = publish(letter, stream, std::move(subject)); !ok) return ok;
+      const auto gone =
+          server_.call("STREAM.MSG.DELETE." + wishes_.stream,
+                       R"({"no_erase":true,"seq":)" + std::to_string(letter.sequence) + "}");
+      if (!gone && gone.error().code != errc::not_found)
+        return error{gone.error().code,
+                     "it is sent back, but not deleted: " + gone.error().context};
+    }
+    ++sent_;
+    ++by_origin_[stream];
+    return {};
+  }
+
+  api_client& server_;
+  const redrive_wishes& wishes_;
+  const run_output& out_;
+  const foreign_stream letters_;
+  std::map<std::string, result<foreign_stream>> origins_;
+  std::map<std::string, std::uint64_t> by_origin_;
+  std::uint64_t sent_ = 0, failed_ = 0;
+};
+
+} // namespace
+
+result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const run_output& out) {
+  if (!is_asset_name(wishes.stream) || !is_valid_subject(wishes.stream))
+    return error{errc::malformed, go_quote(wishes.stream) + " is no name of a stream"};
+  if (!wishes.subject.empty() && !is_valid_subject(wishes.subject))
+    return error{errc::malformed, go_quote(wishes.subject) + " is no subject"};
+  const auto entered = server.enter(wishes.account);
+  auto letters = entered ? server.stream(wishes.stream) : entered.error();
+  if (!letters)
+    return error{letters.error().code, "stream " + go_quote(wishes.stream) + " of account "
+                                           + go_quote(wishes.account) + ": "
+                                           + letters.error().context};
+  if (letters->config.deny_delete || letters->config.sealed)
+    return error{errc::unavailable, "the stream denies deletions, so its letters would stay"};
+  return redrive_run(server, wishes, out, std::move(*letters)).run();
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,121 @@
+#include "actors/main/stream_commands.hpp"
+
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <set>
+
+#include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/jetstream/operator/operator_bus.hpp"
+#include "actors/jetstream/operator/operator_runs.hpp"
+#include "actors/main/command_socket.hpp"
+#include "actors/main/progress_line.hpp"
+#include "actors/node/node.hpp"
+#include "actors/observe/replication_snapshot.hpp"
+#include "protocol/json/writer.hpp"
+#include "storage/files/posix_file_system.hpp"
+
+namespace troupe {
+namespace {
+
+std::string run_line_text(const jetstream::run_line& line, bool as_json) {
+  std::string out;
+  if (as_json) {
+    json_writer w{out};
+    w.begin_object();
+    w.member("event", line.event);
+    w.member_if("account", line.account);
+    w.member_if("stream", line.stream);
+    w.member("text", line.text);
+    w.end_object();
+    return out;
+  }
+  if (!line.account.empty()) {
+    out.append(line.event == "would_send" ? "would send" : line.event).append(" ");
+    out.append(line.account).append(line.stream.empty() ? "" : " > ").append(line.stream) += ": ";
+  }
+  return http::printable(out + line.text);
+}
+
+result<bool> run_with(jetstream::api_client* server, const config::operator_command& command,
+                      const jetstream::run_output& out) {
+  if (command.name == "redrive")
+    return jetstream::run_redrive(*server,
+                                  {command.account, command.stream, command.subject,
+                                   static_cast<std::uint64_t>(command.count), command.dry_run},
+                                  out);
+  const bool writes = command.name == "backup";
+  storage::posix_file_system files(writes ? storage::file_access::read_write
+                                          : storage::file_access::read_only);
+  const storage::backup_set set(files, command.directory);
+  const jetstream::stream_choice only{command.account, command.stream};
+  if (writes) return jetstream::run_backup(*server, set, only, out);
+  return jetstream::run_restore(
+      server, set, {only, static_cast<std::uint64_t>(command.run), command.replicas}, out);
+}
+
+result<std::vector<std::string>> accounts_with_streams(const node& server) {
+  if (const auto migration = server.migration(); migration && migration->is_on())
+    return error{errc::unavailable,
+                 "with `migrate: true` streams may still be at nats-server: use `nats backup`"};
+  const auto all =
+      server.streams({.depth = observe::jetstream_depth::statuses, .with_cluster_streams = true});
+  if (!all) return all.error();
+  if (!*all) return error{errc::unavailable, "the server has no JetStream"};
+  const observe::jetstream_snapshot& now = **all;
+  if (now.is_clustered() && (now.meta->group.leader.empty() || !now.meta->has_applied_catalog))
+    return error{errc::unavailable, "the server does not know its cluster's streams: see /healthz"};
+  std::set<std::string> names;
+  for (const observe::jetstream_account_snapshot& account : now.accounts)
+    if (!account.statuses.empty()) names.insert(account.name);
+  if (now.replication)
+    for (const observe::cluster_stream& stream : now.replication->streams)
+      names.insert(stream.account);
+  return std::vector(names.begin(), names.end());
+}
+
+} // namespace
+
+bool is_stream_command(std::string_view name) {
+  return name == "backup" || name == "restore" || name == "redrive";
+}
+
+result<int> run_stream_command(const config::operator_command& command,
+                               const std::function<result<pid_t>()>& find_server) {
+  std::optional<jetstream::api_client> server;
+  if (command.name != "restore" || !command.dry_run) {
+    const auto pid = find_server();
+    const auto fd =
+        pid ? open_command(std::string(operator_bus_command), *pid, command.timeout) : pid.error();
+    if (!fd) return fd.error();
+    server.emplace(*fd, command.timeout);
+  }
+  progress_line progress;
+  std::chrono::steady_clock::time_point shows_at;
+  const auto print = [&](const jetstream::run_line& line) {
+    progress.clear();
+    std::puts(run_line_text(line, command.json).c_str());
+    std::fflush(stdout);
+  };
+  const auto show = [&](const std::function<std::string()>& text) {
+    const auto now = std::chrono::steady_clock::now();
+    if (command.json || now < shows_at) return;
+    shows_at = now + std::chrono::milliseconds(100);
+    progress.clear();
+    progress.show(http::printable(text()));
+  };
+  const result<bool> done = run_with(server ? &*server : nullptr, command, {print, show});
+  progress.clear();
+  if (!done) return done.error();
+  return *done ? 0 : 1;
+}
+
+result<std::string> adopt_stream_command(const node& server, int fd) {
+  const std::shared_ptr<jetstream::operator_bus> bus = server.operator_bus();
+  if (!bus) return error{errc::unavailable, "the server has no JetStream"};
+  if (auto ok = bus->adopt(fd, [&server] { return accounts_with_streams(server); }); !ok)
+    return ok.error();
+  return std::string();
+}
+
+} // namespace troupe

@@ -1,0 +1,73 @@
+// The directory of `troupe backup`: a folder for each run, with a manifest of all streams as they
+// were then. docs/storage-format.md has the format.
+//
+// A run only adds files, and its manifest comes last. No name that a user chose becomes a path.
+// Waits for the disk; one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "protocol/result.hpp"
+#include "storage/files/file_system.hpp"
+
+namespace troupe::storage {
+
+/// One archive. All but a stream's first begin with the last message of the one before.
+struct backup_part {
+  std::uint64_t run = 0, number = 0; // its file
+  std::uint64_t bytes = 0;
+  std::uint64_t from = 0;            // earlier messages are in earlier parts
+  std::uint64_t first = 0, last = 0; // of its messages; 0: it has none
+};
+
+struct saved_stream {
+  std::string account, name;
+  std::string config; // JSON
+  std::int64_t created = 0;
+  std::uint64_t messages = 0, last_seq = 0, consumers = 0;
+  /// The newest message that any run has saved.
+  std::uint64_t anchor = 0;
+  std::int64_t anchor_time = 0;
+  std::vector<backup_part> parts{}; // at least one; the last has the state
+};
+
+/// The manifest has it as an earlier run saved it, or not at all.
+struct unsaved_stream {
+  std::string account, name; // no name: all of the account
+};
+
+struct backup_manifest {
+  std::uint64_t format = 1;
+  std::string time;
+  std::vector<saved_stream> streams;
+  std::vector<unsaved_stream> failed;
+};
+
+class backup_set {
+public:
+  backup_set(file_system& files, std::string directory)
+      : files_(files), directory_(std::move(directory)) {}
+
+  file_system& files() const { return files_; }
+  std::string path_of(const backup_part& part) const;
+
+  /// The last run that has ended; 0: none. Refuses a directory with other files and no run.
+  result<std::uint64_t> last_run() const;
+  result<backup_manifest> read(std::uint64_t run) const;
+
+  /// Makes the directory, and keeps other backups out of it.
+  result<std::shared_ptr<void>> lock() const;
+  /// Removes what an interrupted run of that number has left.
+  result<void> begin(std::uint64_t run) const;
+  result<void> commit(std::uint64_t run, const backup_manifest& manifest) const;
+
+private:
+  std::string folder_of(std::uint64_t run) const;
+
+  file_system& files_;
+  std::string directory_;
+};
+
+} // namespace troupe::storage
