@@ -162,6 +162,14 @@ result<std::string> pages::streamz(const streamz_options& options) {
   return render_streamz(options, all->get());
 }
 
+result<std::string> pages::consumerz(const consumerz_options& options) {
+  const auto& [account, stream, name] = options.name;
+  auto all = source_.jetstream(
+      {.depth = jetstream_depth::consumers, .account = account, .stream = stream, .consumer = name});
+  if (!all) return all.error();
+  return render_consumerz(options, all->get(), board_.backlog_of(options.name));
+}
+
 result<std::string> pages::ipqueuesz(const ipqueuesz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();

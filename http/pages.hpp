@@ -12,6 +12,7 @@
 #include "http/endpoints/accounts.hpp"
 #include "http/endpoints/connz.hpp"
 #include "http/endpoints/gatewayz.hpp"
+#include "http/endpoints/historyz.hpp"
 #include "http/endpoints/ipqueuesz.hpp"
 #include "http/endpoints/jsz.hpp"
 #include "http/endpoints/leafz.hpp"
@@ -55,6 +56,8 @@ public:
   result<std::string> ipqueuesz(const ipqueuesz_options& options);
   result<std::string> mqttz(const observe::mqtt_query& query);
   result<std::string> streamz(const streamz_options& options);
+  std::string historyz() const { return render_historyz(board_.node_history()); }
+  result<std::string> consumerz(const consumerz_options& options);
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);
   std::shared_ptr<const node_status> status() { return board_.current(now_()); }

@@ -112,6 +112,13 @@ response mqttz(pages& from, const query& q) { return answer(from, q, parse_mqttz
 response streamz(pages& from, const query& q) {
   return answer(from, q, parse_streamz, &pages::streamz);
 }
+response historyz(pages& from, const query&) { return json(from.historyz()); }
+response consumerz(pages& from, const query& q) {
+  const auto options = parse_consumerz(q);
+  const auto page = options ? from.consumerz(*options) : options.error();
+  if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
+  return as_response(page);
+}
 response routez(pages& from, const query& q) {
   return answer(from, q, parse_routez, &pages::routez);
 }
@@ -168,6 +175,8 @@ constexpr route routes[] = {
     {"/statusz", "/statusz", statusz},
     {"/streamz", "/streamz", streamz},
     {"/mqttz", "/mqttz", mqttz},
+    {"/historyz", "/historyz", historyz},
+    {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,10 +17,18 @@
 
 namespace troupe::observe {
 
+/// Of those that a consumer has yet to deliver or to get an ack for.
+struct oldest_message {
+  std::uint64_t sequence = 0; // 0: there is none
+  /// When it was stored, or 0. It may wait for the disk; may be empty.
+  std::function<std::int64_t()> read_time{};
+};
+
 struct stream_snapshot {
   stream_info info;
   std::vector<consumer_info> consumers;
   std::shared_ptr<const group_snapshot> member{}; // nullptr: it has one replica
+  oldest_message oldest{};                        // of the consumer that a query names
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {
@@ -80,6 +89,7 @@ struct jetstream_query {
   /// Leaves out what cannot be a problem: consumers without pending messages, and on a large node
   /// the followers that are current.
   bool is_survey = false;
+  std::string consumer{}; // a leader reports only this one
 };
 
 /// The members of nats-server's JetStreamStats, without braces.

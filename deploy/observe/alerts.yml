@@ -332,6 +332,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A JetStream consumer drops acks"
           runbook_url: docs/troubleshooting.md#acks_dropped
+      - alert: TroupeDeadLetters
+        expr: troupe_problems{kind="dead_letters"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Dead letters wait or are lost"
+          runbook_url: docs/troubleshooting.md#dead_letters
+      - alert: TroupeOptionIgnored
+        expr: troupe_problems{kind="option_ignored"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: An option of a stream, consumer or JWT has no effect"
+          runbook_url: docs/troubleshooting.md#option_ignored
+      - alert: TroupeRateLimited
+        expr: troupe_problems{kind="rate_limited"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A rate limit paces a publisher"
+          runbook_url: docs/troubleshooting.md#rate_limited
       - alert: TroupeLineRefused
         expr: troupe_problems{kind="line_refused"} > 0
         for: 0m

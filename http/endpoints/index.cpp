@@ -15,7 +15,7 @@ std::string render_index(const std::string& base_path) {
       {"/routez", "Routes"},     {"/leafz", "LeafNodes"},        {"/gatewayz", "Gateways"},
       {"/raftz", "Raft Groups"}, {"/healthz", "Health Probe"},   {"/actorz", "Actors"},
       {"/debug/vars", "Expvar"}, {"/metrics", "Metrics"}, {"/ui", "Dashboard"}, {"/statusz", "Problems"},
-      {"/streamz", "Streams of the Cluster"}, {"/mqttz", "MQTT Sessions"},
+      {"/streamz", "Streams of the Cluster"}, {"/mqttz", "MQTT Sessions"}, {"/historyz", "The Last Hour"},
   };
   auto base = base_path == "/" ? std::string{} : base_path;
   std::string out = "<html lang=\"en\">\n  <head>\n    <title>Troupe</title>\n    <style>\n"

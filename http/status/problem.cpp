@@ -130,6 +130,14 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"acks_dropped", "warning", "acks dropped",
      "Their messages may be delivered again. Check the load of the disk, or lower "
      "`max_ack_pending`."},
+    {"dead_letters", "warning", "times",
+     "Create a stream for the subject in `troupe.dead_letter`, or make room in it. Letters that "
+     "wait are sent again by themselves."},
+    {"option_ignored", "warning", "",
+     "Correct or remove it, with `nats stream edit`, `nats consumer edit` or `nsc edit`."},
+    {"rate_limited", "warning", "times",
+     "Let the client publish less, and flush before it closes. Or raise `rate_limit`, or the tag "
+     "in the JWT."},
     {"line_refused", "warning", "messages and subscriptions refused",
      "Correct the stream, consumer, import or client that has this subject or name."},
     {"mqtt_left_out", "warning", "times",

@@ -10,6 +10,7 @@
 #include "http/status/replica_rules.hpp"
 #include "http/status/store_rules.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 
 namespace troupe::http {
 namespace {
@@ -25,6 +26,10 @@ bool nine_tenths_used(uint64_t used, uint64_t limit) {
 
 std::string client_title(const std::string& name) {
   return name.empty() ? "A client" : "Client " + go_quote(name.substr(0, 200));
+}
+
+std::string consumer_title(const std::string& name, const std::string& stream) {
+  return "Consumer " + go_quote(name) + " of stream " + go_quote(stream);
 }
 
 /// nats-server's reasons speak of a client, also for a link.
@@ -122,18 +127,38 @@ private:
                    "MQTT sessions or retained messages are not stored or served");
     for (const auto& e : all[event::acks_dropped].entries)
       add_dropped_acks(e);
+    for (const auto& e : all[event::dead_letters].entries)
+      add_of_consumer(kind::dead_letters, e, ": dead letters " + e.reason);
+    for (const auto& e : all[event::rate_limited].entries)
+      add_paced(e);
+    for (const auto& e : all[event::tag_ignored].entries)
+      add_incident(
+          kind::option_ignored, e,
+          (e.user.empty() ? "The JWT of an account" : "The JWT of user " + go_quote(e.user))
+              + " has a tag without effect");
     for (const auto& e : all[event::replication_refused].entries)
       add_incident(kind::replication_refused, e, "Replication refuses messages of another server");
     for (const auto& e : all[event::duplicate_server].entries)
       add_incident(kind::duplicate_server, e, "Two running JetStream servers have one identity");
   }
 
+  void add_paced(const observe::incident& e) {
+    const bool goes_by_user = e.client_name.empty() && !e.user.empty();
+    add_incident(kind::rate_limited, e,
+                 (goes_by_user ? "User " + go_quote(e.user) : client_title(e.client_name))
+                     + (e.category == "unread"
+                            ? " may have lost messages that waited for a rate limit"
+                            : " is paced by a rate limit"));
+  }
+
   void add_dropped_acks(observe::incident e) {
-    const size_t first = found_.size();
     e.detail = "they waited for reads from the disk, and were too many or the consumer ended";
-    add_incident(kind::acks_dropped, e,
-                 "Consumer " + go_quote(e.consumer) + " of stream " + go_quote(e.stream)
-                     + " drops acks");
+    add_of_consumer(kind::acks_dropped, e, " drops acks");
+  }
+
+  void add_of_consumer(kind what, const observe::incident& e, const std::string& predicate) {
+    const size_t first = found_.size();
+    add_incident(what, e, consumer_title(e.consumer, e.stream) + predicate);
     attribute(first, &problem::stream, e.stream);
     attribute(first, &problem::consumer, e.consumer);
   }
@@ -319,27 +344,39 @@ private:
     };
     if (stream.info.mirror) check_origin(*stream.info.mirror);
     std::ranges::for_each(stream.info.sources, check_origin);
-    for (const consumer_info& consumer : stream.consumers)
-      check_consumer(consumer);
+    check_options(options_of(config).ignored, title(""));
+    for (const consumer_info& consumer : stream.consumers) {
+      const size_t of_consumer = found_.size();
+      const std::string name = consumer_title(consumer.name, config.name);
+      check_options(options_of(consumer.config).ignored, name);
+      check_progress(consumer, name);
+      attribute(of_consumer, &problem::consumer, consumer.name);
+    }
     attribute(first, &problem::stream, config.name);
   }
 
-  void check_consumer(const consumer_info& c) {
+  void check_options(const std::vector<ignored_option>& ignored, const std::string& owner) {
+    if (ignored.empty()) return;
+    std::string why = go_quote(ignored.front().key.substr(0, 200)) + " " + ignored.front().why;
+    if (ignored.size() > 1) why += fmt::format(", and {} more have no effect", ignored.size() - 1);
+    add(kind::option_ignored, owner + " has an option without effect", std::move(why));
+  }
+
+  void check_progress(const consumer_info& c, const std::string& name) {
     if (c.paused || (c.num_pending == 0 && c.num_ack_pending == 0)) return;
-    const size_t first = found_.size();
-    const std::string name =
-        "Consumer " + go_quote(c.name) + " of stream " + go_quote(c.stream_name);
     const std::string why = fmt::format(
         "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
         c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");
     finding& stalled = add(kind::consumer_stalled, name + " makes no progress", why);
     // Changes with each ack; a redelivery is no progress.
     stalled.value = c.delivered.stream_seq - static_cast<uint64_t>(c.num_ack_pending);
+    // Messages that have waited for their keys lie before the last delivered one.
+    if (options_of(c.config).order_by && c.ack_floor.last_active)
+      stalled.value = static_cast<uint64_t>(c.ack_floor.last_active->unix_ns());
     stalled.patience = std::max<nanoseconds>(
         stall_patience, c.num_ack_pending > 0 ? c.config.ack_wait : nanoseconds{});
     if (c.num_pending >= lag_messages)
       add(kind::consumer_lagging, name + " lags", why).patience = lag_patience;
-    attribute(first, &problem::consumer, c.name);
   }
 
   const survey& node_;

@@ -66,6 +66,35 @@ survey status_board::take_survey(observe::wall_time now) {
   return s;
 }
 
+void status_board::take_sample(const survey& taken) {
+  if (!taken.failure.empty()) return;
+  const auto reactors = source_.reactors();
+  if (!reactors) return;
+  observe::reactor_snapshot all;
+  for (const observe::reactor_snapshot& one : *reactors)
+    all += one;
+  const process_usage usage = usage_.measure();
+  node_sample sample{taken.at, all.in_msgs, all.out_msgs, all.in_bytes, all.out_bytes};
+  sample.connections = static_cast<uint64_t>(all.connections);
+  sample.subscriptions = static_cast<uint64_t>(all.subscriptions);
+  sample.memory = static_cast<uint64_t>(usage.memory_bytes);
+  sample.cpu_percent = usage.cpu_percent;
+  if (taken.jetstream) sample.stored = taken.jetstream->storage + taken.jetstream->memory;
+  const std::lock_guard lock(figures_mutex_);
+  figures_.add(sample, taken.jetstream.get());
+}
+
+std::deque<node_sample> status_board::node_history() const {
+  const std::lock_guard lock(figures_mutex_);
+  return figures_.node();
+}
+
+std::deque<backlog_sample>
+status_board::backlog_of(const figure_history::consumer_name& consumer) const {
+  const std::lock_guard lock(figures_mutex_);
+  return figures_.backlog_of(consumer);
+}
+
 std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {
   using namespace std::chrono_literals;
   if (!taken.failure.empty()) return survey_interval;
@@ -87,6 +116,7 @@ std::shared_ptr<const node_status> status_board::current(observe::wall_time now)
   next->problems =
       history_.update(find_problems(next->evidence), next->evidence.failure.empty(), now);
   next->resolved = history_.resolved();
+  if (figures_.is_due(now)) take_sample(next->evidence);
   // Both are large, and only the rules read them.
   next->evidence.jetstream = nullptr;
   next->evidence.actors = {};

@@ -7,6 +7,8 @@
 #include <mutex>
 #include <vector>
 
+#include "http/process_usage.hpp"
+#include "http/status/figure_history.hpp"
 #include "http/status/problem_history.hpp"
 #include "http/status/survey.hpp"
 
@@ -25,13 +27,19 @@ struct node_status {
 
 class status_board {
 public:
-  explicit status_board(monitor_source& source) : source_(source) {}
+  explicit status_board(monitor_source& source) : source_(source) {
+    figures_.add({std::chrono::system_clock::now()}, nullptr); // so the first survey has rates
+  }
 
   /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost
   /// does not depend on the number of viewers.
   std::shared_ptr<const node_status> current(observe::wall_time now);
+  /// These two do not wait for a survey.
+  std::deque<node_sample> node_history() const;
+  std::deque<backlog_sample> backlog_of(const figure_history::consumer_name& consumer) const;
 
 private:
+  void take_sample(const survey& taken);
   survey take_survey(observe::wall_time now);
   static std::chrono::nanoseconds reuse_time(const survey& taken);
 
@@ -40,6 +48,9 @@ private:
   problem_history history_;
   std::shared_ptr<const node_status> latest_;
   std::chrono::steady_clock::time_point fresh_until_;
+  usage_meter usage_;
+  mutable std::mutex figures_mutex_; // to change `figures_` take both, to read it one
+  figure_history figures_;
 };
 
 } // namespace troupe::http

@@ -112,6 +112,13 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("longest_turn", format_span(view.totals.longest_turn));
   w.member("descriptors", evidence.process.descriptors);
   w.member("max_descriptors", evidence.process.descriptors_max);
+  if (!evidence.cluster_name.empty()) {
+    w.key("routes");
+    w.begin_array();
+    for (const link_state& link : evidence.links)
+      if (link.kind == "route" && link.connections > 0) w.value(link.peer);
+    w.end_array();
+  }
   if (!evidence.jetstream_peers.empty()) {
     w.key("jetstream_peers");
     w.begin_array();
@@ -200,6 +207,13 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
   for (const auto& [name, in_statsz] : figures)
     w.member(name, number_at(*root, prefix + (is_statusz ? name : in_statsz)));
   if (!is_statusz) return w.member("status", "up");
+  if (const std::vector<json_element> routes = list_at(*root, "/data/routes"); !routes.empty()) {
+    w.key("routes");
+    w.begin_array();
+    for (const json_element peer : routes)
+      w.value(text_at(peer, ""));
+    w.end_array();
+  }
   problem_counts counts{};
   for (size_t i = 0; i < counts.size(); ++i)
     counts[i] = static_cast<uint64_t>(

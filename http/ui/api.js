@@ -1,19 +1,21 @@
 // The monitoring pages that the dashboard reads, with the fields that it uses.
 import { withQuery } from "./dom.js";
+import { duration } from "./format.js";
+import { ratesOf, withTraffic } from "./rates.js";
 
 /**
- * @typedef {{in_msgs: number, out_msgs: number, in_bytes: number, out_bytes: number}} Traffic
+ * @typedef {{in_msgs: number, out_msgs: number, in_bytes: number, out_bytes: number, rates?: import("./rates.js").Rates}} Traffic
  * @typedef {{kind: string, severity: string, title: string, reason: string, advice: string, since: string, last: string,
  *   age: string, count?: number, counts?: string, account?: string, user?: string, cid?: number, stream?: string,
- *   link?: string}} Problem
+ *   consumer?: string, link?: string}} Problem
  * @typedef {Traffic & {connections: number, subscriptions: number, slow_consumers: number, mem: number, cpu: number,
  *   problem_counts: Record<string, number>}} Figures
- * @typedef {Partial<Figures> & {server_name: string, status: string}} Peer
+ * @typedef {Partial<Figures> & {server_name: string, status: string, routes?: string[]}} Peer
  * @typedef {Figures & {server_id: string, server_name: string, status: string, cluster?: string, version: string,
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], jetstream_peers?: string[], longest_turn: string,
+ *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
  *   cluster?: {meta_leader?: string, servers: number, servers_down: number}}}} Status
@@ -27,19 +29,27 @@ import { withQuery } from "./dom.js";
  *   stop?: string, reason?: string, rtt: string, idle: string, uptime: string, pending_bytes: number, stalls?: number,
  *   subscriptions: number, mqtt_client?: string, subscriptions_list_detail?: Subscription[]}} Connection
  * @typedef {{acc: string, name: string, conns: number, leafnodes: number, num_subscriptions: number, slow_consumers: number,
- *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}}} Account
+ *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}} & Traffic} Account
  * @typedef {{leader?: string, leader_since?: string, raft_group?: string,
  *   replicas?: {name: string, current: boolean, offline?: boolean, lag?: number}[]}} Group
  * @typedef {{account: string, name: string, stream_name: string, paused?: boolean, runsOn?: string, num_pending: number,
- *   num_ack_pending: number, num_redelivered: number, num_waiting: number, ack_floor: {stream_seq: number},
- *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number}}} Consumer
+ *   num_ack_pending: number, num_redelivered: number, num_waiting: number, ack_floor: Position, delivered: Position, cluster?: Group,
+ *   rate?: number, trouble?: string,
+ *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number, ack_policy: string,
+ *   ack_wait?: number, backoff?: number[], metadata?: Record<string, string>}}} Consumer
+ * @typedef {{stream_seq: number, consumer_seq: number, last_active?: string}} Position
+ * @typedef {{consumer: Consumer, leads: boolean, oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage
+ * @typedef {{name: string, account?: string, lag?: number, active?: number, filter_subject?: string, external?: {api: string},
+ *   error?: {description: string}}} Origin
  * @typedef {{account: string, name: string, subjects: string[], storage: string, leader?: string, servers: {name: string, offline?: boolean}[],
  *   messages?: number, bytes?: number, consumers?: number}} Placed
  * @typedef {{server: string, role: string, state: string, lag?: number, isHere: boolean}} Replica
  * @typedef {{account: string, name: string, offline?: string, cluster?: Group, placed?: Placed, consumer_detail?: Consumer[],
- *   config?: {subjects?: string[], storage: string, retention: string, discard: string, max_msgs: number, max_bytes: number,
- *   max_age: number, num_replicas: number}, state?: {messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string,
- *   consumer_count: number}}} Stream
+ *   config?: StreamConfig, state?: StreamState, mirror?: Origin, sources?: Origin[], rate?: number}} Stream
+ * @typedef {{subjects?: string[], storage: string, retention: string, discard: string, max_msgs: number, max_bytes: number, max_age: number,
+ *   max_msgs_per_subject: number, num_replicas: number, mirror?: Origin, sources?: Origin[]}} StreamConfig
+ * @typedef {{messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string, consumer_count: number,
+ *   num_subjects?: number, lost?: {msgs?: number[]}}} StreamState
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
  *   reactor?: number, longest_turn?: string, uptime: string, children?: Actor[]}} Actor
  * @typedef {{client_id: string, user?: string, connected: boolean, subscriptions: number, queued: number, in_flight: number,
@@ -54,21 +64,41 @@ const timeoutMs = 15000;
 /** @param {string} page @param {Values} query */
 async function get(page, query = {}) {
   const answer = await fetch(withQuery(page, query), { signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
+  if (answer.status === 404 && page === "consumerz") return undefined;
   if (!answer.ok) throw new Error(`/${page}: ${(await answer.text()).slice(0, 200).trim()}`);
   return answer.json();
 }
 
+/** @template {{rtt?: string, uptime?: string, idle?: string}} T @param {T} row */
+const withTimes = (row) => ({ ...row, rtt: duration(row.rtt), uptime: duration(row.uptime), idle: duration(row.idle) });
+
 /** @returns {Promise<Status>} */
-export const status = () => get("statusz", { peers: 1 });
+export async function status() {
+  /** @type {Status} */
+  const page = await get("statusz", { peers: 1 });
+  const at = Date.parse(page.now);
+  return { ...withTraffic(withTimes(page), "self", at), peers: page.peers.map((peer) => withTraffic(peer, `peer ${peer.server_name}`, at)) };
+}
+
+/** @returns {Promise<Record<string, number>[]>} */
+export const history = async () => (await get("historyz")).samples;
+
+/** Nothing if there is none. @param {Values} query @returns {Promise<ConsumerPage | undefined>} */
+export const consumer = (query) => get("consumerz", query);
 
 /** @returns {Promise<Link[]>} */
-export const links = async () => (await get("statusz", { links: 1 })).links;
+export async function links() {
+  /** @type {{links: Link[], surveyed: string}} */
+  const page = await get("statusz", { links: 1 });
+  return page.links.map((l) => withTraffic(withTimes(l), `link ${l.kind} ${l.peer} ${l.account} ${l.address}`, Date.parse(page.surveyed)));
+}
 
 /** @returns {Promise<Route[]>} */
-export const routes = async () => (await get("routez")).routes;
+export const routes = async () => (await get("routez")).routes.map((/** @type {Route} */ r) => withTraffic(withTimes(r), `route ${r.rid}`));
 
 /** @returns {Promise<Account[]>} */
-export const accounts = async () => (await get("accstatz", { unused: 1 })).account_statz ?? [];
+export const accounts = async () => ((await get("accstatz", { unused: 1 })).account_statz ?? []).map((/** @type {Account} */ a) =>
+  withTraffic({ ...a, in_msgs: a.received.msgs, in_bytes: a.received.bytes, out_msgs: a.sent.msgs, out_bytes: a.sent.bytes }, `account ${a.acc}`));
 
 /** Nothing if it has neither clients nor a store. @param {string | undefined} acc @returns {Promise<Mqtt | undefined>} */
 export const mqtt = async (acc) => (await get("mqttz", { acc })).accounts.find((/** @type {Mqtt} */ a) => a.store ?? a.store_state);
@@ -79,7 +109,7 @@ export const actors = async () => (await get("actorz")).root;
 /** @param {Values} query @returns {Promise<{rows: Connection[], total: number}>} */
 export async function connections(query) {
   const page = await get("connz", { auth: 1, ...query });
-  return { rows: page.connections ?? [], total: page.total };
+  return { rows: (page.connections ?? []).map((/** @type {Connection} */ c) => withTraffic(withTimes(c), `client ${c.cid}`)), total: page.total };
 }
 
 /** @param {Values} query @returns {Promise<{rows: Subscription[], total: number}>} */
@@ -93,7 +123,8 @@ export async function streams(query) {
   /** @type {{id: string, offline?: Record<string, string>, stream_detail?: Stream[]}[]} */
   const all = (await get("jsz", { streams: 1, config: 1, limit: 1e6, ...query })).account_details ?? [];
   const offline = all.flatMap((a) => Object.entries(a.offline ?? {}).map(([name, why]) => ({ account: a.id, name, offline: why })));
-  const running = all.flatMap((a) => (a.stream_detail ?? []).map((s) => ({ ...s, account: a.id })));
+  const running = all.flatMap((a) => (a.stream_detail ?? [])
+    .map((s) => ({ ...s, account: a.id, rate: ratesOf(`stream ${s.name} ${a.id}`, { n: s.state?.last_seq }).n })));
   return [...offline, ...running.sort((a, b) => (b.state?.bytes ?? 0) - (a.state?.bytes ?? 0))];
 }
 
@@ -118,7 +149,27 @@ export const isUnserved = (s) => Boolean(s.offline || ((s.placed || s.cluster?.r
 /** Whether this server has a replica that does not lead. @param {Stream} stream */
 export const isFollower = ({ cluster }) => Boolean(cluster?.raft_group && !cluster.leader_since);
 
-/** The largest backlog first. `runsOn` is set for those that run elsewhere: only that server counts their backlog. @param {Stream[]} all */
-export const consumersOf = (all) => all.flatMap((s) => (s.consumer_detail ?? [])
-  .map((c) => ({ ...c, account: s.account, runsOn: isFollower(s) ? s.cluster?.leader ?? "no server" : undefined })))
+/** A bucket is a stream with such a name and subjects, or a mirror of one. @param {Omit<Stream, "account">} s */
+export function assetOf(s) {
+  const subjects = (s.config ?? s.placed)?.subjects ?? [];
+  const is = (/** @type {string} */ prefix, /** @type {string} */ space) => s.name.startsWith(prefix) && subjects.every((one) => one.startsWith(space));
+  /** @type {"stream" | "key-value" | "objects"} */
+  const kind = is("KV_", "$KV.") ? "key-value" : is("OBJ_", "$O.") ? "objects" : "stream";
+  return { kind, name: kind === "stream" ? s.name : s.name.slice(s.name.indexOf("_") + 1) };
+}
+
+/** Its mirror or sources. Only the leader knows their lag. @param {Stream} s @returns {Origin[]} */
+export function originsOf(s) {
+  const { mirror, sources = [] } = (isFollower(s) ? s.config : s) ?? {};
+  return [...(mirror ? [mirror] : []), ...sources].map((one) => ({ ...one, account: s.account }));
+}
+
+/** @param {Consumer} c @param {string} account @param {string | undefined} runsOn @param {Status} of @returns {Consumer} */
+export const consumerRow = (c, account, runsOn, of) => ({ ...c, account, runsOn,
+  rate: ratesOf(`consumer ${c.name} ${c.stream_name} ${account}`, { n: c.delivered.consumer_seq }).n,
+  trouble: of.problems.find((p) => p.consumer === c.name && p.stream === c.stream_name && p.account === account)?.kind });
+
+/** The largest backlog first. `runsOn` is set for those that run elsewhere: only that server counts their backlog. @param {Stream[]} all @param {Status} of */
+export const consumersOf = (all, of) => all.flatMap((s) => (s.consumer_detail ?? [])
+  .map((c) => consumerRow(c, s.account, isFollower(s) ? s.cluster?.leader ?? "no server" : undefined, of)))
   .sort((a, b) => b.num_pending - a.num_pending);

@@ -1,5 +1,6 @@
 // The dashboard's frame: chooses the view by the address, refreshes it, and handles keys.
 import * as api from "./api.js";
+import * as assets from "./assets.js";
 import * as details from "./details.js";
 import { byId, chip, copy, el, note, update, withQuery } from "./dom.js";
 import { clock, shortKey } from "./format.js";
@@ -22,7 +23,8 @@ const views = [
   { id: "connection", tab: "connections", load: details.connection },
   { id: "subject", tab: "subjects", load: details.subject },
   { id: "account", tab: "accounts", load: details.account },
-  { id: "stream", tab: "streams", load: details.stream },
+  { id: "stream", tab: "streams", load: assets.stream },
+  { id: "consumer", tab: "consumers", load: assets.consumer },
   { id: "link", tab: "cluster", load: details.peerLink },
 ];
 const tabs = views.filter((v) => v.title);

@@ -1,5 +1,5 @@
 // A line chart over time, with axes and the latest values.
-import { el, svg } from "./dom.js";
+import { chip, el, svg } from "./dom.js";
 import { bytes, clock } from "./format.js";
 
 /**
@@ -49,4 +49,11 @@ export function chart({ title, format, series }, all, spanMs) {
   return el("figure", { class: "card" },
     el("figcaption", {}, el("b", {}, title), ...legend.map((text, n) => el("span", { class: tones[n] }, text))),
     svg("svg", { viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": `${title}: ${legend.join(", ")}` }, ...parts));
+}
+
+/** The time that the charts of a view show, and the chips that choose it. @param {import("./table.js").Place} place @param {Sample[]} all */
+export function spanChips({ view, params }, all) {
+  const spans = [5, 15, 60];
+  const minutes = spans.find((n) => n === Number(params.minutes)) ?? spans.find((n) => all[all.length - 1].time - all[0].time <= n * 60e3) ?? 60;
+  return { minutes, chips: spans.map((n) => chip(`${n} min`, view, { ...params, minutes: n }, n === minutes)) };
 }

@@ -1,41 +1,45 @@
 // The columns of each kind of thing, with the links to its details.
-import { isFollower, isUnserved, leaderOf } from "./api.js";
-import { bytes, count, moment, percent, whole } from "./format.js";
+import { assetOf, isFollower, isUnserved, leaderOf, originsOf } from "./api.js";
+import { bytes, count, duration, moment, percent, span, whole } from "./format.js";
+import { sum } from "./rates.js";
 
 /**
- * @import {Account, Actor, Connection, Consumer, Link, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
+ * @import {Account, Connection, Consumer, Link, Origin, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
  * @import {Column} from "./table.js"
- * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number}} Subject
+ * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number, rate?: number, isFolded: boolean}} Subject
  */
 
 const backlogBytes = 1024 * 1024;
 
 /** @type {Column<{account?: string}>} */
-const account = { title: "Account", value: (r) => r.account, to: (r) => ["account", { acc: r.account }] };
+const account = { title: "Account", minor: true, value: (r) => r.account, to: (r) => ["account", { acc: r.account }] };
 
 /** @type {Column<{pending_bytes: number}>} */
 const pending = { title: "Pending", value: (r) => r.pending_bytes, format: bytes, hot: (r) => r.pending_bytes > backlogBytes, order: "pending" };
 
 /** @type {Column<Partial<Traffic>>[]} */
 const traffic = [
+  { title: "In/s", value: (r) => r.rates?.in_msgs, format: count },
+  { title: "Out/s", value: (r) => r.rates?.out_msgs, format: count },
+  { title: "Bytes in/s", value: (r) => r.rates?.in_bytes, format: bytes },
+  { title: "Bytes out/s", value: (r) => r.rates?.out_bytes, format: bytes },
   { title: "Msgs in", value: (r) => r.in_msgs, format: count, order: "msgs_from" },
   { title: "Msgs out", value: (r) => r.out_msgs, format: count, order: "msgs_to" },
-  { title: "Bytes in", value: (r) => r.in_bytes, format: bytes, order: "bytes_from" },
-  { title: "Bytes out", value: (r) => r.out_bytes, format: bytes, order: "bytes_to" },
 ];
 
 /** @type {Column<Connection>[]} */
 const client = [
-  { title: "Id", value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid }], order: "cid" },
-  { title: "Name", value: (c) => c.name ?? c.mqtt_client ?? [c.lang, c.version].join(" ").trim(), to: (c) => ["connection", { cid: c.cid }] },
-  { title: "Address", value: (c) => `${c.ip}:${c.port}` },
-  { title: "Account", value: (c) => c.name_tag ?? c.account ?? "$G", to: (c) => ["account", { acc: c.account ?? "$G" }] },
-  { title: "User", value: (c) => c.authorized_user },
+  { title: "Id", minor: true, value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid }], order: "cid" },
+  { title: "Name", value: (c) => c.name ?? c.mqtt_client ?? ([c.lang, c.version].join(" ").trim() || `client ${c.cid}`),
+    to: (c) => ["connection", { cid: c.cid }] },
+  { title: "Address", minor: true, value: (c) => `${c.ip}:${c.port}` },
+  { title: "Account", minor: true, value: (c) => c.name_tag ?? c.account ?? "$G", to: (c) => ["account", { acc: c.account ?? "$G" }] },
+  { title: "User", minor: true, value: (c) => c.authorized_user },
 ];
 
 /** @type {Column<Connection>[]} */
 export const connections = [...client,
-  { title: "Subs", value: (c) => c.subscriptions, format: whole, order: "subs" }, pending, ...traffic,
+  { title: "Subs", minor: true, value: (c) => c.subscriptions, format: whole, order: "subs" }, pending, ...traffic.map((c) => ({ order: c.title, ...c })),
   { title: "RTT", value: (c) => c.rtt, order: "rtt" },
   { title: "Idle", value: (c) => c.idle, order: "idle" },
   { title: "Up", value: (c) => c.uptime, order: "uptime" },
@@ -45,7 +49,7 @@ export const connections = [...client,
 export const closedConnections = [...client,
   { title: "State", value: (c) => c.reason ?? "open", wrap: true, order: "reason" },
   { title: "Closed", value: (c) => c.stop && moment(c.stop), order: "stop" }, pending,
-  { title: "Stalls", value: (c) => c.stalls ?? 0, format: whole }, traffic[1],
+  { title: "Stalls", value: (c) => c.stalls ?? 0, format: whole }, traffic[5],
   { title: "Up", value: (c) => c.uptime, order: "uptime" },
 ];
 
@@ -53,9 +57,11 @@ export const closedConnections = [...client,
 const subject = { title: "Subject", value: (s) => s.subject, wrap: true, to: (s) => ["subject", { acc: s.account, name: s.subject }] };
 
 /** @type {Column<Subject>[]} */
-export const subjects = [subject, account,
+export const subjects = [{ ...subject, to: (s) => (s.isFolded ? ["subjects", { acc: s.account, q: s.subject.slice(0, -1) }] : ["subject", { acc: s.account, name: s.subject }]) },
+  { ...account, minor: false },
   { title: "Subscriptions", value: (s) => s.subscribers, format: whole },
-  { title: "Queue groups", value: (s) => [...s.queues].join(", ") },
+  { title: "Queue groups", minor: true, value: (s) => [...s.queues].join(", ") },
+  { title: "Out/s", value: (s) => s.rate, format: count },
   { title: "Delivered", value: (s) => s.msgs, format: count },
 ];
 
@@ -82,12 +88,9 @@ export const sessions = [
 export const accounts = [
   { title: "Account", value: (a) => a.name || a.acc, to: (a) => ["account", { acc: a.acc }] },
   { title: "Connections", value: (a) => a.conns, format: whole, to: (a) => ["connections", { acc: a.acc }] },
-  { title: "Leaf nodes", value: (a) => a.leafnodes, format: whole },
-  { title: "Subscriptions", value: (a) => a.num_subscriptions, format: whole, to: (a) => ["subjects", { acc: a.acc }] },
-  { title: "Msgs in", value: (a) => a.received.msgs, format: count },
-  { title: "Msgs out", value: (a) => a.sent.msgs, format: count },
-  { title: "Bytes in", value: (a) => a.received.bytes, format: bytes },
-  { title: "Bytes out", value: (a) => a.sent.bytes, format: bytes },
+  { title: "Leaf nodes", minor: true, value: (a) => a.leafnodes, format: whole },
+  { title: "Subscriptions", minor: true, value: (a) => a.num_subscriptions, format: whole, to: (a) => ["subjects", { acc: a.acc }] },
+  ...traffic,
   { title: "Slow consumers", value: (a) => a.slow_consumers, format: whole, hot: (a) => a.slow_consumers },
 ];
 
@@ -106,17 +109,35 @@ const replicasDown = (s) => (s.placed?.servers ?? s.cluster?.replicas ?? []).som
 /** The leader has a star, as in the reports of the nats tool. @param {Stream} s */
 const servers = (s) => s.placed?.servers.map((r) => r.name + (r.offline ? " (down)" : r.name === leaderOf(s) ? "*" : "")).join(", ");
 
+/** @param {Stream} s */
+function contentOf(s) {
+  const { kind } = assetOf(s);
+  const origins = originsOf(s).map((o) => o.name).join(", ");
+  const own = { stream: (s.config ?? s.placed)?.subjects?.join(", "), "key-value": "keys", objects: "objects" }[kind];
+  return [own, origins && `${s.config?.mirror ? "a mirror of" : "from"} ${origins}`].filter(Boolean).join("; ");
+}
+
+/** @type {Column<Origin>[]} */
+export const origins = [
+  { title: "Stream", value: (o) => o.name + (o.external ? ` at ${o.external.api}` : ""), to: (o) => !o.external && ["stream", { acc: o.account, name: o.name }] },
+  { title: "Lag", value: (o) => o.lag, format: whole },
+  { title: "Last heard", value: (o) => o.active !== undefined ? (o.active < 0 ? "never" : `${span(o.active / 1e6)} ago`) : undefined },
+  { title: "Filter", value: (o) => o.filter_subject },
+  { title: "Error", value: (o) => o.error?.description, hot: (o) => o.error, wrap: true },
+];
+
 /** @type {Column<Stream>[]} */
 export const streams = [
-  { title: "Stream", value: (s) => s.name, to: (s) => ["stream", { acc: s.account, name: s.name }] }, account,
-  { title: "State", value: streamState, hot: isUnserved },
-  { title: "Replicas", value: (s) => servers(s) ?? s.config?.num_replicas, hot: replicasDown, wrap: true },
-  { title: "Subjects", value: (s) => (s.config ?? s.placed)?.subjects?.join(", ") },
-  { title: "Storage", value: (s) => (s.config ?? s.placed)?.storage },
-  { title: "Retention", value: (s) => s.config?.retention },
+  { title: "Name", value: (s) => assetOf(s).name + (assetOf(s).kind === "stream" ? "" : " (bucket)"), hot: isUnserved, to: (s) => ["stream", { acc: s.account, name: s.name }] }, account,
+  { title: "State", minor: true, value: streamState, hot: isUnserved },
+  { title: "Replicas", minor: true, value: (s) => servers(s) ?? s.config?.num_replicas, hot: replicasDown, wrap: true },
+  { title: "Takes", minor: true, value: contentOf },
+  { title: "Storage", minor: true, value: (s) => (s.config ?? s.placed)?.storage },
+  { title: "Retention", minor: true, value: (s) => s.config?.retention },
   { title: "Messages", value: (s) => (s.state ?? s.placed)?.messages, format: whole },
   { title: "Bytes", value: (s) => (s.state ?? s.placed)?.bytes, format: bytes },
-  { title: "First", value: (s) => s.state?.first_seq, format: whole },
+  { title: "In/s", value: (s) => s.rate, format: count },
+  { title: "Lag", value: (s) => (originsOf(s).some((o) => o.error) ? "error" : sum(originsOf(s).map((o) => o.lag))), format: whole, hot: (s) => originsOf(s).some((o) => o.error) },
   { title: "Last", value: (s) => s.state?.last_seq, format: whole },
   { title: "Consumers", value: (s) => s.state?.consumer_count ?? s.placed?.consumers, format: whole },
 ];
@@ -129,13 +150,18 @@ export const replicas = [
   { title: "Entries behind", value: (r) => r.lag, format: whole },
 ];
 
+/** @param {Consumer} c */
+export const consumerState = (c) => [c.config.deliver_subject ? "push" : "pull", c.paused && "paused", c.runsOn && `on ${c.runsOn}`,
+  c.trouble?.replace("consumer_", "").replaceAll("_", " ")].filter(Boolean).join(", ");
+
 /** @type {Column<Consumer>[]} */
 export const consumers = [
-  { title: "Consumer", value: (c) => c.name, wrap: true },
-  { title: "Stream", value: (c) => c.stream_name, to: (c) => ["stream", { acc: c.account, name: c.stream_name }] }, account,
-  { title: "Mode", value: (c) => (c.config.deliver_subject ? "push" : "pull") + (c.paused ? ", paused" : "") + (c.runsOn ? `, on ${c.runsOn}` : "") },
-  { title: "Filter", value: (c) => c.config.filter_subject ?? c.config.filter_subjects?.join(", ") },
-  { title: "Unprocessed", value: (c) => (c.runsOn ? undefined : c.num_pending), format: whole },
+  { title: "Consumer", value: (c) => c.name, wrap: true, to: (c) => ["consumer", { acc: c.account, stream: c.stream_name, name: c.name }] },
+  { title: "Stream", minor: true, value: (c) => c.stream_name, to: (c) => ["stream", { acc: c.account, name: c.stream_name }] }, account,
+  { title: "Unprocessed", value: (c) => (c.runsOn ? undefined : c.num_pending), format: whole, hot: (c) => c.trouble },
+  { title: "State", value: consumerState, hot: (c) => c.trouble },
+  { title: "Filter", minor: true, value: (c) => c.config.filter_subject ?? c.config.filter_subjects?.join(", ") },
+  { title: "Out/s", value: (c) => c.rate, format: count },
   { title: "Awaiting ack", value: (c) => c.num_ack_pending, format: whole, hot: (c) => c.num_ack_pending === c.config.max_ack_pending },
   { title: "Redelivered", value: (c) => (c.runsOn ? undefined : c.num_redelivered), format: whole, hot: (c) => c.num_redelivered },
   { title: "Pulls", value: (c) => (c.runsOn ? undefined : c.num_waiting), format: whole },
@@ -145,9 +171,9 @@ export const consumers = [
 /** @type {Column<Link>[]} */
 export const links = [
   { title: "Peer", value: (l) => l.peer, to: (l) => ["link", { name: l.peer }] },
-  { title: "Kind", value: (l) => l.kind },
+  { title: "Kind", minor: true, value: (l) => l.kind },
   { title: "State", value: (l) => l.state, hot: (l) => l.state === "down" },
-  { title: "Address", value: (l) => l.address }, account,
+  { title: "Address", minor: true, value: (l) => l.address }, account,
   { title: "RTT", value: (l) => l.rtt }, pending, ...traffic,
   { title: "Lost", value: (l) => l.losses, format: whole, hot: (l) => l.losses },
   { title: "Last error", value: (l) => (l.state === "down" ? l.last_error : undefined), wrap: true },
@@ -157,7 +183,7 @@ export const links = [
 /** @type {Column<Route>[]} */
 export const routes = [
   { title: "Id", value: (r) => r.rid },
-  { title: "Address", value: (r) => `${r.ip}:${r.port}` },
+  { title: "Address", minor: true, value: (r) => `${r.ip}:${r.port}` },
   { title: "Opened by", value: (r) => (r.did_solicit ? "this server" : "the peer") }, account,
   { title: "RTT", value: (r) => r.rtt },
   { title: "Subs", value: (r) => r.subscriptions, format: whole },
@@ -167,24 +193,24 @@ export const routes = [
 
 /** @type {Column<Peer>[]} */
 export const nodes = [
-  { title: "Server", value: (n) => n.server_name, to: (n) => ("peers" in n ? ["overview", {}] : ["link", { name: n.server_name }]) },
-  { title: "Status", value: (n) => n.status, hot: (n) => n.status !== "ok" && n.status !== "up" },
-  { title: "Problems", value: (n) => Object.keys(n.problem_counts ?? {}).join(", ").replaceAll("_", " "), wrap: true },
+  { title: "Server", value: (n) => n.server_name || "Sum", to: (n) => n.server_name !== "" && ("peers" in n ? ["overview", {}] : ["link", { name: n.server_name }]) },
+  { title: "Status", value: (n) => n.server_name && n.status, hot: (n) => n.status !== "ok" && n.status !== "up" },
+  { title: "Problems", minor: true, value: (n) => Object.keys(n.problem_counts ?? {}).join(", ").replaceAll("_", " "), wrap: true },
   { title: "Connections", value: (n) => n.connections, format: whole },
-  { title: "Subs", value: (n) => n.subscriptions, format: whole }, ...traffic,
+  { title: "Subs", minor: true, value: (n) => n.subscriptions, format: whole }, ...traffic,
   { title: "CPU", value: (n) => n.cpu, format: percent },
   { title: "Memory", value: (n) => n.mem, format: bytes },
 ];
 
-/** @type {Column<Actor>[]} */
+/** @type {Column<import("./tree.js").Branch>[]} */
 export const actors = [
-  { title: "Name", value: (a) => a.name, wrap: true },
-  { title: "Kind", value: (a) => a.kind },
+  { title: "Name", value: (a) => a.label, tree: true, to: (a) => a.toggle !== undefined && ["actors", a.toggle] },
+  { title: "Kind", minor: true, value: (a) => a.kind },
   { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
   { title: "Reactor", value: (a) => a.reactor },
-  { title: "Longest turn", value: (a) => a.longest_turn },
+  { title: "Longest turn", value: (a) => duration(a.longest_turn) },
   { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
   { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
   { title: "Last error", value: (a) => a.last_error, wrap: true },
-  { title: "Up", value: (a) => a.uptime },
+  { title: "Up", value: (a) => duration(a.uptime) },
 ];

@@ -1,22 +1,13 @@
-// The views of one thing: its problems, its facts with whole keys, and what belongs to it.
+// The views of one client, account, subject or link: its problems, its facts with whole keys, and what belongs to it.
 import * as api from "./api.js";
 import * as columns from "./columns.js";
-import { badge, copyable, el, facts, link, note } from "./dom.js";
-import { bytes, moment, shortKey, whole } from "./format.js";
+import { accountLink, badge, copyable, facts, heading, link, note } from "./dom.js";
+import { bytes, moment, shortKey, volume, whole } from "./format.js";
 import { streamsPause } from "./lists.js";
 import { problemsOf } from "./problems.js";
 import { listing, pageSize, table } from "./table.js";
 
 /** @import {Load} from "./lists.js" */
-
-/** @param {import("./dom.js").Child} text */
-const heading = (text) => el("h2", {}, text);
-
-/** @param {number} msgs @param {number} size */
-const volume = (msgs, size) => `${whole(msgs)} messages, ${bytes(size)}`;
-
-/** @param {string | undefined} acc */
-const accountLink = (acc) => acc && link(acc, "account", { acc });
 
 /** @type {Load} */
 export async function connection(place) {
@@ -78,49 +69,6 @@ export async function subject(place) {
       ...listing(columns.subscriptions, rows.filter((s) => s.subject === name), place),
       total > rows.length && note(`From the first ${whole(rows.length)} of ${whole(total)} similar subscriptions.`)],
     pauseMs: place.status.subscriptions,
-  };
-}
-
-/** Only the leader knows how far the others are. @param {api.Stream} s @param {api.Status} status */
-function replicaTable(s, status) {
-  const rows = (s.placed?.servers ?? []).map(({ name, offline }) => {
-    const isHere = name === status.server_name;
-    const known = s.cluster?.leader_since ? s.cluster.replicas?.find((r) => r.name === name) : undefined;
-    const progress = known && (known.current ? "current" : "catching up");
-    return { server: name, isHere, role: name === api.leaderOf(s) ? "leader" : "replica", lag: known && (known.lag ?? 0),
-      state: offline ? "down" : isHere && s.offline ? "offline" : progress ?? "up" };
-  });
-  return rows.length > 0 ? [heading("Replicas"), table(columns.replicas, rows)] : [];
-}
-
-/** A stream that does not run on this server. @param {api.Stream} s @param {api.Placed} placed */
-const streamElsewhere = (s, placed) => [heading("State"), facts([
-  ["Name", copyable(s.name)], ["Account", accountLink(s.account)], ["On this server", s.offline ? columns.streamState(s) : "no replica"],
-  ["Subjects", placed.subjects.join(", ")], ["Storage", placed.storage],
-  ["Holds", placed.messages !== undefined && volume(placed.messages, placed.bytes ?? 0)], ["Consumers", placed.consumers]]),
-note(placed.leader ? `The dashboard of ${placed.leader} has its configuration and consumers.` : "It has no leader in reach. Figures are the last that one has sent.")];
-
-/** @type {Load} */
-export async function stream(place) {
-  const { acc, name } = place.params;
-  const top = [heading(`Stream ${name}`), problemsOf(place.status, (p) => p.account === acc && p.stream === name)];
-  const all = await api.clusterStreams(place.status, { acc, consumers: 1 });
-  const s = all.find((one) => one.name === name);
-  const pauseMs = streamsPause(place.status) + all.length;
-  if (s?.placed && !s.config) return { nodes: [...top, ...streamElsewhere(s, s.placed), ...replicaTable(s, place.status)], pauseMs };
-  if (!s?.config || !s.state) return { nodes: [...top, note(s?.offline ?? "This server has no such stream.")], pauseMs };
-  const { config, state } = s;
-  const limits = [config.max_msgs > 0 && `${whole(config.max_msgs)} messages`, config.max_bytes > 0 && bytes(config.max_bytes),
-    config.max_age > 0 && `${config.max_age / 1e9} s`].filter(Boolean).join(", ");
-  return {
-    nodes: [...top, heading("State"), facts([
-      ["Name", copyable(name)], ["Account", accountLink(acc)], ["Subjects", config.subjects?.join(", ")],
-      ["On this server", s.cluster?.raft_group && columns.streamState(s)],
-      ["Storage", `${config.storage}, retention by ${config.retention}`], ["Limits", limits ? `${limits}; discards ${config.discard} messages` : "none"],
-      ["Holds", volume(state.messages, state.bytes)], ["Sequences", `${whole(state.first_seq)} to ${whole(state.last_seq)}`],
-      ["Last message", state.messages > 0 && moment(state.last_ts)]]),
-    ...replicaTable(s, place.status), heading("Consumers"), ...listing(columns.consumers, api.consumersOf([s]), place)],
-    pauseMs,
   };
 }
 

@@ -86,3 +86,9 @@ export async function copy(button) {
   byId("toast").textContent = done ? "Copied" : "Selected: press Ctrl+C to copy";
   setTimeout(() => byId("toast").replaceChildren(), 2000);
 }
+
+/** @param {Child} text */
+export const heading = (text) => el("h2", {}, text);
+
+/** @param {string | undefined} acc */
+export const accountLink = (acc) => acc && link(acc, "account", { acc });

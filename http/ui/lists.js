@@ -2,8 +2,11 @@
 import * as api from "./api.js";
 import * as columns from "./columns.js";
 import { note } from "./dom.js";
+import { drawing } from "./drawing.js";
 import { bytes, whole } from "./format.js";
+import { ratesOf } from "./rates.js";
 import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.js";
+import { flattened, treeRows } from "./tree.js";
 
 /**
  * @typedef {object} Content
@@ -29,14 +32,20 @@ const storageNote = (status, inCluster, js = status.jetstream) => note(js
     + (js.cluster ? ` That is this server alone. ${inCluster}` : "")
   : whereStreamsAre(status));
 
+const mostRated = 1000;
+
 /** @type {Load} */
 export async function connections(place) {
   const { q, acc, state, sort } = place.params;
   const closed = state === "closed";
-  const { rows, total } = await api.connections({
-    search: q, acc, state, sort: sort ?? (closed ? "stop" : "cid"), offset: offsetOf(place), limit: pageSize });
+  // The server knows no rates, but which connections were active last.
+  const byRate = closed ? undefined : columns.connections.find((c) => c.order === sort && c.title === sort);
+  const { rows, total } = await api.connections(byRate ? { search: q, acc, sort: "last", limit: mostRated }
+    : { search: q, acc, state, sort: sort ?? (closed ? "stop" : "cid"), offset: offsetOf(place), limit: pageSize });
+  if (byRate) rows.sort((a, b) => Number(byRate.value(b) ?? 0) - Number(byRate.value(a) ?? 0));
   return {
-    nodes: [table(closed ? columns.closedConnections : columns.connections, systemLast(rows, place), place), pager(place, total)],
+    nodes: [table(closed ? columns.closedConnections : columns.connections, systemLast(rows, place), place),
+      byRate ? total > mostRated && note(`From the ${whole(mostRated)} connections that were active last.`) : pager(place, total)],
     pauseMs: Math.max(total, place.status.connections),
   };
 }
@@ -54,19 +63,25 @@ export async function slow(place) {
   };
 }
 
+/** Replies, and the subjects of the server itself. */
+const foldedPrefixes = ["_INBOX.", "$JS.", "$NRG.", "$SYS."];
+
 /** @type {Load} */
 export async function subjects(place) {
   const { rows, total } = await api.subscriptions({ acc: place.params.acc, search: place.params.q });
   /** @type {Map<string, columns.Subject>} */
   const bySubject = new Map();
-  for (const { account, subject, msgs, qgroup } of rows) {
+  for (const { account, subject: own, msgs, qgroup } of rows) {
+    const prefix = place.params.q ? undefined : foldedPrefixes.find((one) => own.startsWith(one));
+    const [isFolded, subject] = [prefix !== undefined, prefix ? `${prefix}>` : own];
     const key = `${account} ${subject}`;
-    const row = bySubject.get(key) ?? { account, subject, subscribers: 0, queues: new Set(), msgs: 0 };
+    const row = bySubject.get(key) ?? { account, subject, subscribers: 0, queues: new Set(), msgs: 0, isFolded };
     row.subscribers += 1;
     row.msgs += msgs;
     if (qgroup) row.queues.add(qgroup);
     bySubject.set(key, row);
   }
+  for (const [key, row] of bySubject) row.rate = ratesOf(`subject ${key}`, { n: row.msgs }).n;
   return {
     nodes: [...listing(columns.subjects, [...bySubject.values()].sort((a, b) => b.msgs - a.msgs || b.subscribers - a.subscribers), place),
       total > rows.length && note(`From the first ${whole(rows.length)} of ${whole(total)} subscriptions. The search covers all.`)],
@@ -89,7 +104,7 @@ export async function streams(place) {
 
 /** @type {Load} */
 export async function consumers(place) {
-  const rows = api.consumersOf(await api.streams({ acc: place.params.acc, consumers: 1 }));
+  const rows = api.consumersOf(await api.streams({ acc: place.params.acc, consumers: 1 }), place.status);
   const scope = "Listed are the consumers of streams with a replica here; the backlog shows on the stream's leader.";
   return { nodes: [...listing(columns.consumers, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) };
 }
@@ -97,15 +112,14 @@ export async function consumers(place) {
 /** @type {Load} */
 export async function links(place) {
   const rows = await api.links();
-  return { nodes: listing(columns.links, rows, place), footnote: "Routes, leaf nodes and gateways, as this server sees them.", pauseMs: 5 * rows.length };
+  return { nodes: [drawing(place.status, rows) || "", ...listing(columns.links, rows, place)],
+    footnote: "Routes, leaf nodes and gateways, as this server sees them.", pauseMs: 5 * rows.length };
 }
-
-/** @param {api.Actor} actor @returns {api.Actor[]} */
-const actorRows = (actor, indent = "") =>
-  [{ ...actor, name: indent + actor.name }, ...(actor.children ?? []).flatMap((child) => actorRows(child, indent + "    "))];
 
 /** @type {Load} */
 export async function actors(place) {
-  const rows = actorRows(await api.actors());
-  return { nodes: listing(columns.actors, rows, place), pauseMs: 5 * rows.length };
+  const root = await api.actors();
+  const all = flattened(root);
+  const rows = place.params.q || place.params.sort ? all.map((a) => ({ ...a, label: a.name })) : treeRows(root, place.params);
+  return { nodes: listing(columns.actors, rows, place), pauseMs: 5 * all.length };
 }

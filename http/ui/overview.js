@@ -1,11 +1,12 @@
 // The first view: problems, figures, the cluster and charts from /statusz, then the connections.
-import { chart } from "./chart.js";
+import { chart, spanChips } from "./chart.js";
 import * as columns from "./columns.js";
-import { chip, copyable, el, facts, note } from "./dom.js";
-import { bytes, count, moment, percent, whole } from "./format.js";
-import { samples } from "./history.js";
+import { copyable, el, facts, note } from "./dom.js";
+import { bytes, count, duration, moment, percent, whole } from "./format.js";
+import { fillGaps, samples } from "./history.js";
 import { connections } from "./lists.js";
 import { allProblems } from "./problems.js";
+import { sum } from "./rates.js";
 import { table } from "./table.js";
 
 /** @import {Status} from "./api.js" */
@@ -18,7 +19,7 @@ function welcome(status) {
   return el("section", { id: "welcome" }, el("h2", {}, "No client is connected"), el("div", { class: "card" },
     note("Any NATS client can connect. With the nats command, in two terminals:"),
     el("p", {}, copyable(`${nats} sub hello`)), el("p", {}, copyable(`${nats} pub hello world`)),
-    status.auth_required && note("This server requires a login: add --user and --password, or --creds.")));
+    status.auth_required && note("If this server requires a login, add --user and --password, or --creds.")));
 }
 
 /** @param {Status} s */
@@ -38,10 +39,10 @@ function tiles(s) {
     el(href ? "a" : "div", { id: "tile-" + id, class: "card tile", href }, name, el("b", {}, value), more)));
 }
 
-/** @param {Status} status @param {number} wanted minutes */
-function charts(status, wanted) {
-  const spans = [5, 15, 60];
-  const minutes = spans.includes(wanted) ? wanted : spans[0];
+/** @param {import("./table.js").Place} place */
+function charts(place) {
+  const { status } = place;
+  const { minutes, chips } = spanChips(place, samples);
   /** @type {import("./chart.js").Chart[]} */
   const all = [
     { title: "Messages/s", format: count, series: [["in_msgs", "in"], ["out_msgs", "out"]] },
@@ -53,31 +54,39 @@ function charts(status, wanted) {
       : { title: "Subscriptions", format: count, series: [["subscriptions", ""]] },
   ];
   return el("section", {},
-    el("div", { class: "heading" }, el("h2", {}, "History"), ...spans.map((n) => chip(`${n} min`, "overview", { minutes: n }, n === minutes))),
+    el("div", { class: "heading" }, el("h2", {}, "History"), ...chips),
     el("div", { class: "charts" }, ...all.map((one) => chart(one, samples, minutes * 60e3))));
 }
 
 /** @param {Status["jetstream"]} js */
 const syncs = (js) => js && (js.sync_interval === "always" ? "before each PubAck" : `every ${js.sync_interval}, after the PubAck`)
-  + (js.sync_time ? `; a sync takes ${js.sync_time}` : "");
+  + (js.sync_time ? `; a sync takes ${duration(js.sync_time)}` : "");
 
 /** @param {NonNullable<Status["jetstream"]>["cluster"]} group */
 const metaGroup = (group) => group && group.servers > 0 && note(`JetStream: ${group.servers - group.servers_down} of ${group.servers} servers are up; `
   + (group.meta_leader ? `the meta leader is ${group.meta_leader}.` : "there is no meta leader."));
 
+/** @param {import("./api.js").Peer[]} servers */
+function withSums(servers) {
+  const names = /** @type {const} */ (["connections", "subscriptions", "in_msgs", "out_msgs", "in_bytes", "out_bytes", "cpu", "mem"]);
+  const sums = Object.fromEntries(names.map((name) => [name, sum(servers.map((s) => s[name]))]));
+  const rates = Object.fromEntries(names.map((name) => [name, sum(servers.map((s) => s.rates?.[name]))]));
+  return servers.length > 1 ? [...servers, { ...sums, rates, server_name: "", status: "all" }] : servers;
+}
+
 /** @param {import("./table.js").Place} place */
-const summary = ({ status, params }) => [
+const summary = ({ view, status, params }) => [
   allProblems(status),
   status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
   tiles(status),
-  status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, [status, ...status.peers]),
-    metaGroup(status.jetstream?.cluster)) : "",
-  charts(status, Number(params.minutes)),
+  status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, withSums([status, ...status.peers])),
+    status.peers.length > 0 && note("A message between two servers counts on both."), metaGroup(status.jetstream?.cluster)) : "",
+  charts({ view, params, status }),
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],
     ["Started", `${moment(status.start)} (${status.uptime})`],
     ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`], ["Sync to disk", syncs(status.jetstream)],
-    ["Longest turn", `${status.longest_turn} of any reactor in the last 30 s`]]),
+    ["Longest turn", `${duration(status.longest_turn)} of any reactor in the last 30 s`]]),
 ];
 
 /** With more, a list at each refresh would cost the server too much: they have their own view. */
@@ -85,6 +94,7 @@ const mostListed = 1000;
 
 /** @type {import("./lists.js").Load} */
 export async function overview(place) {
+  await fillGaps(Date.parse(place.status.now));
   if (place.status.connections > mostListed) return { nodes: summary(place) };
   const { nodes } = await connections({ ...place, view: "connections", params: {} })
     .catch((error) => ({ nodes: [note(`They cannot be listed (${error}).`)] })); // the problems still show

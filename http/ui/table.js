@@ -8,9 +8,11 @@ import { shortKey, whole } from "./format.js";
  * @property {string} title
  * @property {(row: T) => string | number | undefined} value
  * @property {(n: number) => string} [format] makes it a column of numbers
- * @property {(row: T) => [view: string, params: import("./dom.js").Values]} [to]
+ * @property {(row: T) => false | [view: string, params: import("./dom.js").Values]} [to]
  * @property {(row: T) => unknown} [hot]
  * @property {boolean} [wrap]
+ * @property {boolean} [tree] its blanks count
+ * @property {boolean} [minor] a phone leaves it out, so that numbers are in sight
  * @property {string} [order] its name for the server, where the server sorts
  */
 
@@ -30,15 +32,17 @@ export const offsetOf = (place) => Math.max(0, parseInt(place.params.offset ?? "
 function cell(column, row) {
   const value = column.value(row) ?? "";
   const text = column.format && typeof value === "number" ? column.format(value) : shortKey(String(value));
-  const style = [column.format && "number", column.hot?.(row) && "hot", column.wrap && "wrap"].filter(Boolean).join(" ");
+  const style = [column.format && "number", column.hot?.(row) && "hot", column.wrap && "wrap", column.tree && "tree", column.minor && "minor"]
+    .filter(Boolean).join(" ");
+  const to = text && column.to?.(row);
   return el("td", { class: style, title: String(value).length > 20 ? value : undefined },
-    column.to && text ? link(text, ...column.to(row)) : text);
+    to ? link(text, ...to) : text);
 }
 
 /** With a place it is the main table of that view. @template T @param {Column<T>[]} columns @param {T[]} rows @param {Place} [place] */
 export function table(columns, rows, place) {
-  const heads = columns.map(({ title, format, order }) => el("th",
-    { scope: "col", class: format && "number", "aria-sort": order && order === place?.params.sort ? "other" : undefined },
+  const heads = columns.map(({ title, format, order, minor }) => el("th",
+    { scope: "col", class: [format && "number", minor && "minor"].filter(Boolean).join(" "), "aria-sort": order && order === place?.params.sort ? "other" : undefined },
     place && order ? link(title, place.view, { ...place.params, sort: order, offset: 0 }) : title));
   return el("div", { class: "card scroll", tabindex: 0 },
     el("table", { id: place && "table" }, el("thead", {}, el("tr", {}, ...heads)),

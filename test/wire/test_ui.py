@@ -4,7 +4,7 @@ of the binary, as ui-*.png."""
 import json
 import unittest
 
-from harness import Server, WireCase, browser, pub, server_binary
+from harness import Server, WireCase, browser, pub, server_binary, wait_until
 from harness.cluster_case import cluster_url
 from harness.jetstream import Asker
 from harness.server import is_troupe
@@ -145,6 +145,75 @@ class Dashboard(UiCase):
             page.wait("document.querySelector('svg')?.textContent.startsWith('03\u00a0k6\u00a0k')", "an axis for the last hour")
             self.assertLess(page.value("JSON.parse(localStorage['troupe-history:/ui']).length"), 370)
             page.save("history")
+
+    def test_an_incident_that_is_over_is_in_the_charts(self) -> None:
+        server = self.start(monitor=True)
+
+        def samples() -> list[dict[str, float]]:
+            server.json("/statusz")
+            return list(server.json("/historyz")["samples"])
+
+        self.client(server).send(pub("a", "") * 50_000).fence()
+        wait_until(lambda: samples()[-1].get("in_msgs", 0) > 2000, "the burst", 30)
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
+            page.wait("/^0[\\d.]+\u00a0k/.test(document.querySelector('svg')?.textContent)", "an axis for the burst")
+
+    def test_consumers_mirrors_and_buckets_on_a_phone(self) -> None:
+        server = self.start("-js", "-sd", "{dir}", monitor=True)
+        a = Asker(self, server)
+        a.create("ORDERS", subjects=["orders.*"], max_age=7 * 86400 * 10**9)
+        a.create("COPY", mirror={"name": "ORDERS"})
+        a.create("KV_users", subjects=["$KV.users.>"], max_msgs_per_subject=1)
+        for subject in ["orders.new"] * 1234 + ["$KV.users.anna"]:
+            a.publish(subject)
+        a.api("CONSUMER.CREATE.ORDERS.billing", {"stream_name": "ORDERS", "config": {"durable_name": "billing", "metadata": {"troupe.x": ""}}})
+        self.assertEqual([server.http(f"/consumerz?stream=ORDERS{more}")[0] for more in ("", "&name=x", "&name=billing")], [400, 404, 200])
+        with browser.Browser() as page:
+            page.emulate(390, 844)
+            page.open(f"http://127.0.0.1:{server.monitor_port}/ui#consumers")
+            page.shows("#table tbody", "billing\t1,234\tpull, option ignored")
+            self.assertLess(page.value("document.querySelector('#table td.number').getBoundingClientRect().right"), 390)
+            page.save("phone-consumers")
+            page.follow("billing")
+            page.shows("#view", "Consumer billing", "sequence 1, stored", " ago", "option without effect")
+            page.shows("figure", "Unprocessed", "1.2")
+            page.save("phone-consumer")
+            self.assertLessEqual(page.value("document.documentElement.scrollWidth"), 390)
+            page.follow("ORDERS")
+            page.shows("dl", "7\u00a0d; discards")
+            page.value("location.hash = 'stream?acc=$G&name=COPY'")
+            page.shows("#view", "Mirror of", "ORDERS\t0")
+            page.press("5")
+            page.follow("users (bucket)")
+            page.shows("#view", "Bucket users", "1, with deleted ones; history 1", "nats kv watch users")
+            self.assertEqual(page.events, [])
+
+    def test_a_cluster_has_rates_sums_a_drawing_and_a_tree(self) -> None:
+        cluster = 'cluster {{ name: c, listen: "127.0.0.1:-1", routes: [{}] }}'
+        first = self.start("-n", "n1", config=cluster.format(""), monitor=True)
+        others = [Server("-n", name, config=cluster.format(f'"{cluster_url(first)}"')) for name in ("n2", "n3")]
+        for server in others:
+            self.addCleanup(server.kill)
+        clients = [self.client(server) for server in (first, *others)]
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{first.monitor_port}/ui")
+
+            def has_rate() -> bool:
+                clients[1].send(pub("a", "")).fence()
+                return bool(page.value("/^Sum\\s+3\\t[\\d,]+\\t[1-9]/.test(document.querySelector('#nodes tbody tr:last-child')?.innerText)"))
+
+            wait_until(has_rate, "the cluster's rate", 30)
+            page.follow("Links")
+            page.wait("document.querySelectorAll('#drawing line.ok').length === 3", "three routes")
+            others[1].kill()
+            page.wait("document.querySelectorAll('#drawing line.ok').length === 1", "one route")
+            page.save("links")
+            page.follow("Actors")
+            page.shows("#table", "\u251c ", "listener")
+            page.follow("\u25be")
+            page.wait("document.querySelectorAll('#table tbody tr').length === 1", "the folded tree")
+            self.assertEqual(page.events, [])
 
     def test_streams_name_the_peer_with_jetstream(self) -> None:
         cluster = 'cluster {{ name: c, listen: "127.0.0.1:-1", routes: [{}] }}'

@@ -164,11 +164,11 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
     }
   }
   lock.unlock();
-  const bool complete =
-      report_streams(system, asked, {query.depth == depth::consumers, query.is_survey},
-                     [&](std::size_t i, const observe::stream_snapshot& stream) {
-                       all.accounts[owners[i]].streams.push_back(stream);
-                     });
+  const bool complete = report_streams(
+      system, asked, {query.depth == depth::consumers, query.is_survey, query.consumer},
+      [&](std::size_t i, const observe::stream_snapshot& stream) {
+        all.accounts[owners[i]].streams.push_back(stream);
+      });
   if (!complete) return error{errc::unavailable, "a stream did not answer in time"};
   return all;
 }

@@ -199,12 +199,16 @@ void stream_actor::deliver_infos() {
     promise.deliver(std::make_shared<const stream_info>(describe()));
 }
 
-caf::result<stream_snapshot_ptr> stream_actor::report(report_stream wanted) {
+caf::result<stream_snapshot_ptr> stream_actor::report(const report_stream& wanted) {
   stream_report next(describe(), replica_ ? replica_->report().snapshot() : nullptr,
                      wanted.only_busy);
   consumer_set* consumers = service_.consumers();
   if (wanted.with_consumers && !wanted.only_busy && consumers == nullptr && replica_)
     next.add(replica_->report().stored_consumers());
+  if (consumers != nullptr && !wanted.consumer.empty()) {
+    next.add_one(*consumers, wanted.consumer);
+    return next.take();
+  }
   if (!wanted.with_consumers || consumers == nullptr || next.add_some(*consumers))
     return next.take();
   turns_.next_turn();

@@ -53,7 +53,7 @@ private:
   void release_files();
 
   stream_info describe();
-  caf::result<stream_snapshot_ptr> report(report_stream wanted);
+  caf::result<stream_snapshot_ptr> report(const report_stream& wanted);
   void advance_reports();
   caf::typed_response_promise<stream_info_ptr> describe_once_known();
   /// An update that adds a source is confirmed once the checkpoint names that source.

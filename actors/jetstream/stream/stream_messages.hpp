@@ -40,6 +40,7 @@ struct change_stream {
 struct report_stream {
   bool with_consumers = false;
   bool only_busy = false; // those that this replica serves, and that have pending messages
+  std::string consumer{}; // not empty: a leader reports only this one, with its oldest message
 };
 struct finish_stream {
   bool deleted = false; // its consumers and sources end for good

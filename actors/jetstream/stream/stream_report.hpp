@@ -32,11 +32,25 @@ public:
     if (!only_busy_) out_->consumers.reserve(all.size());
     auto at = all.lower_bound(next_);
     for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n)
-      if (!at->second.config().direct && !(only_busy_ && at->second.is_idle()))
+      if (!at->second.config().direct
+          && (!only_busy_ || !at->second.is_idle() || at->second.has_ignored_options()))
         out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
     if (at == all.end()) return true;
     next_ = at->first;
     return false;
+  }
+  void add_one(consumer_set& consumers, std::string_view name) {
+    consumer_core* const one = consumers.find(name);
+    if (one == nullptr) return;
+    out_->consumers.push_back(one->info(out_->info.ts.unix_ns()));
+    const stream_seq oldest = one->oldest_message();
+    out_->oldest.sequence = value(oldest);
+    if (auto place = consumers.stream().store().place_of(oldest))
+      out_->oldest.read_time = [at = std::move(*place)] {
+        std::string buffer;
+        const auto message = at.read(buffer, storage::wait_mode::may_wait);
+        return message ? message->time : 0;
+      };
   }
   void add(std::vector<consumer_info> consumers) { out_->consumers = std::move(consumers); }
   std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }

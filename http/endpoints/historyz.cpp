@@ -1,0 +1,99 @@
+#include "http/endpoints/historyz.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "http/render.hpp"
+
+namespace troupe::http {
+namespace {
+
+std::int64_t milliseconds_of(observe::wall_time time) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+double in_tenths(double n) { return std::round(10 * n) / 10; }
+
+void write_node_sample(json_writer& w, const node_sample& now, const node_sample* before) {
+  w.begin_object();
+  w.member("time", milliseconds_of(now.at));
+  w.member("connections", now.connections);
+  w.member("subscriptions", now.subscriptions);
+  w.member("mem", now.memory);
+  w.member("stored", now.stored);
+  if (before != nullptr) {
+    const double seconds = std::chrono::duration<double>(now.at - before->at).count();
+    const auto rate = [&](const char* name, std::uint64_t node_sample::*count) {
+      const std::uint64_t more = now.*count - std::min(now.*count, before->*count);
+      w.member(name, in_tenths(static_cast<double>(more) / seconds));
+    };
+    w.member("cpu", in_tenths(now.cpu_percent));
+    rate("in_msgs", &node_sample::in_msgs);
+    rate("out_msgs", &node_sample::out_msgs);
+    rate("in_bytes", &node_sample::in_bytes);
+    rate("out_bytes", &node_sample::out_bytes);
+  }
+  w.end_object();
+}
+
+void write_consumer_page(json_writer& w, const observe::stream_snapshot& stream,
+                         const consumer_info& consumer, const std::deque<backlog_sample>& history) {
+  w.key("consumer");
+  write_json(w, consumer);
+  w.member("leads", !stream.is_follower());
+  if (stream.oldest.sequence != 0) {
+    w.key("oldest");
+    w.begin_object();
+    w.member("seq", stream.oldest.sequence);
+    if (const std::int64_t time = stream.oldest.read_time ? stream.oldest.read_time() : 0)
+      w.member("time", to_text(api_time::at(time)));
+    w.end_object();
+  }
+  w.key("samples");
+  w.begin_array();
+  for (const backlog_sample& one : history) {
+    w.begin_object();
+    w.member("time", milliseconds_of(one.at));
+    w.member("num_pending", one.undelivered);
+    w.member("num_ack_pending", one.unacked);
+    w.end_object();
+  }
+  w.end_array();
+}
+
+} // namespace
+
+std::string render_historyz(const std::deque<node_sample>& samples) {
+  return document([&](json_writer& w) {
+    w.key("samples");
+    w.begin_array();
+    for (std::size_t i = 0; i < samples.size(); ++i)
+      write_node_sample(w, samples[i], i == 0 ? nullptr : &samples[i - 1]);
+    w.end_array();
+  });
+}
+
+result<consumerz_options> parse_consumerz(const query& params) {
+  consumerz_options out{{std::string(params.get("acc")), std::string(params.get("stream")),
+                         std::string(params.get("name"))}};
+  if (out.name[0].empty()) out.name[0] = "$G";
+  if (!out.name[1].empty() && !out.name[2].empty()) return out;
+  return error{errc::malformed, "name the consumer with stream and name, and its account with acc"};
+}
+
+result<std::string> render_consumerz(const consumerz_options& options,
+                                     const observe::jetstream_snapshot* all,
+                                     const std::deque<backlog_sample>& history) {
+  const auto& [account_name, stream_name, name] = options.name;
+  if (all != nullptr)
+    for (const observe::jetstream_account_snapshot& account : all->accounts)
+      for (const observe::stream_snapshot& stream : account.streams) {
+        const auto found = std::ranges::find(stream.consumers, name, &consumer_info::name);
+        if (account.name == account_name && stream.info.config.name == stream_name
+            && found != stream.consumers.end())
+          return document([&](json_writer& w) { write_consumer_page(w, stream, *found, history); });
+      }
+  return error{errc::not_found, "this server has no such consumer"};
+}
+
+} // namespace troupe::http
