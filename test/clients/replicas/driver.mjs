@@ -1,4 +1,4 @@
-// nats.js under the commands of test_failover.py.
+// nats.js under the commands of test_failover.py and test_jobs.py.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -53,8 +53,30 @@ async function write() {
   }
 }
 
+async function work(m, last) {
+  const [key, n] = [m.subject.slice("jobs.".length), Number(m.string())];
+  const before = (await insist(() => last.get(key))).string();
+  if (n % 10 === 0) return n % 20 ? m.term() : m.nak();
+  await insist(() => last.put(key, String(n)));
+  console.log("job", key, before, n);
+  return m.ack();
+}
+
 const commands = {
   flush() {},
+  flood(count) {
+    for (let n = 0; n < Number(count); n++) nc.publish("flood", "node");
+    return nc.flush();
+  },
+  async work(replicas) {
+    const manager = await insist(() => jetstreamManager(nc));
+    await insist(() => manager.streams.add({ name: "jobs_node", subjects: ["jobs.node.*"], retention: "workqueue", num_replicas: Number(replicas) }));
+    const metadata = { "troupe.order_by": "3", "troupe.dead_letter": "dead.node", "troupe.nak_backoff": "true" };
+    await insist(() => manager.consumers.add("jobs_node",
+      { durable_name: "work", ack_policy: "explicit", max_deliver: 4, backoff: [nanos(1000), nanos(200)], metadata }));
+    const last = await insist(() => new Kvm(js).open("last", { allow_direct: true }));
+    await (await insist(() => js.consumers.get("jobs_node", "work"))).consume({ ...WATCHFUL, callback: (m) => void work(m, last) });
+  },
   async start(text) {
     const replicas = Number(text);
     const manager = await insist(() => jetstreamManager(nc));

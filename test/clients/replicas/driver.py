@@ -1,4 +1,4 @@
-"""nats.py under the commands of test_failover.py."""
+"""nats.py under the commands of test_failover.py and test_jobs.py."""
 
 import asyncio
 import contextlib
@@ -88,6 +88,30 @@ class Scene:
             assert n % OBJECT_EVERY or (await insist(self.objects.get, f"o{n}")).data == content(n), f"o{n}"
 
 
+async def work(js: JetStreamContext, replicas: int, tasks: asyncio.TaskGroup) -> None:
+    """See test_jobs.py."""
+    await insist(js.add_stream, name="jobs_python", subjects=["jobs.python.*"], retention="workqueue", num_replicas=replicas)
+    metadata = {"troupe.order_by": "3", "troupe.dead_letter": "dead.python", "troupe.nak_backoff": "true"}
+    config = ConsumerConfig(max_deliver=4, backoff=[1, 0.2], metadata=metadata)
+    last = await insist(js.key_value, "last")
+
+    async def worker(pulls: Any) -> None:
+        while True:
+            with contextlib.suppress(TimeoutError, nats.js.errors.ServiceUnavailableError):
+                for m in await pulls.fetch(3, 0.5):
+                    key, n = m.subject.removeprefix("jobs."), int(m.data)
+                    before = (await insist(last.get, key)).value.decode()
+                    if n % 10 == 0:
+                        await (m.term() if n % 20 else m.nak())
+                        continue
+                    await insist(last.put, key, m.data)
+                    say("job", key, before, n)
+                    await m.ack()
+
+    for _ in range(3):
+        tasks.create_task(worker(await insist(js.pull_subscribe, "jobs.python.*", "work", config=config)))
+
+
 async def main() -> None:
     nc = await nats.connect(sys.argv[1], max_reconnect_attempts=-1, reconnect_time_wait=0.1, error_cb=ignore)
     scene = Scene(nc.jetstream(timeout=1))
@@ -98,6 +122,12 @@ async def main() -> None:
             match line.split():
                 case [b"start", replicas]:
                     await scene.start(int(replicas), tasks)
+                case [b"work", replicas]:
+                    await work(scene.js, int(replicas), tasks)
+                case [b"flood", count]:
+                    for _ in range(int(count)):
+                        await nc.publish("flood", b"python")
+                    await nc.flush(60)
                 case [b"stop"]:
                     await scene.stop()
             say("ok")

@@ -4,6 +4,7 @@ import os
 import pathlib
 import subprocess
 import tempfile
+import time
 import unittest
 
 from harness import wait_until
@@ -72,3 +73,26 @@ class NatsTool(unittest.TestCase):
                 self.nats(f"object get files {word} --output copy --force --no-progress")
                 self.assertEqual((self.home / "copy").read_bytes(), (self.home / word).read_bytes())
             self.assertEqual([line for line in self.readers[0].read_text().split() if line in words], words)
+
+    def test_the_options_of_troupe_across_a_kill(self) -> None:
+        limit = "authorization { users: [{user: app, password: p, rate_limit: {msgs: 200}}] }\nno_auth_user: app\n"
+        with FaultCluster.of_test(proxied=False, more=limit) as nodes:
+            self.url = nodes.url("n1")
+            options = "--metadata troupe.order_by=2 --metadata troupe.dead_letter=dead --metadata troupe.nak_backoff=true"
+            for command in ("stream add JOBS --subjects jobs.* --retention work --replicas 3 --defaults",
+                            "stream add DEAD --subjects dead --replicas 3 --defaults", "consumer add DEAD all --pull --defaults",
+                            f"consumer add JOBS work --pull --backoff linear --backoff-min 1h --backoff-max 2h {options} --defaults",
+                            "kv add keys --replicas 3 --metadata troupe.linearizable=true", "kv put keys k before",
+                            *(f"pub --jetstream -H Nats-Msg-Id:{job} jobs.{job[0]} {job}" for job in ("a1", "a2", "b1", "b2"))):
+                self.nats(command)
+            nodes.lead_at("n2", "JOBS", "DEAD", "KV_keys")
+            self.assertIn("a1", self.nats("consumer next JOBS work --nak --raw"))
+            with nodes.fault("kill", "n2"):
+                self.assertIn("b1", self.nats("consumer next JOBS work --term --raw"))
+                self.assertIn("b2", self.nats("consumer next JOBS work --raw"))
+                self.assertIn("Troupe-Dead-Subject: jobs.b", self.nats("consumer next DEAD all"))
+                self.nats("kv put keys k after")
+                self.assertEqual(self.nats("kv get keys k --raw").strip(), "after")
+                began = time.monotonic()
+                self.nats("pub --quiet --count 400 paced x")
+                self.assertGreater(time.monotonic() - began, 0.9)

@@ -22,13 +22,16 @@ ROUTES_TO_A_PEER = 4  # the default pool, and the system account's
 
 
 class FaultCluster(LocalNodes):
-    """Nodes n1, n2 ... on their defaults. Faults of links need `proxied`, which leads all routes through this process."""
+    """Nodes n1, n2 ... on their defaults. Faults of links need `proxied`, which leads all routes through this process.
+    `more` is added to each configuration."""
 
-    def __init__(self, binary: str, count: int = 3, proxied: bool = True) -> None:
+    def __init__(self, binary: str, count: int = 3, proxied: bool = True, more: str = "") -> None:
         nodes = plan([binary], count, 0)
         for node in nodes:
             node.jetstream, node.advertised = True, free_port() if proxied else node.route_port
         self.cluster = create(tempfile.mkdtemp(prefix="troupe-replicas-"), nodes, own_session=False)
+        config = self.cluster.config
+        self.cluster.config = lambda node: config(node) + more  # type: ignore[method-assign]
         self.addresses = {node.name: node.address for node in nodes}
         self.proxies = Proxies(lambda: {node.process.pid: node.name for node in nodes if node.process})
         self.proxied = proxied
@@ -50,9 +53,9 @@ class FaultCluster(LocalNodes):
 
     @classmethod
     @contextlib.contextmanager
-    def of_test(cls, count: int = 3, proxied: bool = True) -> Iterator["FaultCluster"]:
+    def of_test(cls, count: int = 3, proxied: bool = True, more: str = "") -> Iterator["FaultCluster"]:
         """Of the server under test. A failure shows the nodes' logs, and a node that ends by itself is one."""
-        with cls(server_binary(), count, proxied) as nodes:
+        with cls(server_binary(), count, proxied, more) as nodes:
             try:
                 yield nodes
                 assert not nodes.deaths(), nodes.deaths()

@@ -1,0 +1,91 @@
+"""Rate limits of users and accounts."""
+
+import tempfile
+import time
+import unittest
+
+from harness import RawClient, Server, pub, wait_until
+from harness.mqtt import MqttCase, mqtt_config, publish_packet
+from harness.reload_case import troupe_only
+from harness.status_case import problems
+
+
+def config(user: str = "", account: str = "") -> str:
+    return mqtt_config(more=f"""accounts {{ A {{ rate_limit {{ {account} }}
+      users: [{{user: slow, password: p, rate_limit: {{ {user} }} }}, {{user: free, password: p}}] }} }}""")
+
+
+@troupe_only
+class RateLimits(MqttCase):
+    serve = False
+
+    def begin(self, text: str) -> Server:
+        self.node = self.start(config=text, monitor=True)
+        self.reader = self.of("free")
+        self.reader.send("SUB a 1\r\n").fence()
+        return self.node
+
+    def of(self, user: str, name: str = "") -> RawClient:
+        return self.client(self.node, name=name, user=user, **{"pass": "p"})
+
+    def read(self, count: int) -> list[bytes]:
+        return [self.reader.read_op().split(b"\r\n")[1] for _ in range(count)]
+
+    def test_a_user_is_paced_and_nobody_else(self) -> None:
+        self.begin(config("msgs: 200"))
+        began, clients = time.monotonic(), [self.of("slow", "importer") for _ in range(2)]
+        for k, c in enumerate(clients):
+            c.send(b"".join(pub("a", f"{k} {n:03}") for n in range(200)))
+        self.of("free").send(pub("b", "x") * 10_000).fence()
+        got = self.read(400)
+        self.assertGreater(time.monotonic() - began, 0.98)
+        self.assertEqual(sorted(got, key=lambda body: body[:1]), sorted(set(got)))
+        (found,) = wait_until(lambda: problems(self.node, "rate_limited"), "the problem")
+        self.assertEqual((found["user"], found["title"]), ("slow", 'Client "importer" is paced by a rate limit'))
+        self.assertIn("its user may publish 200 messages a second", found["reason"])
+
+    def test_an_account_by_bytes_also_over_mqtt(self) -> None:
+        self.begin(config(account="bytes: 10000"))
+        device, began = self.device(self.node), time.monotonic()
+        device.login("d", user="free", password="p")
+        device.send(publish_packet("a", b"x" * 1000) * 16)
+        self.read(16)
+        self.assertGreater(time.monotonic() - began, 0.49)
+
+    def test_a_reload_changes_the_limit_of_a_client_that_waits(self) -> None:
+        self.begin(config("bytes: 1"))
+        c = self.of("slow").send(pub("a", "x" * 3000) + pub("a", "behind"))
+        self.read(1)
+        self.assertEqual(self.reader.read_to_fence(), [])
+        self.of("free").send(pub("a", "other")).fence()
+        self.assertEqual(self.read(1), [b"other"])
+        self.node.reload(config())
+        self.assertEqual(self.read(1), [b"behind"])
+        c.fence()
+        self.node.reload(config("bytes: 1"))
+        c.send(pub("a", "x" * 3000) + pub("a", "behind"))
+        self.read(1)
+        self.assertEqual(self.reader.read_to_fence(), [])
+
+    def test_a_client_that_is_gone_has_one_more_second(self) -> None:
+        self.begin(config("bytes: 1000"))
+        c = self.of("slow").send(pub("a", "x" * 1900) + pub("a", "y" * 5000) + pub("a", "lost"))
+        self.read(1)
+        c.reset()
+        self.assertEqual(self.read(1), [b"y" * 5000])
+        self.node.wait_log("Paced messages may be lost")
+        self.assertEqual(self.reader.read_to_fence(), [])
+        wait_until(lambda: 'User "slow" may have lost messages' in str(problems(self.node, "rate_limited")), "the loss")
+
+    def test_retained_messages_count_when_they_are_read(self) -> None:
+        self.begin("jetstream { store_dir: data }\n".replace("data", self.enterContext(tempfile.TemporaryDirectory()))
+                   + config("bytes: 1").replace("A {", "A { jetstream: enabled,"))
+        device = self.device(self.node)
+        device.login("d", user="slow", password="p")
+        device.send(publish_packet("a", b"x" * 3000, retain=True) * 5)
+        self.read(1)
+        self.assertEqual(self.node.json("/varz")["in_client_msgs"], 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
