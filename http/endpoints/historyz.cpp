@@ -14,25 +14,23 @@ std::int64_t milliseconds_of(observe::wall_time time) {
 
 double in_tenths(double n) { return std::round(10 * n) / 10; }
 
-void write_node_sample(json_writer& w, const node_sample& now, const node_sample* before) {
+void write_node_sample(json_writer& w, const node_sample& now, const node_sample& before) {
+  const double seconds = std::chrono::duration<double>(now.at - before.at).count();
+  const auto rate = [&](const char* name, std::uint64_t node_sample::*count) {
+    const std::uint64_t more = now.*count - std::min(now.*count, before.*count);
+    w.member(name, in_tenths(static_cast<double>(more) / seconds));
+  };
   w.begin_object();
   w.member("time", milliseconds_of(now.at));
   w.member("connections", now.connections);
   w.member("subscriptions", now.subscriptions);
   w.member("mem", now.memory);
   w.member("stored", now.stored);
-  if (before != nullptr) {
-    const double seconds = std::chrono::duration<double>(now.at - before->at).count();
-    const auto rate = [&](const char* name, std::uint64_t node_sample::*count) {
-      const std::uint64_t more = now.*count - std::min(now.*count, before->*count);
-      w.member(name, in_tenths(static_cast<double>(more) / seconds));
-    };
-    w.member("cpu", in_tenths(now.cpu_percent));
-    rate("in_msgs", &node_sample::in_msgs);
-    rate("out_msgs", &node_sample::out_msgs);
-    rate("in_bytes", &node_sample::in_bytes);
-    rate("out_bytes", &node_sample::out_bytes);
-  }
+  w.member("cpu", in_tenths(now.cpu_percent));
+  rate("in_msgs", &node_sample::in_msgs);
+  rate("out_msgs", &node_sample::out_msgs);
+  rate("in_bytes", &node_sample::in_bytes);
+  rate("out_bytes", &node_sample::out_bytes);
   w.end_object();
 }
 
@@ -67,8 +65,8 @@ std::string render_historyz(const std::deque<node_sample>& samples) {
   return document([&](json_writer& w) {
     w.key("samples");
     w.begin_array();
-    for (std::size_t i = 0; i < samples.size(); ++i)
-      write_node_sample(w, samples[i], i == 0 ? nullptr : &samples[i - 1]);
+    for (std::size_t i = 1; i < samples.size(); ++i) // the first one is only where rates begin
+      write_node_sample(w, samples[i], samples[i - 1]);
     w.end_array();
   });
 }

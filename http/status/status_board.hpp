@@ -28,7 +28,9 @@ struct node_status {
 class status_board {
 public:
   explicit status_board(monitor_source& source) : source_(source) {
-    figures_.add({std::chrono::system_clock::now()}, nullptr); // so the first survey has rates
+    // So that the first survey has rates.
+    usage_.measure();
+    figures_.add({std::chrono::system_clock::now()}, nullptr);
   }
 
   /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost

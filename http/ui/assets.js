@@ -76,7 +76,7 @@ export async function stream(place) {
 /** @param {api.ConsumerPage} page @param {api.Consumer} c @param {string} now */
 function consumerFacts({ leads, oldest }, c, now) {
   const { config } = c;
-  const when = (/** @type {string | undefined} */ time) => leads && (time ? `${moment(time)} (${ago(time, now)})` : "none on this server since its start");
+  const when = (/** @type {string | undefined} */ time) => leads && (time ? `${moment(time)} (${ago(time, now)})` : "none on this server");
   return facts([
     ["State", badge(columns.consumerState(c), c.trouble ? "warning" : leads ? "ok" : "")],
     ["Stream", link(c.stream_name, "stream", { acc: c.account, name: c.stream_name })], ["Account", accountLink(c.account)],

@@ -154,7 +154,7 @@ class Dashboard(UiCase):
             return list(server.json("/historyz")["samples"])
 
         self.client(server).send(pub("a", "") * 50_000).fence()
-        wait_until(lambda: samples()[-1].get("in_msgs", 0) > 2000, "the burst", 30)
+        wait_until(lambda: any(one["in_msgs"] > 2000 for one in samples()), "the burst", 30)
         with browser.Browser() as page:
             page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
             page.wait("/^0[\\d.]+\u00a0k/.test(document.querySelector('svg')?.textContent)", "an axis for the burst")
