@@ -54,6 +54,11 @@ class Account(AccountCase):
             t.reload(self.config("slow_consumer_policy: evict"))
             a.fence()
 
+    @troupe_only
+    def test_rate_limit(self):
+        with self.running(self.config(), login=LOGIN) as t:
+            t.refused(self.config("rate_limit { msgs: -1 }"), ".*rate_limit.msgs must not be negative")
+
     def test_users(self):
         with self.running(self.config(), login=LOGIN) as t:
             a, _ = self.both(t)
@@ -106,6 +111,17 @@ class Account(AccountCase):
             self.assertFalse(MsgTrace.traced(self, t))
             t.reload(after)
             self.assertTrue(MsgTrace.traced(self, t))
+
+
+@troupe_only
+class RateLimit(AccountCase):
+    block = "rate_limit"
+
+    def test_msgs(self):
+        self.check_paced(self.config("rate_limit { msgs: 100000 }"), self.config("rate_limit { msgs: 10 }"))
+
+    def test_bytes(self):
+        self.check_paced(self.config(), self.config("rate_limit { bytes: 1000 }"))
 
 
 class MsgTrace(AccountCase):

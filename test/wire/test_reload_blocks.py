@@ -1,5 +1,6 @@
 """Each option of authorization, users and permissions is changed by SIGHUP while messages flow."""
 
+import time
 import unittest
 
 from harness import RawClient, connect_line, msg, pub, wait_until
@@ -33,6 +34,15 @@ class UserCase(ReloadOptionCase):
 
     def allowed(self, c, subject):
         c.send(pub(subject, "x")).fence()
+
+    def check_paced(self, before, after):
+        """Afterwards the user `a` may publish 10 messages a second, of 100 bytes each."""
+        with self.running(before, login=LOGIN) as t:
+            a = t.let_in(**as_user("a"))
+            t.reload(after)
+            began = time.monotonic()
+            a.send(pub("x", "x" * 100) * 14).fence()
+            self.assertGreater(time.monotonic() - began, 0.35)
 
 
 class Authorization(UserCase):
@@ -153,6 +163,10 @@ class User(UserCase):
             c.read_info()
             c.send_quietly(connect_line(**as_user("u")) + b"PING\r\n")
             self.assertIn(b"-ERR '", c.wait_closed())
+
+    @troupe_only
+    def test_rate_limit(self):
+        self.check_paced(*(users(f"{{user: a, password: p, {limit}}}") for limit in ("", "rate_limit: {msgs: 10}")))
 
 
 class Permissions(UserCase):
