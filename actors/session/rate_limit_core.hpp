@@ -40,8 +40,8 @@ private:
   std::atomic<std::int64_t> msgs_{0}, bytes_{0};
 };
 
-/// Of a node. A bucket outlives its connections until it is full, so a new connection gains
-/// nothing.
+/// Of a node. A bucket outlives its connections until it is full, so a reconnect clears no
+/// debt.
 class rate_buckets {
 public:
   /// `user`: nothing for the account's own. Another limit makes a new bucket.

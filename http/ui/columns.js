@@ -25,6 +25,8 @@ const traffic = [
   { title: "Bytes out/s", value: (r) => r.rates?.out_bytes, format: bytes },
   { title: "Msgs in", value: (r) => r.in_msgs, format: count, order: "msgs_from" },
   { title: "Msgs out", value: (r) => r.out_msgs, format: count, order: "msgs_to" },
+  { title: "Bytes in", value: (r) => r.in_bytes, format: bytes, order: "bytes_from" },
+  { title: "Bytes out", value: (r) => r.out_bytes, format: bytes, order: "bytes_to" },
 ];
 
 /** @type {Column<Connection>[]} */
@@ -138,6 +140,7 @@ export const streams = [
   { title: "Bytes", value: (s) => (s.state ?? s.placed)?.bytes, format: bytes },
   { title: "In/s", value: (s) => s.rate, format: count },
   { title: "Lag", value: (s) => (originsOf(s).some((o) => o.error) ? "error" : sum(originsOf(s).map((o) => o.lag))), format: whole, hot: (s) => originsOf(s).some((o) => o.error) },
+  { title: "First", minor: true, value: (s) => s.state?.first_seq, format: whole },
   { title: "Last", value: (s) => s.state?.last_seq, format: whole },
   { title: "Consumers", value: (s) => s.state?.consumer_count ?? s.placed?.consumers, format: whole },
 ];

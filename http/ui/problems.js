@@ -50,7 +50,7 @@ function causeOf(p, all) {
   return p;
 }
 
-/** One card for each cause. Each kind shows before a second card of another. @param {Problem[]} problems @param {number} unlisted */
+/** One card for each cause. The first card of each kind comes before all repeats. @param {Problem[]} problems @param {number} unlisted */
 function cardsOf(problems, unlisted) {
   /** @type {Map<unknown, Problem[]>} */
   const byCause = new Map();

@@ -80,6 +80,19 @@ class Backups(ReplicaCase):
         self.assertIn("that differs", texts(self.restore(fresh, "--run", "1", code=1), "failed")["A S"])
         self.assertEqual({path.name for path in self.to.parent.iterdir()}, {"backups"})
 
+    def test_one_account(self) -> None:
+        server, a = self.single()
+        a.create("S")
+        Caller(self, server, **B).create("S")
+        self.assertEqual(list(self.backup(server, "--account", "A")), ["A S"])
+        self.assertEqual(list(self.backup(server, "--account", "../B")), ["../B S"])
+        self.assertEqual(list(texts(self.restore(self.single()[0], "--account", "A"), "restored")), ["A S"])
+        self.assertIn("no such stream", command(server, "backup", str(self.to), "--account", "X", code=1)[0]["error"])
+
+    def test_a_server_that_migrates_refuses_a_backup(self) -> None:
+        node = self.form(ACCOUNTS + "jetstream { migrate: true }\n")[0]
+        self.assertIn("use `nats backup`", command(node.server, "backup", str(self.to), code=1)[0]["error"])
+
     def test_damage_is_found_and_a_missing_file_is_replaced(self) -> None:
         server, a = self.single()
         a.create("S", subjects=["s.>"])

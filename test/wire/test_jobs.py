@@ -65,6 +65,16 @@ class OneServer(ConsumerCase):
         self.assertEqual((self.state()["messages"], self.state("D")["messages"]), (1, 7))
         self.assertIn("stream not found", command(self.node, "redrive", "X", code=1)[0]["error"])
 
+    def test_redrive_of_a_count_and_from_a_stream_that_denies_deletions(self) -> None:
+        self.stream()
+        for name, more in (("D", {}), ("KEPT", {"deny_delete": True})):
+            self.a.create(name, subjects=[name], **more)
+            for _ in range(3):
+                self.a.publish(name, "", header(Troupe_Dead_Stream="S", Troupe_Dead_Subject="s.a"))
+        command(self.node, "redrive", "D", "--count", "2")
+        self.assertIn("denies deletions", command(self.node, "redrive", "KEPT", code=1)[0]["error"])
+        self.assertEqual([self.state(name)["messages"] for name in ("S", "D", "KEPT")], [2, 1, 3])
+
     def test_a_letter_beyond_max_payload_waits(self) -> None:
         self.stream(retention="workqueue")
         self.a.create("D", subjects=["dead.>"])

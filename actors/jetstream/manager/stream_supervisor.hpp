@@ -28,9 +28,9 @@ struct stream_failed {
   caf::actor_id actor = 0;
 };
 
-/// Shared by the manager's components. Immutable once the manager runs.
 class operator_bus;
 
+/// Shared by the manager's components. Immutable once the manager runs.
 struct manager_parts {
   caf::actor_system* system = nullptr;
   std::shared_ptr<node_storage> storage;

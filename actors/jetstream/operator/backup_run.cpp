@@ -167,8 +167,8 @@ private:
     return time;
   }
 
-  /// A rescue, a restore or the restart of a memory stream gives sequences to other messages, or
-  /// brings some back. The newest message that is saved already tells by its time.
+  /// False if the stream's history has changed: a rescue, a restore or the restart of a memory
+  /// stream reuses sequences. Compares the time of the newest message that both sides have.
   bool continues(const part_content& added, const saved_stream& earlier) {
     const stream_state& state = added.head.state;
     const std::uint64_t kept = added.head.messages_before(earlier.anchor);

@@ -18,7 +18,7 @@ struct bus_frame {
     enter,    // the account `body`, with a subscription to `subject`
     message,  // in either direction
     done,     // answers all but a message; `subject` has the reason of a refusal
-    listen,   // to `subject` too, instead of the last one; empty: to none
+    listen,   // subscribes to `subject`, which replaces that of the last `listen`
   };
   kind what{};
   std::string subject{}, reply{}, headers{}, body{};

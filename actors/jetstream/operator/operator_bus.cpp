@@ -118,8 +118,8 @@ private:
         out->add({bus_frame::kind::message, m.subject, m.reply, std::string(m.headers()),
                   std::string(m.body())});
       };
-      client.unsubscribe(std::exchange(*out.*slot, 0));
-      if (!filter.empty()) *out.*slot = client.subscribe(in, filter, {}, pass_on);
+      client.unsubscribe(*out.*slot);
+      *out.*slot = client.subscribe(in, filter, {}, pass_on);
       out->add({bus_frame::kind::done});
     });
   }

@@ -240,7 +240,7 @@ void stream_replica::serve_gets() {
       is_whole() && follower_->is_consistent() && !member_.needs_transfer() && !is_finishing_;
   has_been_current_ = is_able && (has_been_current_ || member_.is_current());
   const bool has_leader = member_.leader() != raft::node_id{};
-  // Then the gets only wait here for a leader.
+  // A follower answers no linearizable get. It only queues them while there is no leader.
   const bool needs_leader = is_linearizable(s_.setup.config);
   // An elected replica serves in a moment.
   if (has_been_current_ && !member_.is_leader() && !needs_leader)
