@@ -4,8 +4,10 @@ import tempfile
 import time
 import unittest
 
-from harness import RawClient, Server, pub, wait_until
+from harness import RawClient, Server, WireCase, connect_line, pub, wait_until
+from harness.callout import SUBJECT, Request, response, user_of
 from harness.mqtt import MqttCase, mqtt_config, publish_packet
+from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
 from harness.reload_case import troupe_only
 from harness.status_case import problems
 
@@ -85,6 +87,42 @@ class RateLimits(MqttCase):
         device.send(publish_packet("a", b"x" * 3000, retain=True) * 5)
         self.read(1)
         self.assertEqual(self.node.json("/varz")["in_client_msgs"], 1)
+
+
+@troupe_only
+class Tags(WireCase):
+    def check_shared_limit(self, clients: list[RawClient]) -> None:
+        """Of 10 messages a second. Neither of the two reaches it alone."""
+        began = time.monotonic()
+        for c in clients:
+            c.send(pub("a", "") * 7).fence()
+        self.assertGreater(time.monotonic() - began, 0.35)
+
+    def test_of_an_account(self) -> None:
+        operator, account = Operator(), Key(ACCOUNT)
+        server = self.start(config=operator.config((account, operator.account(account, tags=["troupe.rate_msgs:10"]))), monitor=True)
+        clients = [self.enterContext(RawClient(server.port)) for _ in range(2)]
+        for c in clients:
+            user = Key(USER)
+            jwt = user_jwt(account, user, tags=["troupe.rate_bytes:1mb"])
+            c.send(connect_line(jwt=jwt, sig=user.sign_text(c.read_info()["nonce"]))).fence()
+        self.check_shared_limit(clients)
+        self.assertIn("1mb", wait_until(lambda: problems(server, "option_ignored"), "the bad tag")[0]["reason"])
+
+    def test_of_a_callouts_user(self) -> None:
+        issuer = Key(ACCOUNT)
+        server = self.start(config="accounts { AUTH { users: [{user: auth, password: p}] }, APP {} }\n"
+                                   f"authorization {{ timeout: 30, auth_callout {{ issuer: {issuer.public}, account: AUTH, auth_users: [auth] }} }}")
+        service = self.client(server, user="auth", **{"pass": "p"}, headers=True)
+        service.send(f"SUB {SUBJECT} 1\r\n").fence()
+        clients = [self.enterContext(RawClient(server.port)) for _ in range(2)]
+        for c in clients:
+            c.read_info()
+            c.send(connect_line(user="bob", **{"pass": "p"}))
+            asked = Request(service.read_op())
+            service.send(pub(asked.reply, response(issuer, asked, user_of(issuer, asked, "APP", tags=["troupe.rate_msgs:10"]))))
+            c.fence()
+        self.check_shared_limit(clients)
 
 
 if __name__ == "__main__":

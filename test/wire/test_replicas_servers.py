@@ -185,7 +185,8 @@ class Removal(ServersCase):
             self.assertIn("'A > T'", self.system.api("SERVER.EVACUATE", {"peer": "n2"})["error"]["description"])
             wait_until(lambda: self.settled(1) != {"n2"}, "the move")
         self.a.api("STREAM.DELETE.T")
-        self.assertTrue(self.system.api("SERVER.EVACUATE", {"peer": "n2"})["success"])
+        answer = self.system.api("SERVER.EVACUATE", {"peer": "n2"})
+        self.assertEqual((answer["success"], answer["type"]), (True, "io.nats.jetstream.api.v1.meta_server_evacuate_response"))
         self.assertEqual(nodes[0].meta()["cluster_size"], 3)
 
 

@@ -73,7 +73,7 @@ const commands = {
     await insist(() => manager.streams.add({ name: "jobs_node", subjects: ["jobs.node.*"], retention: "workqueue", num_replicas: Number(replicas) }));
     const metadata = { "troupe.order_by": "3", "troupe.dead_letter": "dead.node", "troupe.nak_backoff": "true" };
     await insist(() => manager.consumers.add("jobs_node",
-      { durable_name: "work", ack_policy: "explicit", max_deliver: 4, backoff: [nanos(1000), nanos(200)], metadata }));
+      { durable_name: "work", ack_policy: "explicit", max_deliver: 4, backoff: [nanos(2000), nanos(2000)], metadata }));
     const last = await insist(() => new Kvm(js).open("last", { allow_direct: true }));
     await (await insist(() => js.consumers.get("jobs_node", "work"))).consume({ ...WATCHFUL, callback: (m) => void work(m, last) });
   },

@@ -92,7 +92,7 @@ async def work(js: JetStreamContext, replicas: int, tasks: asyncio.TaskGroup) ->
     """See test_jobs.py."""
     await insist(js.add_stream, name="jobs_python", subjects=["jobs.python.*"], retention="workqueue", num_replicas=replicas)
     metadata = {"troupe.order_by": "3", "troupe.dead_letter": "dead.python", "troupe.nak_backoff": "true"}
-    config = ConsumerConfig(max_deliver=4, backoff=[1, 0.2], metadata=metadata)
+    config = ConsumerConfig(max_deliver=4, backoff=[2, 2], metadata=metadata)
     last = await insist(js.key_value, "last")
 
     async def worker(pulls: Any) -> None:
