@@ -1,7 +1,10 @@
 # The files of a folder are compiled as one unit: most of a file's time goes into its headers and into
 # the templates that its neighbours instantiate too. A new file changes its own unit only, so the
-# compiler's cache keeps the others. Sanitizer builds, which are mostly made from scratch, have one
-# unit for each library or program.
+# compiler's cache keeps the others. A release build joins folders to the groups of groups.cmake.
+# Sanitizer builds, which are mostly made from scratch, have one unit for each library or program.
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  include(${CMAKE_CURRENT_LIST_DIR}/groups.cmake)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Takes a file that a unit includes for a header.
   add_compile_options(-Wno-subobject-linkage)
@@ -33,11 +36,23 @@ function(troupe_unit target name)
   set_source_files_properties(${unit} PROPERTIES COMPILE_OPTIONS "${arg_OPTIONS}")
 endfunction()
 
+# Sets `result` to the group of the folder or of its nearest parent; without one, to a name of the folder's own.
+function(troupe_unit_of folder result)
+  string(MAKE_C_IDENTIFIER ${folder} name)
+  while(folder AND NOT DEFINED TROUPE_GROUP_OF_${folder})
+    get_filename_component(folder ${folder} DIRECTORY)
+  endwhile()
+  if(folder)
+    set(name ${TROUPE_GROUP_OF_${folder}})
+  endif()
+  set(${result} ${name} PARENT_SCOPE)
+endfunction()
+
 # troupe_units(TARGET FILES ... [BY_PREFIX] [APART] [OPTIONS ...]) makes a unit of each folder's files,
 # or BY_PREFIX of those whose names begin with the same word.
 function(troupe_units target)
   cmake_parse_arguments(arg "BY_PREFIX" "" "FILES" ${ARGN})
-  set(names)
+  set(names ${TROUPE_GROUPS}) # for their order
   foreach(file IN LISTS arg_FILES)
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${file})
     if(TROUPE_SANITIZE)
@@ -47,7 +62,7 @@ function(troupe_units target)
     else()
       get_filename_component(name ${path} DIRECTORY)
     endif()
-    string(MAKE_C_IDENTIFIER ${name} name)
+    troupe_unit_of(${name} name)
     list(APPEND names ${name})
     list(APPEND files_of_${name} ${file})
   endforeach()

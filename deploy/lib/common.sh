@@ -30,6 +30,16 @@ default_jobs() {
 
 jobs=${TROUPE_JOBS:-$(default_jobs)}
 
+# shellcheck disable=SC2034  # for the scripts that source this file
+server_cpu_minutes=18 # a cold build at 2 GHz; see bench/README.md
+
+# minutes CPU-MINUTES: how long that much work takes with this machine's jobs. The longest units and tests limit
+# the gain from more than 6.
+minutes() {
+  local useful=$((jobs < 6 ? jobs : 6))
+  echo $((($1 + useful - 1) / useful))
+}
+
 # configure PRESET [ARG...]: runs CMake when the folder is new or was configured with other ARGs.
 configure() {
   local preset=$1 dir=$root/build/$1
