@@ -1,9 +1,10 @@
 // The process's malloc: glibc's, which a heap profile may look at.
 //
 // Every library of the process allocates through these, operator new among them. Without a profiling
-// port each costs one load and a branch more. A sanitizer brings its own: then there is no profile.
+// port each costs a load and two branches. A sanitizer brings its own: then there is no profile.
 #include "actors/main/profile_hooks.hpp"
 
+#include "actors/main/last_words.hpp"
 #include "http/heap_profile.hpp"
 
 #if defined(__GLIBC__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
@@ -26,6 +27,8 @@ void __libc_free(void* memory);                   // NOLINT
 
 void* malloc(size_t bytes) noexcept {
   void* memory = __libc_malloc(bytes);
+  if (memory == nullptr) [[unlikely]]
+    troupe::on_allocation_failure(bytes);
   if (heap_is_sampled()) [[unlikely]]
     note_allocation(memory, bytes);
   return memory;
@@ -33,6 +36,8 @@ void* malloc(size_t bytes) noexcept {
 
 void* calloc(size_t count, size_t bytes) noexcept {
   void* memory = __libc_calloc(count, bytes);
+  if (memory == nullptr) [[unlikely]]
+    troupe::on_allocation_failure(count * bytes);
   if (heap_is_sampled()) [[unlikely]]
     note_allocation(memory, count * bytes);
   return memory;

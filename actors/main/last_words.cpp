@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <exception>
 #include <new>
+#include <string_view>
+#include <tuple>
 
 #include "actors/observe/logger.hpp"
 
@@ -16,6 +18,8 @@ namespace troupe {
 namespace {
 
 constexpr std::size_t least_spare_bytes = std::size_t{4} << 20;
+/// Above all that glibc asks for and cannot do without.
+constexpr std::size_t most_libc_bytes = 4096;
 
 std::terminate_handler usual_end = nullptr;
 std::atomic<bool> has_started{false};
@@ -66,6 +70,15 @@ bool has_spare_memory() {
 } // namespace
 
 void install_terminate_handler() { usual_end = std::set_terminate(on_uncaught); }
+
+void on_allocation_failure(std::size_t bytes) noexcept {
+  if (has_started || bytes > most_libc_bytes) return;
+  // The caller may hold any lock, also that of the log or of stderr.
+  constexpr std::string_view line =
+      "nats-server: cannot allocate memory: raise the limit of the address space\n";
+  std::ignore = ::write(STDERR_FILENO, line.data(), line.size());
+  std::_Exit(1);
+}
 
 void finish_startup() {
   if (!has_spare_memory())

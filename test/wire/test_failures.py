@@ -208,8 +208,7 @@ class Start(unittest.TestCase):
         if code == 0:
             self.assertIn(b"Server is ready", said)
             return True
-        # The loader and the C library end the process by themselves.
-        if not re.search(rb"error while loading shared libraries|Fatal glibc error: .*out of memory|thread-local data: ABORT", said):
+        if b"error while loading shared libraries" not in said:
             self.assertEqual(code, 1, said)
             # Without a descriptor of its own the receiver of signals is made anew until its budget is spent.
             self.assertRegex(said, rb"(?i)\[FTL\]|nats-server: ")
