@@ -24,6 +24,7 @@
 #include "actors/node/reload_core.hpp"
 #include "actors/node/signal_source.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/thread_heap.hpp"
 #include "actors/reactor/tls_context.hpp"
 #include "actors/reactor/tls_flaws.hpp"
 #include "actors/session/node_context.hpp"
@@ -60,7 +61,7 @@ void raise_descriptor_limit() {
 /// Read blocks of 128 KiB come and go: they must stay on the heap instead of being mapped anew.
 void tune_allocator() {
   ::mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
-  ::mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
+  ::mallopt(M_TRIM_THRESHOLD, thread_heap::trim_threshold);
   ::mallopt(M_ARENA_MAX, 4);
 }
 

@@ -12,6 +12,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/observe/thread_name.hpp"
+#include "actors/reactor/thread_heap.hpp"
 
 namespace troupe {
 
@@ -91,6 +92,7 @@ void driver_pool::wake(driver& d) {
 }
 
 void driver_pool::run(driver& d) {
+  const thread_heap heap;
   observe::name_this_thread("driver");
   while (!stopping_.load(std::memory_order_relaxed)) {
     uint32_t seen = d.signal.load();

@@ -5,7 +5,6 @@
 #include <caf/exit_reason.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
-#include <malloc.h>
 #include <sys/epoll.h>
 #include <time.h>
 
@@ -16,6 +15,7 @@
 
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/thread_heap.hpp"
 
 namespace troupe {
 
@@ -302,7 +302,7 @@ void reactor::trim_buffers(void* self, nanos now) {
   // The allocator keeps what is freed below its top.
   if (r.heap_return_.due(buffer_pool::large_taken(), buffer_pool::freed_bytes())) {
     buffer_pool::forget_freed();
-    ::malloc_trim(0);
+    thread_heap::trim_all();
   }
   if (r.holds_spare_memory()) r.timers_.arm(r.trim_timer_, now + trim_every);
 }
