@@ -1,6 +1,7 @@
 """Slow readers behind routes, leaf connections and gateways, and links that stand still."""
 
 import signal
+import threading
 import time
 import unittest
 
@@ -35,6 +36,18 @@ class OverLink(SlowReaderCase):
         self.drained(healthy)
         self.flood(publisher, "feed")
 
+    def feed(self, publisher: RawClient, subject: str, far: Server, reader: RawClient) -> None:
+        """Floods until the reader is closed, with at most 4 MB on the way to its backlog. Otherwise a link takes up to 48 MiB
+        while `far` lacks a core, and 16 MiB beyond `max_pending` close the reader before its hold can act."""
+        def send(over: threading.Event) -> None:
+            sent = 0
+            while not over.wait(0.02) and (rows := far.json(f"/connz?cid={reader.info['client_id']}")["connections"]):
+                allowed = rows[0]["out_msgs"] + 2 * ROUND
+                publisher.sock.sendall(b"".join(pub(subject.format(n), BODY) for n in range(sent, allowed)))
+                sent = allowed
+
+        self.beside(publisher, send)
+
     def test_a_subscriber_that_keeps_up_behind_the_link(self) -> None:
         near, far = self.pair()
         slow, healthy = self.slow_reader(far, "feed"), self.subscribed(far, "feed")
@@ -45,7 +58,7 @@ class OverLink(SlowReaderCase):
         near, far = self.pair()
         slow, quick = self.slow_reader(far, "feed.>"), self.subscribed(far, "quick.>")
         flooder, other = self.publisher(near, far), self.client(near)
-        self.flood(flooder, "feed.{}")
+        self.feed(flooder, "feed.{}", far, slow)
         self.assertIn("on other servers", self.holds(far, slow))
         for n in range(2000):  # 8 MB, which would take the slow reader 10 s
             other.send(pub(f"quick.{n}", BODY))
@@ -94,6 +107,17 @@ class Route(OverLink):
         self.spares(self.publisher(near, far), healthy)
         self.is_evicted(far, slow)
 
+    def test_small_messages_in_flight_may_pass_max_pending_by_16_mib(self) -> None:
+        for count, outcome in ((4500, self.holds), (9000, self.is_evicted)):
+            near, far = self.pair()
+            slow = self.slow_reader(far, "feed")
+            publisher = self.publisher(near, far)
+            far.signal(signal.SIGSTOP)
+            self.addCleanup(far.signal, signal.SIGCONT)
+            publisher.send(pub("feed", BODY) * count).fence()
+            far.signal(signal.SIGCONT)
+            outcome(far, slow)
+
     def test_evict(self) -> None:
         near, far = self.pair(LIMITS + "slow_consumer_policy: evict")
         slow = self.slow_reader(far, "feed")
@@ -123,7 +147,7 @@ class Leaf(OverLink, LeafCase):
         hub, far = self.pair()
         near = self.spoke(remote(hub), more=REACTORS + LIMITS)
         slow = self.slow_reader(far, "feed")
-        self.flood(self.publisher(near, far), "feed")
+        self.feed(self.publisher(near, far), "feed", far, slow)
         self.holds(far, slow)
         self.drained(self.subscribed(far, "feed"))
         self.is_evicted(far, slow)
