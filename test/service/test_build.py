@@ -24,7 +24,7 @@ class Release(unittest.TestCase):
             commands = [entry["command"].split() for entry in json.load(f)]
         units = {words[words.index("-o") + 1]: words for words in commands}
         product = {name: words for name, words in units.items() if PRODUCT.match(name)}
-        self.assertGreater(len(product), 30)
+        self.assertEqual({name.split("/")[0] for name in product}, {"protocol", "storage", "config", "actors", "http"})
         for name, words in product.items():
             with self.subTest(name):
                 self.assertEqual([word for word in words if word.startswith("-O")][-1], "-O2")

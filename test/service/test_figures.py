@@ -2,7 +2,6 @@
 
 import os
 import sys
-import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "wire"))
@@ -23,11 +22,9 @@ class Known:
 
 class IdleAccounts(unittest.TestCase):
     def settled_rss_kib(self, config):
-        begin = time.monotonic()
         with Server(config=config) as server:
-            span = time.monotonic() - begin
             server.wait_log("Server is ready")
-            return server.rss_kib(), span
+            return server.rss_kib(), server.cpu_seconds()
 
     def test_they_cost_little(self):
         operator = Operator()
@@ -35,11 +32,11 @@ class IdleAccounts(unittest.TestCase):
         few = operator.config()
         many = operator.config(*((key, operator.account(key)) for key in accounts))
         before, _ = self.settled_rss_kib(few)
-        after, span = self.settled_rss_kib(many)
+        after, cost = self.settled_rss_kib(many)
         each = (after - before) * 1024 / MANY
-        print(f"{each:.0f} B for each of {MANY} accounts, start {span * 1000:.0f} ms", file=sys.stderr)
+        print(f"{each:.0f} B for each of {MANY} accounts, start {cost * 1000:.0f} ms of CPU", file=sys.stderr)
         self.assertLess(each, 4096 * SLACK)
-        self.assertLess(span, 2 * SLACK)
+        self.assertLess(cost, 2 * SLACK)
 
 
 if __name__ == "__main__":

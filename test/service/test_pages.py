@@ -5,7 +5,6 @@ import os
 import resource
 import socket
 import sys
-import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "wire"))
@@ -55,7 +54,7 @@ class Advertised(unittest.TestCase):
 
 
 class Many(unittest.TestCase):
-    """Pages of a node with 10,000 connections come soon enough for a dashboard."""
+    """A page of a node with 10,000 connections costs in proportion to its rows. bench/figures has the bounds in milliseconds."""
 
     def test_10000_connections(self):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -75,17 +74,23 @@ class Many(unittest.TestCase):
             seen = b""
             while b"PONG\r\n" not in seen:  # the node may have sent its own first PING behind it
                 seen += c.recv(65536)
-        # The best of five: neighbours on the machine are not the node's fault.
-        for page, count, most in (("/connz", 1024, 0.1), (f"/connz?limit={MANY}&subs=1", MANY, 0.2)):
-            spans = []
-            for _ in range(5):
-                begin = time.monotonic()
-                status, _, body = server.http(page, 30)
-                spans.append(time.monotonic() - begin)
-                self.assertEqual(status, 200)
-            self.assertEqual(len(json.loads(body)["connections"]), count)
-            print(f"{page}: {min(spans) * 1000:.0f} to {max(spans) * 1000:.0f} ms, {len(body)} bytes", file=sys.stderr)
-            self.assertLess(min(spans), most * float(os.environ.get("TROUPE_TEST_SLACK", "1")))
+        usual = self.cost(server, "/connz", 1024)
+        tenth = self.cost(server, f"/connz?limit={MANY // 10}&subs=1", MANY // 10)
+        whole = self.cost(server, f"/connz?limit={MANY}&subs=1", MANY)
+        self.assertLess(whole, 20 * tenth)
+        self.assertLess(usual, whole / 2)
+
+    def cost(self, server: Server, page: str, rows: int) -> float:
+        """The server's CPU seconds, the least of five."""
+        costs = []
+        for _ in range(5):
+            before = server.cpu_seconds()
+            status, _, body = server.http(page, 30)
+            costs.append(server.cpu_seconds() - before)
+            self.assertEqual(status, 200)
+        self.assertEqual(len(json.loads(body)["connections"]), rows)
+        print(f"{page}: {min(costs) * 1000:.0f} to {max(costs) * 1000:.0f} ms of CPU, {len(body)} bytes", file=sys.stderr)
+        return min(costs)
 
 
 if __name__ == "__main__":

@@ -3,15 +3,13 @@
 import os
 import re
 import socket
-import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "wire"))
 
-from harness import RawClient, Server, free_port, run_binary, server_binary, wait_until  # noqa: E402
+from harness import RawClient, Server, run_binary, server_binary, wait_until  # noqa: E402
 
 STAMP = re.compile(r"^\[\d+\] \S+ \S+ ")
 
@@ -81,21 +79,14 @@ class Startup(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_listens_soon(self):
-        """50 ms for a release build, the best of seven starts; another build may be on a busy machine."""
-        spans = []
+        """50 ms of CPU for a release build, the least of seven starts. bench/figures has the same bound on the clock."""
+        costs = []
         for _ in range(7):
-            port = free_port()
-            begin = time.monotonic()
-            process = subprocess.Popen([server_binary(), "-a", "127.0.0.1", "-p", str(port)], stdin=subprocess.DEVNULL,
-                                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            try:
-                wait_until(lambda: answers(port), "the port to answer")
-                spans.append(time.monotonic() - begin)
-            finally:
-                process.kill()
-                process.wait()
-        print(f"start to INFO: best {min(spans) * 1000:.0f} ms, worst {max(spans) * 1000:.0f} ms", file=sys.stderr)
-        self.assertLess(min(spans), 0.05 if os.environ.get("TROUPE_TEST_SLACK") == "1" else 1.0)
+            with Server() as server:
+                wait_until(lambda: answers(server.port), "the port to answer")
+                costs.append(server.cpu_seconds())
+        print(f"start to INFO: {min(costs) * 1000:.0f} to {max(costs) * 1000:.0f} ms of CPU", file=sys.stderr)
+        self.assertLess(min(costs), 0.05 if os.environ.get("TROUPE_TEST_SLACK") == "1" else 1.0)
 
 
 class Missing(unittest.TestCase):

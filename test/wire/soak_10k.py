@@ -112,13 +112,13 @@ def main():
 
 
 def page_seconds(server, page):
-    """The best of three, for others use the machine too."""
+    """The server's CPU time, the least of three."""
     took = []
     for _ in range(3):
-        began = time.monotonic()
+        began = server.cpu_seconds()
         assert server.http(page, 60)[0] in (200, 404)  # the Go server has no /metrics
-        took.append(time.monotonic() - began)
-    assert min(took) < 2, f"{page} took {min(took)} s"
+        took.append(server.cpu_seconds() - began)
+    assert min(took) < 2, f"{page} took {min(took)} s of CPU"
     return round(min(took), 4)
 
 

@@ -21,6 +21,7 @@ from harness.stored import store_tool
 
 CONFIG = "jetstream: enabled\n"
 STREAMS = ("S", "JOBS", "ONE", "MIRROR", "SUM")
+GO_RETRY = 170  # seconds; nats-server looks for acknowledged jobs that it has not removed every 120 to 150
 
 
 def view(a: Caller) -> dict[str, Any]:
@@ -53,12 +54,14 @@ class ImportOnEachServer(ReplicaCase):
         wait_until(lambda: not any(node.trouble() for node in nodes) and nodes[0].meta().get("leader"), "Go's cluster", 60)
         return self.at(nodes[0])
 
+    def create_in_go(self, a: Caller, name: str, **config: Any) -> None:
+        wait_until(lambda: "error" not in a.api(f"STREAM.CREATE.{name}", {"name": name, "num_replicas": 3, **config}), name, 30)
+
     def fill(self, a: Caller) -> None:
         a.c.send("SUB pulled 99\r\n")
-        for name, config in (("S", {"subjects": ["s.>"]}), ("JOBS", {"subjects": ["job"], "retention": "workqueue"}),
-                             ("ONE", {"subjects": ["one"], "num_replicas": 1}), ("MIRROR", {"mirror": {"name": "S"}}),
-                             ("SUM", {"sources": [{"name": "S"}], "num_replicas": 2})):
-            wait_until(lambda n=name, c=config: "error" not in a.api(f"STREAM.CREATE.{n}", {"name": n, "num_replicas": 3, **c}), name, 30)
+        self.create_in_go(a, "S", subjects=["s.>"])
+        self.create_in_go(a, "JOBS", subjects=["job"], retention="workqueue")
+        self.create_in_go(a, "ONE", subjects=["one"], num_replicas=1)
         for n in range(10):
             for subject in ("s.a", "job", "one"):
                 a.insist(subject, str(n), header(Nats_Msg_Id=f"id{n}"))
@@ -69,8 +72,11 @@ class ImportOnEachServer(ReplicaCase):
         for n in range(8):  # they spread over the servers
             a.consumer(f"lone{n}", num_replicas=1)
             self.take(a, "S", f"lone{n}", n)
+        # Last, when all servers run S: nats-server repeats an unanswered request for a copy's consumer only after 30 s and a back-off.
+        self.create_in_go(a, "MIRROR", mirror={"name": "S"})
+        self.create_in_go(a, "SUM", sources=[{"name": "S"}], num_replicas=2)
         for name, count in (("MIRROR", 10), ("SUM", 10), ("JOBS", 6)):
-            wait_until(lambda n=name, c=count: len(a.bodies(n)) == c, f"{count} messages in {name} of nats-server")
+            wait_until(lambda n=name, c=count: len(a.bodies(n)) == c, f"{count} messages in {name} of nats-server", GO_RETRY)
 
     def make_stores(self) -> str:
         """n0 to n2, and `early`: the store of n2 before the last messages and acks."""

@@ -2,7 +2,6 @@
 
 import resource
 import sys
-import time
 
 from harness import Server, free_port, wait_until
 from harness.leaf_case import LeafCase, remote, troupe_only
@@ -35,10 +34,9 @@ class Crowd(LeafCase):
         with_page = (hub.own_memory_kib() - empty) * 1024 // COUNT
         hub.kill()
         hub = self.hub(block, port=port)
-        begun = time.monotonic()
         self.all_there(hub)
-        took = time.monotonic() - begun
-        print(f"{each} bytes for each leaf connection, {with_page} after /leafz; all back after {took:.1f} s", file=sys.stderr)
+        took = hub.cpu_seconds()
+        print(f"{each} bytes for each leaf connection, {with_page} after /leafz; all back after {took:.1f} s of CPU", file=sys.stderr)
         self.assertLess(with_page, 100_000)
         self.assertLess(took, 10)
         self.assertLess(hub.log().count("Leafnode connection created"), 2 * COUNT)

@@ -191,15 +191,15 @@ class Waiting(PeerCase):
         slow, quick = self.responder(), self.responder()
         slow.hold = threading.Event()
         server = self.node("{ verify: true, ca_timeout: 30 }")
-        waits = self.certificate(slow, "waits")
+        waits, others = self.certificate(slow, "waits"), [self.certificate(quick) for _ in range(5)]
         began = time.monotonic()
         c = self.raw(server)
         c.read_info()
         c.start_tls(client_context(CA, waits, version=ssl.TLSVersion.TLSv1_3))
         wait_until(lambda: slow.count() == 1, "the question")
-        for _ in range(5):
-            self.lets_in(server, self.certificate(quick)).fence()
-        self.assertLess(time.monotonic() - began, 4.5)
+        for other in others:
+            self.lets_in(server, other).fence()
+        self.assertLess(time.monotonic() - began, 4.5, "they waited for the timeout of the first handshake")
         try:
             c.wait_closed()  # after the handshake's own time
         except ssl.SSLError:

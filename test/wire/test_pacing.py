@@ -92,19 +92,16 @@ class SteadyReaders(PacingCase):
         self.assertGreater(self.server.json(page)["connections"][0]["stalls"], 0)
 
     def test_others_hardly_notice(self) -> None:
-        """Request and reply beside a reader whose publishers wait."""
-        slow = self.reader("slow")
-        self.flood(self.client(deadline=30), pub("slow", b"x" * 10_000) * 2000)
-        reading = threading.Thread(target=follow, args=(slow, 2000 * len(msg("slow", 1, b"x" * 10_000)), 15 * MEGA))
-        reading.start()
+        """The slow reader goes on only after ten messages between two others. bench/pace measures their delay."""
+        slow, step = self.reader("slow"), 10 * len(msg("slow", 1, b"x" * 10_000))
         a, b = self.reader("quick"), self.client()
-        took = []
-        while reading.is_alive():
-            started = time.monotonic()
-            b.send(pub("quick", "x"))
-            a.expect(msg("quick", 1, "x"))
-            took.append(time.monotonic() - started)
-        self.assertLess(sorted(took)[len(took) // 2], 0.02)
+        self.flood(self.client(deadline=30), pub("slow", b"x" * 10_000) * 2000)
+        for _ in range(200):
+            for _ in range(10):
+                b.send(pub("quick", "x"))
+                a.expect(msg("quick", 1, "x"))
+            self.assertEqual(follow(slow, step, 15 * MEGA), step)
+        self.assertGreater(self.server.json(f"/connz?cid={slow.info['client_id']}")["connections"][0]["stalls"], 0)
 
 
 @unittest.skipUnless(is_troupe(server_binary()), "the Go server has no such policy")

@@ -237,7 +237,7 @@ class Ocsp(ReloadOptionCase):
         for r in responders:
             self.addCleanup(r.close)
         certificate = ca.issue("stapled", extensions=responders[0].extension)
-        config = tls("handshake_first: auto", f'ca_file: "{ca.file}"', certificate=certificate) + PLAIN_TOO
+        config = tls('handshake_first: "1s"', f'ca_file: "{ca.file}"', certificate=certificate) + PLAIN_TOO
         urls = [r.url for r in responders]
         with self.running(config + before.format(*urls)) as t:
             self.assertEqual("good" in stapled(t.server.port, ca), first is not None)
@@ -260,7 +260,7 @@ class Ocsp(ReloadOptionCase):
         self.addCleanup(responder.close)
         responder.begins = 20
         certificate = ca.issue("stapled", extensions=responder.extension)
-        config = tls("handshake_first: auto", f'ca_file: "{ca.file}"', certificate=certificate) + PLAIN_TOO
+        config = tls('handshake_first: "1s"', f'ca_file: "{ca.file}"', certificate=certificate) + PLAIN_TOO
         with self.running(config + "ocsp { mode: always }\n") as t:
             self.assertIn("good", stapled(t.server.port, ca))
             responder.begins = 120

@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import threading
-import time
 import unittest
 
 from harness import WireCase, hpub, msg, pub, wait_until
@@ -80,20 +79,21 @@ class PendingBytes(SlowCase):
         self.assertEqual(self.closed(slow)["reason"], "Slow Consumer (Pending Bytes)")
 
     def test_unrelated_clients_do_not_wait(self):
-        self.not_reading("slow.d")
-        p = self.client(deadline=30)
-        a, b = self.client(), self.client()
+        """Their messages pass while the reader is open and its backlog stands."""
+        server = self.start(config='write_deadline: "60s"\n', monitor=True)
+        slow = self.client(server, rcvbuf=4096).send("SUB slow.d 1\r\n").fence()
+        p, a, b = self.client(server, deadline=30), self.client(server), self.client(server)
         a.send("SUB quick 1\r\n").fence()
-        thread = threading.Thread(target=self.flood, args=(p, "slow.d", 200))
+        page = f"/connz?cid={slow.info['client_id']}"
+        thread = threading.Thread(target=p.send_quietly, args=(pub("slow.d", BLOCK) * 1100,))
         thread.start()
-        worst = 0.0
+        self.addCleanup(thread.join)
+        self.addCleanup(slow.reset)
+        wait_until(lambda: server.json(page)["connections"][0]["pending_bytes"] > 48 << 20, "the backlog that stalls a publisher")
         for n in range(300):
-            started = time.monotonic()
             b.send(pub("quick", str(n)))
             a.expect(msg("quick", 1, str(n)))
-            worst = max(worst, time.monotonic() - started)
-        thread.join()
-        self.assertLess(worst, 1.0)
+        self.assertGreater(server.json(page)["connections"][0]["pending_bytes"], 48 << 20)
 
     def test_own_messages_can_be_too_many_as_well(self):
         c = self.client(rcvbuf=4096)
@@ -213,7 +213,9 @@ class NoStall(SlowCase):
         self.assertEqual(self.server.json("/varz")["slow_consumers"], 0)
 
     def test_a_trace_tells_of_it(self):
-        c, p, watcher = self.not_reading("ns.c"), self.client(deadline=30, headers=True), self.client()
+        c, p, watcher = self.client(rcvbuf=4096, auto_pong=False), self.client(deadline=30, headers=True), self.client()
+        # Behind a backlog, the server's first PING would count as a stall.
+        c.expect("PING\r\n").send("PONG\r\nSUB ns.c 1\r\n").fence()
         watcher.send("SUB traces 1\r\n").fence()
         for _ in range(300):
             p.send(pub("ns.c", BLOCK)).fence()

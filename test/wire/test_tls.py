@@ -309,7 +309,16 @@ class FirstAuto(TlsCase):
     monitor = True
 
     def test_both_orders(self):
-        first = self.raw().start_tls(client_context(CA))
+        self.server.signal(signal.SIGSTOP)  # the delay of 50 ms begins only when the ClientHello has been sent
+        try:
+            first = self.raw()
+            first.sock = client_context(CA).wrap_socket(first.sock, server_hostname="localhost", do_handshake_on_connect=False)
+            first.sock.setblocking(False)
+            self.assertRaises(ssl.SSLWantReadError, first.sock.do_handshake)
+        finally:
+            self.server.signal(signal.SIGCONT)
+        first.sock.settimeout(first.deadline)
+        first.sock.do_handshake()
         info = first.read_info()
         first.send(connect_line() + b"PING\r\n").expect("PONG\r\n")
         self.assertIs(self.server.json(f"/connz?cid={info['client_id']}")["connections"][0].get("tls_first"), True)

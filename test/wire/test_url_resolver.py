@@ -1,6 +1,7 @@
 """A resolver of type URL: accounts come from a web server, by name, when somebody needs them."""
 
 import os
+import select
 import shutil
 import subprocess
 import tempfile
@@ -39,12 +40,16 @@ class ResolverCase(WireCase):
     def node(self, web, more="", **options):
         return self.start(config=self.config(web, more), **options)
 
-    def login(self, server, account, user=None, **more):
+    def signed(self, server, account, user=None, **more):
+        """A connection, and the CONNECT that it has yet to send."""
         user = user or self.user
         c = self.raw(server)
         nonce = c.read_info()["nonce"]
-        c.send(connect_line(jwt=user_jwt(account, user, **more), sig=user.sign_text(nonce)))
-        return c
+        return c, connect_line(jwt=user_jwt(account, user, **more), sig=user.sign_text(nonce))
+
+    def login(self, server, account, user=None, **more):
+        c, line = self.signed(server, account, user, **more)
+        return c.send(line)
 
     def let_in(self, server, account, **more):
         return self.login(server, account, **more).send("PING\r\n").expect("PONG\r\n")
@@ -228,13 +233,13 @@ class Slow(ResolverCase):
         web = self.web((self.a, self.op.account(self.a)), (self.b, self.op.account(self.b)))
         web.held.add(self.a.public)
         server = self.node(web, "authorization { timeout: 10 }")
+        logins = [self.signed(server, account) for account in [self.a] * 20 + [self.b] * 5]
         first = time.monotonic()
-        waiting = [self.login(server, self.a).send("PING\r\n") for _ in range(20)]
+        waiting = [c.send(line + b"PING\r\n") for c, line in logins[:20]]
         wait_until(lambda: web.count(self.a.public) >= 1, "the question")
-        began = time.monotonic()
-        for _ in range(5):
-            self.let_in(server, self.b)
-        self.assertLess(time.monotonic() - began, 1.5)
+        for c, line in logins[20:]:
+            c.send(line + b"PING\r\n").expect("PONG\r\n")
+        self.assertEqual(select.select([c.sock for c in waiting], [], [], 0)[0], [], "refused before the others were let in")
         for c in waiting:
             c.expect_closed(VIOLATION)  # after 1.9 s, as long as the NATS server waits
         if IS_TROUPE:

@@ -11,6 +11,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
 
 import waiting
 from local_process import die_with_parent, free_port
@@ -159,9 +160,7 @@ class Server:
 
     def cpu_seconds(self):
         """What the process has used of processors since its start."""
-        with open(f"/proc/{self.pid}/stat", encoding="ascii") as f:
-            user, system = f.read().rsplit(") ", 1)[1].split()[11:13]
-        return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+        return time.clock_gettime(~self.pid << 3 | 2)  # the clock that clock_getcpuclockid names
 
     def alive(self):
         return self.process.poll() is None
