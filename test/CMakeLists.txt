@@ -2,9 +2,10 @@
 # drive a running node, the repository's rules and the fuzz corpora.
 #
 # Labels: unit, wire, clients, deploy, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
-# `deploy/test --ci` leaves out the fuzzers, and the tests that have the label `thorough` too.
+# `deploy/test --ci` leaves out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
 # A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.
+include(selection.cmake)
 
 # What the sanitizers are told, in the tests and in the nodes they start.
 # The leak check guesses the size of a loaded library's thread-local block from its address, and
@@ -68,16 +69,20 @@ function(troupe_unit_tests folder)
     list(APPEND discovery COST ${TROUPE_WAITING_TEST})
   endif()
   set(usual "~[live],~[drivers]")
-  if(folder STREQUAL sim AND TROUPE_SANITIZE)
+  if(folder STREQUAL sim)
     # Tests of the simulation itself: in CI the release build runs them.
     set(usual "~[thorough]")
-    catch_discover_tests(${name} TEST_SPEC "[thorough]" ${discovery} LABELS thorough
+    set(label broad)
+    if(TROUPE_SANITIZE)
+      set(label thorough)
+    endif()
+    catch_discover_tests(${name} TEST_SPEC "[thorough]" ${discovery} LABELS ${label}
                          ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   endif()
   catch_discover_tests(${name} TEST_SPEC "${usual}" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(folder STREQUAL actors)
     # These have to saturate a core, which takes long beside others.
-    catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON
+    catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON LABELS broad
                          ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   endif()
 endfunction()
@@ -91,19 +96,11 @@ set_tests_properties(${TROUPE_TEST_PREFIX}wire.go_server_build PROPERTIES
                      LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST 1001)
 
 function(troupe_after_go_server test source)
-  file(STRINGS ${source} uses REGEX "go_server|go_program|nats_tool")
+  file(STRINGS ${source} uses REGEX "go_server|go_program|nats_tool|harness.migration")
   if(uses)
     set_tests_properties(${test} PROPERTIES DEPENDS ${TROUPE_TEST_PREFIX}wire.go_server_build)
   endif()
 endfunction()
-
-# The wire modules in which memory errors are likeliest: hostile input, links, stores, failovers, stops.
-string(JOIN "|" TROUPE_RISKY_MODULES
-       attacks parser headers line_words ".*_hostile" monitor_requests proxy_protocol websocket claims
-       cluster cluster_compression gateway leaf leaf_transport reload_links
-       jetstream consumers mirrors backup disk_faults "store_.*"
-       replicas_failover private_subjects mqtt_retained mqtt_session_ends mqtt_store
-       stop lifecycle failures)
 
 # The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,
 # which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
@@ -114,16 +111,17 @@ function(troupe_sanitized_wire_tests)
     # Many inputs to code that one thread runs; other modules have the threads around it.
     list(FILTER modules EXCLUDE REGEX "/test_(parser|config_files|config_parts|tls_config|tls_map|differential)\\.py$")
   endif()
+  string(REGEX MATCH "^[a-z]+" sanitizer ${TROUPE_SANITIZE})
   foreach(path IN LISTS modules)
     get_filename_component(module ${path} NAME_WE)
     string(REPLACE "test_" "wire." name ${module})
+    set(labels wire)
+    if(NOT name IN_LIST TROUPE_CI_${sanitizer})
+      list(APPEND labels thorough)
+    endif()
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set(labels wire)
-    if(TROUPE_SANITIZE MATCHES "address" AND NOT module MATCHES "^test_(${TROUPE_RISKY_MODULES})$")
-      list(APPEND labels thorough)
-    endif()
     set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
@@ -176,5 +174,8 @@ else()
       add_subdirectory(${suite})
     endif()
   endforeach()
+  if(CMAKE_BUILD_TYPE STREQUAL Release)
+    troupe_check_selection()
+  endif()
 endif()
 add_subdirectory(fuzz)

@@ -16,3 +16,5 @@ foreach(kind IN ITEMS node python go cli tools browser scenes replicas)
 endforeach()
 # These build what they need on the first run.
 set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas PROPERTIES TIMEOUT 900)
+
+troupe_select_tests()

@@ -14,3 +14,5 @@ foreach(path IN LISTS deploy_modules)
                        ENVIRONMENT "NATS_SERVER_BIN=$<TARGET_FILE:troupe>")
   troupe_after_go_server(deploy.${name} ${path})
 endforeach()
+
+troupe_select_tests()

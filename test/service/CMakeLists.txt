@@ -26,5 +26,5 @@ endforeach()
 
 # Packs everything once, and starts three machines.
 set_tests_properties(service.package PROPERTIES TIMEOUT 300 COST ${TROUPE_LONG_TEST})
-# These measure time: no neighbours.
-set_tests_properties(service.pages service.start service.figures PROPERTIES RUN_SERIAL ON)
+
+troupe_select_tests()

@@ -323,7 +323,7 @@ TEST_CASE("raft group: all properties hold under random faults", "[raft]") {
     for (std::size_t i = 0; i < paths.size(); ++i)
       paths.at(i) += outcome.paths.at(i);
   }
-  for (std::size_t i = 0; i < paths.size() && search.only == 0; ++i) {
+  for (std::size_t i = 0; i < paths.size() && search.is_whole(); ++i) {
     INFO("how often " << toy_path_names.at(i));
     CHECK(paths.at(i) > 0);
   }

@@ -5,3 +5,5 @@ set_tests_properties(soak.mixed_load PROPERTIES TIMEOUT 400 LABELS soak COST 100
 
 add_test(NAME soak.verdict COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_verdict.py)
 set_tests_properties(soak.verdict PROPERTIES TIMEOUT 60 LABELS soak)
+
+troupe_select_tests()

@@ -12,27 +12,29 @@ foreach(path IN LISTS wire_modules)
   string(REPLACE "test_" "" name ${module})
   add_test(NAME wire.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m ${module})
-  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 180 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
 # The JetStream modules once more, on three nodes with three replicas. Left out are those about one server's
 # pages or files: jetstream_monitor (see replica_pages), disk_faults, unreadable and store_*.
-set(replicated jetstream jetstream_api jetstream_accounts stream_publishing consumers consumers_push backup)
-set(replicated_thorough stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags reload_jetstream)
-foreach(name IN LISTS replicated replicated_thorough)
+set(replicated jetstream jetstream_api jetstream_accounts stream_publishing consumers consumers_push backup
+    stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags reload_jetstream)
+foreach(name IN LISTS replicated)
   add_test(NAME wire.replicated.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --replicated)
-  set(labels wire)
-  if(name IN_LIST replicated_thorough)
-    list(APPEND labels thorough)
-  endif()
   set_tests_properties(wire.replicated.${name} PROPERTIES
-                       TIMEOUT 300 LABELS "${labels}" SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
   troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
-# These measure time, so each takes two of ctest's slots. They start first, or they would get them only at the end.
+# One migration for plain deploy/test.
+add_test(NAME wire.migrate_once
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate -k both_sides_are_equal)
+set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+troupe_after_go_server(wire.migrate_once ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate.py)
+
+# These watch short timers, so each takes two of ctest's slots. They start first, or they would get them only at the end.
 set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
@@ -45,3 +47,5 @@ if(NOT TROUPE_SANITIZE)
   add_library(delays MODULE delays/delays.cpp)
   set_target_properties(delays PROPERTIES PREFIX "")
 endif()
+
+troupe_select_tests()

@@ -1,0 +1,29 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154  # jobs comes from common.sh
+# One run of ctest over several build folders. Sourced after common.sh, with `set -o pipefail`.
+
+# report LOG STARTED: passes ctest's output on, and ends with its summary. Above that stands what was skipped, and why.
+report() {
+  local line summary=''
+  while IFS= read -r line; do
+    if [[ -n $summary || $line == *'% tests passed'* ]]; then
+      summary+=$line$'\n'
+    else
+      printf '%s\n' "$line"
+    fi
+  done
+  [[ ! -r $1 ]] || awk '/^[0-9]+\/[0-9]+ Testing: / { sub(/^[^:]*: /, ""); name = $0 }
+    sub(/^.*skipped: /, "") && !seen[name, $0]++ { print "skipped: " name ": " $0 }' "$1"
+  say "tested in $((SECONDS - $2)) s; $SECONDS s in all"
+  printf '%s' "$summary"
+}
+
+# run_tests CTEST-ARG...: runs each test of the array `folders` once. The logs go to build/all.
+run_tests() {
+  local side_by_side=$((jobs * 3)) # most tests wait more than they work
+  mkdir -p build/all
+  printf 'subdirs("%s")\n' "${folders[@]}" >build/all/CTestTestfile.cmake
+  say "running the tests of ${folders[*]##*/}, $side_by_side at a time"
+  ctest --test-dir build/all --output-on-failure --timeout 600 --no-tests=error -j "$side_by_side" "$@" </dev/null |
+    report build/all/Testing/Temporary/LastTest.log "$SECONDS" | tee build/all/runs.log
+}

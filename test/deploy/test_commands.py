@@ -1,0 +1,73 @@
+"""deploy/run and deploy/test themselves, in a tree whose project has one small source and a few tests."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PROJECT = """cmake_minimum_required(VERSION 3.25)
+project(small NONE)
+option(TROUPE_WERROR "" OFF)
+add_custom_command(OUTPUT troupe VERBATIM
+  COMMAND sh -c "echo werror=${TROUPE_WERROR} >>compiled; echo true >troupe; chmod +x troupe")
+add_custom_target(server ALL DEPENDS troupe)
+enable_testing()
+foreach(label usual broad thorough)
+  add_test(NAME ${TROUPE_SANITIZE}${label} COMMAND sh -c "echo ${label} >>ran; ! rm fails_once")
+  set_tests_properties(${TROUPE_SANITIZE}${label} PROPERTIES LABELS ${label})
+endforeach()
+"""
+
+
+class Commands(unittest.TestCase):
+    def setUp(self) -> None:
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("deploy/lib", "test/wire"):
+            (self.tree / folder).mkdir(parents=True)
+        for name in ("CMakePresets.json", "deploy/run", "deploy/test", "deploy/lib/common.sh", "deploy/lib/ctest.sh",
+                     "deploy/lib/huge_pages.c"):
+            shutil.copy(ROOT / name, self.tree / name)
+        (self.tree / "deploy/lib/packages.sh").write_text("install_packages() { :; }\nhave_package() { false; }\n")
+        (self.tree / "CMakeLists.txt").write_text(PROJECT)
+
+    def command(self, name: str, *args: str, passes: bool = True) -> str:
+        environment = {key: value for key, value in os.environ.items() if not key.startswith("TROUPE_")}
+        done = subprocess.run(["bash", self.tree / "deploy" / name, *args], env=environment, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode == 0, passes, done.stdout)
+        return done.stdout
+
+    def take_lines(self, name: str) -> list[str]:
+        path = self.tree / "build" / name
+        lines = sorted(path.read_text().splitlines())
+        path.unlink()
+        return lines
+
+    def test_a_test_that_fails_only_at_its_first_run_fails_the_run(self) -> None:
+        for preset, *args in (("release",), ("dev", "--dev", "."), ("release", "--ci"), ("asan", "--ci"), ("tsan", "--ci"), ("tsan", "--all")):
+            with self.subTest(preset=preset, args=args):
+                (self.tree / "build" / preset).mkdir(parents=True, exist_ok=True)
+                (self.tree / "build" / preset / "fails_once").touch()
+                self.assertIn(" 1 tests failed", self.command("test", *args, passes=False))
+                self.command("test", *args)
+
+    def test_the_server_is_compiled_once_and_only_ci_makes_warnings_errors(self) -> None:
+        for name in ("run", "test"):
+            self.assertRegex(self.command(name).splitlines()[0], r"about \d+ minutes")
+        self.command("run")
+        self.assertEqual(self.take_lines("release/compiled"), ["werror=OFF"])
+        self.command("test", "--ci")
+        self.command("test")
+        self.assertEqual(self.take_lines("release/compiled"), ["werror=ON"])
+
+    def test_each_mode_adds_a_label(self) -> None:
+        for args, labels in (((), ["usual"]), (("--ci",), ["broad", "usual"]), (("--all",), ["broad", "thorough", "usual"])):
+            self.command("test", *args)
+            self.assertEqual(self.take_lines("release/ran"), labels)
+
+
+if __name__ == "__main__":
+    unittest.main()

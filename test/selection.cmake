@@ -1,0 +1,74 @@
+# Which mode of deploy/test runs which of the tests that start servers. A test in no list gets the label `broad`:
+# CI runs it on the release build, and only --all under the sanitizers.
+
+# troupe_list(LIST SUITE NAME...) appends SUITE.NAME to the list.
+function(troupe_list list suite)
+  list(TRANSFORM ARGN PREPEND ${suite}.)
+  set(${list} ${${list}} ${ARGN} PARENT_SCOPE)
+endfunction()
+
+# Plain deploy/test: some modules for each part of the product. They have to pass on a busy machine.
+troupe_list(TROUPE_QUICK wire
+  connect info ops headers parser queue limits pacing rate_limits message_trace lifecycle stop failures
+  cli config_files logging reload reload_accounts
+  accounts permissions operator jwt_exchange callout mapped_users tls_map ocsp websocket proxies
+  monitor metrics paging system profile
+  cluster cluster_compression cluster_queues gateway_routing leaf_routing topologies
+  jetstream jetstream_api jetstream_accounts stream_publishing consumers mirrors jobs
+  store_files store_kill store_import disk_faults backup backup_command
+  replicas replica_format replica_log replicated.jetstream migrate_once
+  mqtt mqtt5 mqtt_sessions mqtt_retained mqtt_store mqtt_cluster)
+troupe_list(TROUPE_QUICK service build log secrets unit)
+troupe_list(TROUPE_QUICK clients node python)
+troupe_list(TROUPE_QUICK deploy checkers expectations cluster)
+troupe_list(TROUPE_QUICK soak verdict)
+
+# Only --all: long searches, and further variants of features that CI covers.
+troupe_list(TROUPE_THOROUGH wire
+  account_trees import_cluster import_compares replicas_forming
+  replicated.stream_rules replicated.stream_differential replicated.consumers_alike replicated.consumers_large
+  replicated.mirrors replicated.feature_flags replicated.reload_jetstream replicated.jetstream_accounts
+  replicated.jetstream_api replicated.consumers_push)
+troupe_list(TROUPE_THOROUGH service package scenes)
+troupe_list(TROUPE_THOROUGH clients tools scenes browser)
+troupe_list(TROUPE_THOROUGH deploy disks helm jepsen operations super_cluster)
+troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
+
+# CI under the address sanitizer: hostile input, links, stores, replicas, stops.
+troupe_list(TROUPE_CI_address wire
+  parser headers line_words monitor_requests proxy_protocol websocket
+  cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
+  jetstream consumers mirrors backup disk_faults store_kill replicas private_subjects mqtt_session_ends mqtt_store
+  stop failures)
+
+# CI under the thread sanitizer: links, replicas, backups, MQTT takeovers.
+troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers)
+
+# These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
+troupe_list(TROUPE_SERIAL wire replicas_handover storms)
+
+# Labels the tests of the current folder, in a build without sanitizer.
+function(troupe_select_tests)
+  get_directory_property(tests TESTS)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_SELECTED ${tests})
+  foreach(test IN LISTS tests)
+    if(test IN_LIST TROUPE_THOROUGH)
+      set_property(TEST ${test} APPEND PROPERTY LABELS thorough)
+    elseif(NOT test IN_LIST TROUPE_QUICK)
+      set_property(TEST ${test} APPEND PROPERTY LABELS broad)
+    endif()
+    if(test IN_LIST TROUPE_SERIAL)
+      set_property(TEST ${test} PROPERTY RUN_SERIAL ON)
+    endif()
+  endforeach()
+endfunction()
+
+# A renamed module must not drop out of a mode unnoticed.
+function(troupe_check_selection)
+  get_property(known GLOBAL PROPERTY TROUPE_SELECTED)
+  set(unknown ${TROUPE_QUICK} ${TROUPE_THOROUGH} ${TROUPE_CI_address} ${TROUPE_CI_thread} ${TROUPE_SERIAL})
+  list(REMOVE_ITEM unknown ${known})
+  if(unknown)
+    message(FATAL_ERROR "test/selection.cmake names tests that do not exist: ${unknown}")
+  endif()
+endfunction()
