@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <vector>
@@ -172,8 +173,12 @@ void log_notices(const config::cli_result& cli) {
 
 int run(const config::cli_result& cli) {
   service_notify service; // takes its variables before other threads run
-  if (auto started = log::start(log::settings_of(cli.options)); !started)
-    return fail(started.error().context);
+  try {
+    if (auto started = log::start(log::settings_of(cli.options)); !started)
+      return fail(started.error().context);
+  } catch (const std::bad_alloc&) { // the terminate handler needs the log
+    return fail("cannot allocate memory for the log");
+  }
   if (auto valid = config::validate(cli.options); !valid) {
     log::stop();
     return fail(valid.error().context);

@@ -186,6 +186,13 @@ class Start(unittest.TestCase):
             lacks, suffices = (lacks, middle) if self.start_with(resource.RLIMIT_AS, middle) else (middle, suffices)
         self.assertLess(suffices, 1 << 32)
 
+    @unittest.skipIf(SANITIZED, "a sanitizer needs memory and descriptors of its own")
+    def test_memory_ends_at_each_step(self) -> None:
+        """An allocation of the start may fail only within a narrow range of limits."""
+        for kib in range(24 << 10, 80 << 10, 128):
+            with self.subTest(kib=kib):
+                self.start_with(resource.RLIMIT_AS, kib << 10)
+
     def start_with(self, what, limit):
         def lower():
             resource.setrlimit(what, (limit, limit))
