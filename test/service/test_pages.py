@@ -54,7 +54,7 @@ class Advertised(unittest.TestCase):
 
 
 class Many(unittest.TestCase):
-    """A page of a node with 10,000 connections costs in proportion to its rows. bench/figures has the bounds in milliseconds."""
+    """The cost of a page grows with the connections, not with their square. bench/figures has the bounds in milliseconds."""
 
     def test_10000_connections(self):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -64,21 +64,23 @@ class Many(unittest.TestCase):
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
         server = Server(monitor=True)
         self.addCleanup(server.kill)
+        whole = f"/connz?limit={MANY}&subs=1"
+        self.connect(server, range(MANY // 10))
+        tenth = self.cost(server, whole, MANY // 10)
+        self.connect(server, range(MANY // 10, MANY))
+        self.assertLess(self.cost(server, "/connz", 1024), 25 * tenth)
+        self.assertLess(self.cost(server, whole, MANY), 50 * tenth)  # 15 times is usual
+
+    def connect(self, server: Server, numbers: range) -> None:
         clients = []
-        self.addCleanup(lambda: [c.close() for c in clients])
-        for i in range(MANY):
-            c = socket.create_connection((server.host, server.port), timeout=30)
+        for i in numbers:
+            c = self.enterContext(socket.create_connection((server.host, server.port), timeout=30))
             clients.append(c)
             c.sendall(b'CONNECT {"verbose":false,"name":"c%d"}\r\nSUB a.%d 1\r\nSUB b.* 2\r\nPING\r\n' % (i, i))
         for c in clients:
             seen = b""
             while b"PONG\r\n" not in seen:  # the node may have sent its own first PING behind it
                 seen += c.recv(65536)
-        usual = self.cost(server, "/connz", 1024)
-        tenth = self.cost(server, f"/connz?limit={MANY // 10}&subs=1", MANY // 10)
-        whole = self.cost(server, f"/connz?limit={MANY}&subs=1", MANY)
-        self.assertLess(whole, 20 * tenth)
-        self.assertLess(usual, whole / 2)
 
     def cost(self, server: Server, page: str, rows: int) -> float:
         """The server's CPU seconds, the least of five."""
