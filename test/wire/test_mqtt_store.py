@@ -306,7 +306,7 @@ class Pages(StoreCase):
         self.populate()
         wanted = {"connections": 1, "sessions": 2, "sessions_connected": 1, "stored_messages": 5}
         wait_until(lambda: {name: metric(self.server, f"troupe_mqtt_{name}", account="A") for name in wanted} == wanted, "the figures")
-        self.assertEqual(metric(self.server, "troupe_mqtt_sessions", account="B"), 1)
+        wait_until(lambda: metric(self.server, "troupe_mqtt_sessions", account="B") == 1, "the figures of the other account's store")
         self.assertEqual(problems(self.server, "mqtt_store"), [])
 
     def test_the_command_takes_an_account(self):
