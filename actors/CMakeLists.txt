@@ -10,3 +10,4 @@ endif()
 troupe_library(troupe_actors LINKS troupe_storage troupe_config troupe_protocol ${CAF_CORE} ${FMT} ${CRYPT} OpenSSL::SSL
   ALONE ${unchecked} reactor/socket_progress.cpp)
 set_property(SOURCE reactor/mailbox_depth.cpp APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=vptr)
+set_property(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/node_unit.cpp APPEND PROPERTY COMPILE_OPTIONS ${TROUPE_LESS_MEMORY})

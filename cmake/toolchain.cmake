@@ -20,6 +20,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
   add_compile_options(-Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict
                       -Wno-array-bounds)
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # For the largest units: g++ collects its garbage from 1 GB on at each quarter more, not at each doubling.
+  set(TROUPE_LESS_MEMORY --param=ggc-min-heapsize=800000 --param=ggc-min-expand=25)
+endif()
 if(TROUPE_WERROR)
   add_compile_options(-Werror)
 endif()

@@ -6,6 +6,7 @@
 # A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.
 include(selection.cmake)
+add_compile_options(${TROUPE_LESS_MEMORY})
 
 # What the sanitizers are told, in the tests and in the nodes they start.
 # The leak check guesses the size of a loaded library's thread-local block from its address, and

@@ -31,7 +31,7 @@ default_jobs() {
 jobs=${TROUPE_JOBS:-$(default_jobs)}
 
 # shellcheck disable=SC2034  # for the scripts that source this file
-server_cpu_minutes=18 # a cold build at 2 GHz; see bench/README.md
+server_cpu_minutes=24 # a cold build at 2 GHz; see bench/README.md
 
 # minutes CPU-MINUTES: how long that much work takes with this machine's jobs. The longest units and tests limit
 # the gain from more than 6.
