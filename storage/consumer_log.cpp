@@ -122,7 +122,9 @@ void consumer_log::reset(consumer_number number, const consumer_state& state) {
 
 std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability when) {
   const bool sync = when == stream_store::durability::now;
+  const bool needs_mark = !replayed_ && changes_.has_held_message();
   std::string record = replayed_ ? std::exchange(entered_, {}) : changes_.take(std::move(spare_));
+  if (needs_mark) append_mark(record, {});
   const bool is_last = std::exchange(vouches_, false) && (jobs_ > 0 || !record.empty());
   const bool tidies = is_last || shrinks_ != consumer_file::shrinking::none;
   if (record.empty() && !(sync && unsynced_) && !tidies) return nullptr;

@@ -136,6 +136,7 @@ void consumer_changes::delivered(consumer_number number, const pending_message& 
   if (message.time != time)
     put_distance(static_cast<uint64_t>(time), static_cast<uint64_t>(message.time));
   if (message.deliveries != 1) format::put_number(record_, message.deliveries);
+  has_held_message_ |= is_held(message);
   raise(of->delivered, message.consumer, message.stream);
 }
 
@@ -189,7 +190,7 @@ void consumer_changes::begin(std::string spare) {
   record_.assign(format::log_record_bytes, '\0');
   ++number_;
   time_ = 0;
-  is_selected_ = false;
+  is_selected_ = has_held_message_ = false;
 }
 
 std::string consumer_changes::take(std::string spare) {

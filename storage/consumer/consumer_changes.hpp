@@ -45,6 +45,9 @@ public:
   void advance(consumer_number number, const consumer_position& delivered);
 
   bool empty() const { return record_.size() == format::log_record_bytes && holding_.empty(); }
+  /// A message among them waits for its key. Its file then needs a mark, if only an empty one:
+  /// the releases that would misread the message refuse a mark.
+  bool has_held_message() const { return has_held_message_; }
   size_t bytes() const { return record_.size(); }
   /// The changes since the last call, behind room for the head of a record; empty if there are
   /// none. `spare` gives its memory to the next record.
@@ -81,7 +84,7 @@ private:
   uint64_t number_ = 0; // of the record
   int64_t time_ = 0;    // of the last delivery in the record
   consumer_number selected_{};
-  bool is_selected_ = false;
+  bool is_selected_ = false, has_held_message_ = false;
 };
 
 } // namespace troupe::storage

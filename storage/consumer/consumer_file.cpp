@@ -69,16 +69,18 @@ std::string encode_snapshot(std::span<const stored_consumer> consumers, uint32_t
   std::string log(format::log_header_bytes, '\0');
   consumer_changes changes;
   std::string record;
+  bool needs_mark = mark != raft::log_position{};
   const auto add_record = [&] {
     format::seal_log_record(record, salt, 0, key);
     log += record;
   };
   create_all(changes, consumers, [&](bool ends_consumer) {
     if (!ends_consumer && changes.bytes() < snapshot_record_bytes) return;
+    needs_mark |= changes.has_held_message();
     record = changes.take(std::move(record));
     if (!record.empty()) add_record();
   });
-  if (mark != raft::log_position{}) {
+  if (needs_mark) {
     append_mark(record.assign(format::log_record_bytes, '\0'), mark);
     add_record();
   }

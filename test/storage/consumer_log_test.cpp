@@ -205,3 +205,21 @@ TEST_CASE("consumer log: random changes end as in the model") {
     }
   }
 }
+
+TEST_CASE("consumer log: a held message comes with a mark, which early releases refuse") {
+  const auto has_mark = [](std::string_view log) {
+    return log.at(log.find_last_not_of('\0')) == static_cast<char>(format::change::mark);
+  };
+  const bool holds = GENERATE(false, true);
+  const pending_message message{stream_seq{1}, consumer_seq{1}, holds ? -2 : 2, holds ? 0U : 1U};
+  memory_file_system files;
+  REQUIRE(files.make_directory("s"));
+  const auto log = open(files);
+  log->delivered(log->create("C", "{}", 1), message.stream, message.consumer, message.time,
+                 message.deliveries);
+  commit(*log);
+  CHECK(has_mark(*read_file(files, "s/consumers.log")) == holds);
+  const std::vector<stored_consumer> read = open(files)->take_consumers();
+  CHECK(read.at(0).state.pending == std::vector{message});
+  CHECK(has_mark(encode_snapshot(read, 1, nullptr)) == holds);
+}
