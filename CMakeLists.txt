@@ -1,7 +1,7 @@
 # Troupe: one library per folder, and the arrows between the folders. A folder links only what it may
 # include, so a call against the arrows fails here.
 cmake_minimum_required(VERSION 3.25)
-project(troupe VERSION 0.1.0 LANGUAGES CXX)
+project(troupe VERSION 0.2.0 LANGUAGES CXX)
 
 option(TROUPE_WERROR "Warnings are errors (CI)" OFF)
 option(TROUPE_TESTS "Build the tests" ON)

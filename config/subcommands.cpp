@@ -51,16 +51,17 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
   return {
       {"cluster",
        "<command> [<pid>|<pid file>]",
-       "Found or rescue a JetStream cluster, or raise its protocol level",
+       "Found, rescue or upgrade a JetStream cluster",
        "found: ends a server's wait for others. Use it on one server, and only if the missing ones "
        "have no streams of a cluster: two clusters with streams never merge.\n"
        "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "
        "up. Messages that only the missing servers have are LOST. <stream> may be ACCOUNT/STREAM.\n"
-       "raise-level: uses the newest protocol that all servers speak; older releases cannot join "
-       "afterwards.\n"
+       "upgrade: ends a rolling upgrade. It raises the protocol level and names what that enables; "
+       "no server can go back afterwards. It refuses while a server is down or older.\n"
+       "raise-level: raises the level as far as all servers speak it, and prints it.\n"
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
-       "found rescue raise-level"},
+       "found rescue upgrade raise-level"},
       {"migrate",
        "[<pid>|<pid file>]",
        "Move the streams of a running nats-server cluster to this one",

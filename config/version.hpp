@@ -3,11 +3,13 @@
 
 #include <string_view>
 
+#include "protocol/release.hpp"
+
 namespace troupe::config {
 
 /// What INFO, /varz and `-v` report, so that clients and tools choose the right features.
 inline constexpr std::string_view compatible_version = "2.15.4";
-inline constexpr std::string_view own_version = "0.1.0";
+using troupe::own_version;
 
 /// The client protocol level in INFO and /varz: 1 means dynamic INFO and `echo`.
 inline constexpr int protocol_level = 1;

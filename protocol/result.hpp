@@ -19,6 +19,7 @@ enum class errc : uint8_t {
   not_found,       // the named thing is not there
   unavailable,     // a resource of the system is missing (port in use, no file): report, exit or retry
   io_failed,       // reading or writing failed: the owner closes what it owned
+  unsupported,     // a later release has written it: leave it as it is
 };
 
 struct error {

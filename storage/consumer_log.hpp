@@ -70,7 +70,7 @@ public:
   /// the messages that get these sequences next.
   ///
   /// Damage is no error but a note; consumers that it hit start again behind their ack floor.
-  /// `unavailable`: a newer release wrote the file; the text names file and format. `key` is
+  /// `unsupported`: a newer release wrote the file; the text names file and format. `key` is
   /// stream_meta::key. A file with marks is rewritten without them.
   static result<std::unique_ptr<consumer_log>>
   open(file_system& files, const std::string& directory, stream_seq last, data_key_ptr key = {});

@@ -17,7 +17,7 @@ namespace troupe::storage {
 std::string encode_sealed_file(std::string_view magic, std::string_view content,
                                const store_keys& keys);
 /// The content, which may be plain in spite of a key. Errors: `malformed` if it is damaged,
-/// `unavailable` if its format is too new, `unauthorized` if neither key fits.
+/// `unsupported` if its format is too new, `unauthorized` if neither key fits.
 result<std::string> decode_sealed_file(std::string_view magic, std::string_view bytes,
                                        const store_keys& keys);
 

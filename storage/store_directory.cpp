@@ -96,8 +96,8 @@ result<void> store_directory::check_store_meta() {
       meta_ = *meta;
       return {};
     }
-    if (meta.error().code == errc::unavailable)
-      return error{errc::unavailable, path + ": " + meta.error().context};
+    if (meta.error().code == errc::unsupported)
+      return error{errc::unsupported, path + ": " + meta.error().context};
     if (auto done = put_away(path, meta.error().context); !done) return done;
   } else if (bytes.error().code != errc::not_found) {
     return bytes.error();
@@ -112,7 +112,7 @@ result<void> store_directory::set_identity(store_identity identity) {
   return done;
 }
 
-/// Refuses a wrong key or a newer format before anything is changed.
+/// Refuses a wrong key, or a format that hides the stream's name, before anything is changed.
 result<void> store_directory::check_streams() const {
   const auto entries = files_.list(path_ + "/streams");
   if (!entries) return entries.error();
@@ -123,6 +123,12 @@ result<void> store_directory::check_streams() const {
     const auto meta = decode_stream_meta(*bytes, keys_);
     if (!meta && meta.error().code != errc::malformed)
       return error{meta.error().code, path + ": " + meta.error().context};
+    if (meta && !meta->unsupported.empty() && !keys_.key.empty()
+        && (!meta->key || !decode_stream_meta(*bytes, {keys_.key, {}, keys_.cipher})))
+      return error{errc::unsupported,
+                   path
+                       + " is of a later release, so this one cannot give it the new `key`. Change "
+                         "the key with that release, or delete the stream first"};
   }
   return {};
 }
@@ -134,6 +140,7 @@ data_key_ptr store_directory::new_key() const {
 result<void> store_directory::apply_keys() {
   for (stream_meta& meta : streams_) {
     if (keys_.key.empty() || (meta.key && keys_.previous.empty())) continue;
+    if (!meta.unsupported.empty()) continue;
     if (!meta.key) meta.key = new_key();
     if (auto done = update(meta); !done) return done;
   }
@@ -216,6 +223,7 @@ result<stream_meta> store_directory::create(stream_meta wanted) {
 }
 
 result<void> store_directory::update(const stream_meta& meta) {
+  if (!meta.unsupported.empty()) return error{errc::unsupported, meta.unsupported};
   if (!keys_.key.empty() && !meta.key)
     return error{errc::unauthorized, "stream " + meta.name + " would lose its key"};
   return replace_file(files_, directory_of(meta.id) + "/meta", encode_stream_meta(meta, keys_));

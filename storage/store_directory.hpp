@@ -25,10 +25,10 @@ namespace troupe::storage {
 
 class store_directory {
 public:
-  /// Creates what is missing. `unavailable` if another process has the store open, or if a file's
-  /// format is newer than this release knows; the text says which. `unauthorized` if a stream needs
-  /// another key: then nothing has changed. With a key, plain streams get one of their own, and are
-  /// encrypted when they are opened.
+  /// Creates what is missing. `unavailable` if another process has the store open, `unsupported` if
+  /// its format or level is newer than this release knows; the text says which. `unauthorized` if a
+  /// stream needs another key: then nothing has changed. With a key, plain streams get one of their
+  /// own, and are encrypted when they are opened.
   static result<std::unique_ptr<store_directory>>
   open(file_system& files, const std::string& store_dir, store_keys keys = {});
 

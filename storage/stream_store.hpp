@@ -114,7 +114,7 @@ public:
 class stream_store {
 public:
   /// Opens what is in the directory, or begins a stream if nothing is. Waits for the disk: call it
-  /// on a thread that may. Files of a newer format are refused with `unavailable`, the text names
+  /// on a thread that may. Files of a newer format are refused with `unsupported`, the text names
   /// file and format.
   static result<std::unique_ptr<stream_store>> open(file_system& files, store_options options,
                                                     const message_visitor& known = {});

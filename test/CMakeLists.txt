@@ -133,6 +133,12 @@ endfunction()
 add_library(disk_faults MODULE wire/delays/disk_faults.cpp)
 set_target_properties(disk_faults PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
 
+# For wire.levels: the server with the release of next_release.hpp.
+add_executable(troupe_next next_release.cpp)
+target_link_libraries(troupe_next PRIVATE troupe_main troupe_http)
+target_link_options(troupe_next PRIVATE $<TARGET_PROPERTY:troupe,LINK_OPTIONS>)
+set_target_properties(troupe_next PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+
 find_package(Catch2 REQUIRED)
 include(Catch)
 # A name that ctest and Catch2 spell differently must fail, not run nothing; 3 does so by itself.

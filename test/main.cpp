@@ -7,3 +7,7 @@ int main(int argc, char** argv) { return Catch::Session().run(argc, argv); }
 #define CATCH_CONFIG_MAIN
 #include <catch2/catch.hpp>
 #endif
+
+#include "test/running_release.hpp"
+
+const troupe::release_info& troupe::own_release() { return *test::running_release::current; }

@@ -25,8 +25,8 @@ public:
     return links::may_cross_inward(border_, filter) && (!rules_ || rules_->imports(filter));
   }
   bool may_send(std::string_view account, std::string_view subject,
-                std::string_view) const override {
-    return links::may_cross_outward(border_, subject, {})
+                std::string_view queue) const override {
+    return links::may_cross_outward(border_, subject, {}) && links::may_reach_group(border_, queue)
            && (!migration_ || migration_->lets_out(account, subject))
            && (!rules_ || rules_->exports_message(subject));
   }

@@ -158,8 +158,9 @@ void gateway_actor::send_borders() {
     api_border border = census->border_to(link.remote->server_id);
     if (link.is_outbound) {
       const bool stays = link.border == api_border::closed && mesh_.self().troupe_jetstream == "on";
-      border = stays || census->foreign_clusters.contains(link.remote->gateway) ? api_border::closed
-                                                                                : api_border::open;
+      if (stays || census->foreign_clusters.contains(link.remote->gateway))
+        border = api_border::closed;
+      else if (border != api_border::own_gates) border = api_border::open;
     }
     if (std::exchange(link.border, border) != border) links_.tell(id, links::set_border{border});
   }

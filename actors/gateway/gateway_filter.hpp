@@ -21,10 +21,11 @@ public:
     if (is_optimistic) optimistic_.emplace();
   }
 
-  bool is_restricted() const override { return optimistic_ || border_ == api_border::closed; }
+  bool is_restricted() const override { return optimistic_ || border_ != api_border::open; }
   bool may_send(std::string_view account, std::string_view subject,
                 std::string_view queue) const override {
     return links::may_cross_outward(border_, subject, queue)
+           && links::may_reach_group(border_, queue)
            && (!queue.empty() || !optimistic_ || optimistic_->wants(account, subject));
   }
   bool keeps_interest(std::string_view filter, std::string_view queue) const override {

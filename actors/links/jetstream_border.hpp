@@ -28,9 +28,14 @@ constexpr bool may_cross_outward(api_border border, std::string_view subject,
   return border != api_border::closed || !is_api_subject(subject) || is_handover_group(queue);
 }
 
+/// Whether a message leaves for this queue group of the other server.
+constexpr bool may_reach_group(api_border border, std::string_view queue) {
+  return border != api_border::own_gates || !queue.starts_with(gate_group);
+}
+
 /// Whether the other server hears this interest, and a message of it is taken.
 constexpr bool may_cross_inward(api_border border, std::string_view subject) {
-  return border == api_border::open || !is_api_subject(subject);
+  return border == api_border::open || border == api_border::own_gates || !is_api_subject(subject);
 }
 
 } // namespace troupe::links

@@ -137,7 +137,9 @@ result<std::string> ask_by(int fd, const std::string& name, pid_t server,
   if (at_command_address(::connect, fd, name, server) != 0 || credentials_of_peer(fd).pid != server)
     return failed(
         std::string(" is not a Troupe server that is ready. Run this in the server's container")
-        + (name == "reload" ? "; for nats-server or an older Troupe use --signal reload" : ""));
+        + (name == "reload" ? "; for nats-server or an older Troupe use --signal reload" : "")
+        + (name == "upgrade" ? "; Troupe 0.1.0 lacks this command, so upgrade that server first"
+                             : ""));
   if (!argument.empty()) ::send(fd, argument.data(), argument.size(), MSG_NOSIGNAL);
   pollfd waiting{fd, POLLIN, 0};
   if (::poll(&waiting, 1, static_cast<int>(timeout.count())) <= 0)

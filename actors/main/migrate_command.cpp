@@ -39,7 +39,7 @@ result<int> run_migrate(const config::operator_command& command, pid_t server) {
     return request_command("migrate", server, command.timeout, argument);
   };
   catch_first_interrupt();
-  if (const auto begun = ask(char{start_run} + jetstream::encode_fields(options)); !begun)
+  if (const auto begun = ask(char{start_run} + encode_fields(options)); !begun)
     return begun.error();
   for (progress_line progress;; std::this_thread::sleep_for(read_every)) {
     const bool knew_of_signal = migrate_was_interrupted != 0;
@@ -47,7 +47,7 @@ result<int> run_migrate(const config::operator_command& command, pid_t server) {
     progress.clear();
     if (!answer && !knew_of_signal && migrate_was_interrupted != 0) continue;
     if (!answer) return answer.error();
-    const auto page = jetstream::decode_fields<jetstream::journal_page>(*answer);
+    const auto page = decode_fields<jetstream::journal_page>(*answer);
     if (!page) return error{errc::malformed, "the server runs another release of Troupe"};
     std::fputs(page->lines.c_str(), stdout);
     std::fflush(stdout);
@@ -60,7 +60,7 @@ result<std::string> answer_migrate(const node& server, const std::string& argume
   const std::shared_ptr<jetstream::migration_node> migration = server.migration();
   if (!migration) return error{errc::unavailable, "the server is in no JetStream cluster"};
   if (argument.front() == start_run) {
-    auto options = jetstream::decode_fields<jetstream::migration_options>(argument.substr(1));
+    auto options = decode_fields<jetstream::migration_options>(argument.substr(1));
     if (!options) return error{errc::malformed, "the server runs another release of Troupe"};
     if (auto ok = migration->start(std::move(*options)); !ok) return ok.error();
     return std::string();
@@ -68,7 +68,7 @@ result<std::string> answer_migrate(const node& server, const std::string& argume
   const std::shared_ptr<jetstream::run_journal> journal = migration->journal();
   if (!journal) return error{errc::io_failed, "JetStream has restarted; run the command again"};
   if (argument.front() == interrupt_run) journal->interrupt();
-  return jetstream::encode_fields(journal->read());
+  return encode_fields(journal->read());
 }
 
 } // namespace troupe

@@ -195,6 +195,7 @@ void process_windows::start_background() {
     return node_.order_cluster(verb::rescue, stream == all_streams_argument ? "" : stream);
   };
   const auto raise = [this](const std::string&) { return node_.order_cluster(verb::raise_level, {}); };
+  const auto upgrade = [this](const std::string&) { return node_.order_cluster(verb::upgrade, {}); };
   constexpr size_t account_and_client_id_max = 32 * 1024;
   const auto remove = [this](const std::string& names) {
     const size_t end = std::min(names.find('\0'), names.size());
@@ -204,7 +205,7 @@ void process_windows::start_background() {
   const auto adopt = [this](int fd) { return adopt_stream_command(node_, fd); };
   const auto listening = commands_.start(
       {{"reload", reload}, {"found", found}, {"rescue", rescue, true}, {"raise-level", raise, true},
-       {"migrate", migrate, true},
+       {"upgrade", upgrade, true}, {"migrate", migrate, true},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
        {std::string(delete_session_command), remove, true, account_and_client_id_max}});
   if (!listening)

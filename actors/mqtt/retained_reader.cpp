@@ -77,7 +77,7 @@ void retained_reader::on_page(parcel in, nanos now) {
   waits_since_ = nanos::max();
   job& first = jobs_.front();
   const subscription* const to = subscriptions_.find(first.subject);
-  field_reader page(in.body);
+  field_reader page = in.reader();
   page(from_);
   for (retained_item item; to && !page.rest().empty();) {
     page(item);

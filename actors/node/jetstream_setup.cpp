@@ -115,6 +115,8 @@ make_cluster_tools(const jetstream_service::environment& env,
   tools->set_name(tools->self, policy->info.server_name);
   tools->system_account = policy->system_account;
   tools->log = storage.log;
+  if (identity.domain != 0) tools->level.set(identity.level);
+  node.roster.set_members(storage.members);
   tools->is_lame_duck = {env.context, &node.lame_duck};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
   network.drivers = env.drivers;
@@ -123,6 +125,8 @@ make_cluster_tools(const jetstream_service::environment& env,
   network.jetstream_domain = policy->options->js.domain;
   network.facts = configured_facts(node);
   network.facts.domain = raft::domain_id{identity.domain};
+  network.facts.domain_level = identity.level;
+  network.level = tools->level;
   network.facts.has_streams = !storage.directory->streams().empty();
   network.check_log = [log = storage.log] { return log->health(); };
   network.check_reluctance = [weak = std::weak_ptr(opened), log = storage.log,
@@ -196,10 +200,10 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   const auto cluster = make_cluster_tools(env, storage);
   parts.front = std::make_shared<jetstream::api_front>(
       *env.drivers, client_id{node.next_client_id++},
-      jetstream::api_identity{policy->info.server_name, policy->info.server_id,
-                              policy->options->cluster.name, js.domain,
-                              node.accounts->find(policy->system_account),
-                              cluster ? cluster->self : raft::node_id{}},
+      jetstream::api_identity{
+          policy->info.server_name, policy->info.server_id, policy->options->cluster.name,
+          js.domain, node.accounts->find(policy->system_account),
+          cluster ? cluster->self : raft::node_id{}, cluster ? cluster->level : shared_level{}},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
   parts.tools = make_stream_tools(*policy->options, env, storage, cluster);
@@ -243,6 +247,7 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   setup.board = std::move(board);
   setup.migration = parts.migration;
   setup.census = [node = env.context] { return node->census(); };
+  setup.set_members = [node = env.context](const auto& all) { node->roster.set_members(all); };
   setup.configured = [node = env.context] { return configured_facts(*node); };
   setup.domain = raft::domain_id{parts.storage->directory->identity().domain};
   jetstream::meta_handle meta = jetstream::spawn_meta(env.drivers->at(0), std::move(setup));

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,8 +28,9 @@ struct oldest_message {
 struct stream_snapshot {
   stream_info info;
   std::vector<consumer_info> consumers;
-  std::shared_ptr<const group_snapshot> member{}; // nullptr: it has one replica
-  oldest_message oldest{};                        // of the consumer that a query names
+  std::shared_ptr<const group_snapshot> member{};         // nullptr: it has one replica
+  oldest_message oldest{};                                // of the consumer that a query names
+  std::map<std::string, std::string> offline_consumers{}; // the first few, with their reasons
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {
@@ -47,6 +49,7 @@ struct stream_status {
   bool is_left_out = false; // of `streams`, by a survey
   std::uint64_t restarts = 0;
   std::chrono::nanoseconds uptime{};
+  bool awaits_release = false; // offline, and its files are kept for the later one that wrote them
 };
 
 /// Of an account that has JetStream. Lists are in the order of the names.

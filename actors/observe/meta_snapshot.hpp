@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/observe/release_snapshot.hpp"
 #include "protocol/jetstream/cluster_info.hpp"
 
 namespace troupe::observe {
@@ -27,6 +28,7 @@ struct meta_snapshot {
   bool is_voter = false; // or it has joined through a leaf connection, and is not to vote
   bool has_applied_catalog = false; // its streams were opened as a current catalog has them
   std::shared_ptr<const group_snapshot> member; // nullptr: it has none
+  release_snapshot releases;
 };
 
 } // namespace troupe::observe

@@ -170,6 +170,8 @@ public:
 
   /// Outside of matches. It leaves at once; false: the port has dropped it.
   bool send_note(node_id to, std::string_view body);
+  /// At which its state machine writes notes, commands and checkpoints.
+  level_number level() const { return port_.level(); }
   std::vector<group_note> take_notes();
 
 private:

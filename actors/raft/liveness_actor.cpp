@@ -25,6 +25,8 @@ std::string_view reason_for(liveness_status status) {
     return "its beats are missing";
   case liveness_status::unfit:
     return "it reports a stalled reactor or log";
+  case liveness_status::too_old:
+    return "its release does not speak the cluster's protocol level; upgrade it";
   default:
     return "it does not hear this node";
   }
@@ -96,7 +98,7 @@ liveness_actor::behavior_type liveness_actor::make_behavior() {
 void liveness_actor::open() {
   if (bus_.is_stopped()) return;
   is_open_ = true;
-  bus_.subscribe(beat_subject_);
+  bus_.subscribe(beat_filter());
   bus_.subscribe(presence_subject(network_->setup.self));
   bus_.shard().watch_private_interest([this](const routing::interest_change& change) {
     if (!is_presence_subject(change.subject)) return;
@@ -123,6 +125,13 @@ void liveness_actor::set_facts(node_facts facts) {
   if (bus_.is_stopped()) return;
   core_.set_facts(std::move(facts));
   apply_effects(false);
+}
+
+/// The option `domain` of a cluster changes server by server, so its members meet under any.
+bool liveness_actor::wants(std::string_view subject, std::string_view payload) const {
+  if (subject == beat_subject_) return true;
+  const std::optional<beat> from = read_beat(payload);
+  return from && core_.is_in_own_domain(from->facts);
 }
 
 void liveness_actor::on_payload(std::string_view payload) {

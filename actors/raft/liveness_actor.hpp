@@ -40,6 +40,7 @@ protected:
 private:
   void open();
   void close();
+  bool wants(std::string_view subject, std::string_view payload) const override;
   void on_payload(std::string_view payload) override;
   void on_turn_end() override;
   void on_tick();

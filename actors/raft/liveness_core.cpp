@@ -58,6 +58,7 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
   if (differ_beyond_rooms(known.state.facts, from.facts)) effects_.has_changed = true;
   known.state.facts = from.facts;
   known.state.level = from.level;
+  known.state.release = from.release;
   const bool hears_us = std::ranges::find(from.hears, own_.start) != from.hears.end();
   if (known.hears_us && !hears_us) effects_.must_beat = true;
   known.hears_us = hears_us;
@@ -128,7 +129,9 @@ void liveness_core::hear(peer& known, std::chrono::nanoseconds now) {
 }
 
 void liveness_core::judge(peer& known) {
-  const liveness_status status = status_of(known);
+  const bool is_too_old =
+      is_in_own_domain(known.state.facts) && known.state.level < own_.facts.domain_level;
+  const liveness_status status = is_too_old ? liveness_status::too_old : status_of(known);
   const bool is_up = status == liveness_status::up;
   if (std::exchange(known.state.is_up, is_up) == is_up) return;
   effects_.has_changed = true;

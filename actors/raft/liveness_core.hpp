@@ -16,7 +16,15 @@
 
 namespace troupe::raft {
 
-enum class liveness_status : std::uint8_t { up, left, no_route, silent, unfit, does_not_hear };
+enum class liveness_status : std::uint8_t {
+  up,
+  left,
+  no_route,
+  silent,
+  unfit,
+  does_not_hear,
+  too_old
+};
 
 struct liveness_effects {
   struct status_change {
@@ -68,6 +76,9 @@ public:
 
   liveness_effects take_effects() { return std::exchange(effects_, {}); }
   beat next_beat() const;
+  bool is_in_own_domain(const node_facts& other) const {
+    return other.domain == own_.facts.domain && other.domain != domain_id{};
+  }
   const beat& own() const { return own_; }
   const std::map<node_id, peer>& peers() const { return peers_; }
 

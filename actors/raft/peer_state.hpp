@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 
 #include "protocol/raft/beat.hpp"
 
@@ -13,7 +14,8 @@ struct peer_state {
   incarnation start{};                   // of its process
   bool is_up = false;                    // it is heard, hears this node, and is fit
   std::chrono::nanoseconds last_heard{}; // on the reactors' clock, exact to a beat
-  std::uint32_t level = 1;               // the highest of the protocol that it speaks
+  level_number level = first_level;      // the highest of the protocol that it speaks
+  std::string release{};
 };
 
 } // namespace troupe::raft

@@ -160,14 +160,15 @@ envelope port_actor::envelope_for(const peer_flow& to) const {
           .domain = view_->domain,
           .sender = self(),
           .sender_start = network_->start,
-          .receiver_start = to.gauges->start};
+          .receiver_start = to.gauges->start,
+          .level = level()};
 }
 
 // -- receiving ------------------------------------------------------------------------------------
 
 void port_actor::on_payload(std::string_view payload) {
   const std::optional<envelope> head = read_envelope(payload);
-  if (!head) return bus_.refuse("a message with a malformed envelope");
+  if (!head) return bus_.refuse("a message with a malformed envelope, or of a later level");
   // A restart leaves messages from and for the former process, and a first beat may be overtaken.
   const auto at = flows_.find(head->sender);
   if (at == flows_.end() || at->second.gauges->start != head->sender_start

@@ -47,6 +47,7 @@ public:
   std::span<const peer_state> peers() const override { return view_->peers; }
   const peer_state* peer(node_id node) const override;
   bool is_fit() const override { return view_->is_fit; }
+  level_number level() const override { return network_->setup.level.get(); }
 
 protected:
   behavior_type make_behavior() override;

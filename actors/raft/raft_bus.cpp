@@ -33,6 +33,7 @@ void raft_bus::close() {
 bool raft_bus::deliver(routing::subscription& sub, const routing::message& m) {
   if (!m.producer.is_remote() || is_stopped()) return false;
   const std::string_view body = m.payload.substr(m.headers().size());
+  if (!listener_.wants(m.subject, body)) return false;
   if (m.owner != nullptr) {
     waiting_.push_back({buffer_ref::share(m.owner),
                         static_cast<std::size_t>(body.data() - m.owner->data()), body.size()});

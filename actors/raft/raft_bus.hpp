@@ -19,6 +19,10 @@ namespace troupe::raft {
 
 class bus_listener {
 public:
+  /// Within a match.
+  virtual bool wants(std::string_view /*subject*/, std::string_view /*payload*/) const {
+    return true;
+  }
   /// Outside of matches; `payload` lives during the call.
   virtual void on_payload(std::string_view payload) = 0;
   /// Behind the payloads of a turn, and after `wake`.

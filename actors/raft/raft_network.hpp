@@ -19,8 +19,9 @@ struct network_setup {
   routing::account_ptr system_account;
   client_id id{};
   node_id self{};
-  std::string jetstream_domain; // the option `domain`: nodes with another one do not meet
+  std::string jetstream_domain; // the option `domain`: with another one, only members meet
   node_facts facts;
+  shared_level level;
   /// Called with each regular beat, on reactor 0.
   std::function<log_health()> check_log;
   /// Likewise. When its result changes, all groups are woken: those that rest do not look.

@@ -49,6 +49,8 @@ public:
   virtual const peer_state* peer(node_id node) const = 0;
   /// Whether this node's reactors turn and its log commits.
   virtual bool is_fit() const = 0;
+  /// Of all that this node sends and stores.
+  virtual level_number level() const = 0;
 
   bool is_up(node_id node) const {
     const peer_state* state = peer(node);

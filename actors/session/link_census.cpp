@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/raft/names.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -10,21 +11,30 @@ namespace {
 using software = linked_server::software;
 using relation = observe::jetstream_peer::relation;
 
+/// Members replicate whatever their option `domain` is, so that it can change server by server.
+bool shares_domain(const linked_server& other, const census_input& own) {
+  return other.domain == own.domain
+         || (own.can_replicate && other.can_replicate
+             && own.members.contains(raft::node_id_of(other.name)));
+}
+
 relation relation_of(const linked_server& other, const census_input& own) {
   if (other.runs == software::nats_server) return relation::nats_server;
   if (other.runs == software::old_troupe) return relation::old_release;
   if (!own.can_replicate) return relation::unfit_here;
   if (!other.can_replicate) return relation::unfit_there;
-  return other.domain == own.domain ? relation::replicates : relation::other_domain;
+  return shares_domain(other, own) ? relation::replicates : relation::other_domain;
 }
 
 void count_jetstream(link_census& to, const std::string& id, const linked_server& other,
                      const census_input& own) {
   const relation is = relation_of(other, own);
-  const bool is_apart = !own.domain.empty() && !other.domain.empty() && own.domain != other.domain;
+  const bool is_apart = !own.domain.empty() && !other.domain.empty() && !shares_domain(other, own);
   if (is_apart && !other.gateway.empty()) return;
   const bool is_foreign = own.jetstream && is != relation::replicates && !is_apart;
   to.jetstream_peers.push_back({id, other.name, other.domain, is, is_foreign});
+  if (is == relation::replicates && other.domain != own.domain)
+    to.borders[id] = api_border::own_gates;
   if (!is_foreign) return;
   const bool is_origin = own.migrates && is == relation::nats_server && other.gateway.empty();
   to.borders[id] = is_origin ? api_border::migrating : api_border::closed;
@@ -110,7 +120,7 @@ link_census take_census(const census_input& known) {
       other.jetstream = other.jetstream || word->second.is_on;
       other.domain = word->second.domain;
     }
-    const bool is_in_domain = other.jetstream && other.domain == known.domain;
+    const bool is_in_domain = other.jetstream && shares_domain(other, known);
     if (is_in_domain && other.can_replicate) out.raft_peers.push_back(other.name);
     else if (is_in_domain ? other.runs != software::nats_server
                           : other.runs == software::old_troupe && !is_heard)

@@ -13,6 +13,7 @@
 
 #include "actors/observe/cluster_snapshot.hpp"
 #include "config/options.hpp"
+#include "protocol/raft/ids.hpp"
 
 namespace troupe {
 
@@ -38,6 +39,7 @@ enum class api_border : uint8_t {
   hidden,    // the server hears no interest in it, and its requests are dropped
   closed,    // as hidden, and its own interest is dropped too
   migrating, // as hidden, and a `migration_border` decides what leaves
+  own_gates, // as open, but its gates get no request: under another `domain` both would answer
 };
 
 /// Immutable. All lists are sorted.
@@ -105,6 +107,7 @@ struct census_input {
   std::map<std::string, announced_jetstream> announced; // by server id
   bool may_extend = false, will_extend = false;
   std::optional<bool> is_extended{}; // as the hubs have answered
+  raft::membership members{};        // of its meta group
 };
 
 link_census take_census(const census_input& known);

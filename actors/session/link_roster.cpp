@@ -68,6 +68,13 @@ void link_roster::set_gateways(link_tally tally) {
   recount(std::move(lock));
 }
 
+void link_roster::set_members(const raft::membership& members) {
+  std::unique_lock lock(mutex_);
+  if (known_.members == members) return;
+  known_.members = members;
+  recount(std::move(lock));
+}
+
 void link_roster::set_uplink(bool is_extended) {
   std::unique_lock lock(mutex_);
   known_.is_extended = is_extended || known_.is_extended.value_or(false);

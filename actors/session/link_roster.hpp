@@ -23,6 +23,8 @@ public:
   void configure(const config::server_options& options);
   void set_routes(link_tally tally);
   void set_gateways(link_tally tally);
+  /// Of the meta group.
+  void set_members(const raft::membership& members);
   /// A hub has admitted this server's remote in the system account.
   void set_uplink(bool is_extended);
   /// Nothing: the server has gone.

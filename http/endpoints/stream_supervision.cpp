@@ -28,11 +28,15 @@ std::string stream_fault(const observe::stream_status& s) {
   return s.replica_trouble.empty() ? "" : "is not current: " + s.replica_trouble;
 }
 
-std::vector<health_error> broken_streams(const observe::jetstream_snapshot& all) {
+/// Files of a later release count only if the request names their stream: a probe would take all
+/// its servers out of service. Such a stream in memory counts: further restarts would lose it.
+std::vector<health_error> broken_streams(const health_request& r,
+                                         const observe::jetstream_snapshot& all) {
   std::vector<health_error> errors;
   for (const observe::jetstream_account_snapshot& account : all.accounts)
     for (const observe::stream_status& s : account.statuses)
-      if (const std::string why = stream_fault(s); !why.empty())
+      if (const std::string why = stream_fault(s);
+          !why.empty() && (!s.awaits_release || r.stream == s.name))
         errors.push_back({"STREAM", account.name, s.name, "",
                           "JetStream stream '" + account.name + " > " + s.name + "' " + why});
   return errors;
@@ -95,7 +99,7 @@ void add_stream_health(observe::health_snapshot& health, const health_request& r
     if (!why.empty()) errors.push_back({"JETSTREAM", "", "", "", why});
     else if (request.js_meta_only) return;
   }
-  if (errors.empty()) errors = broken_streams(**found);
+  if (errors.empty()) errors = broken_streams(request, **found);
   const auto missing = errors.empty() ? missing_asset(request, **found) : std::nullopt;
   if (missing) errors.push_back(*missing);
   if (errors.empty()) return;

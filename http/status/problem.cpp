@@ -13,8 +13,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"storage_full", "critical", "",
      "Purge or limit the largest streams, or raise the limit and restart or reload."},
     {"stream_failed", "critical", "",
-     "If the disk is full, free space or purge a stream: writing resumes by itself. Otherwise stop "
-     "the server and run `troupe store check`."},
+     "If the disk is full, free space or purge a stream: writing resumes by itself. If a later "
+     "release has written it, install that release or delete it. Otherwise stop the server and "
+     "run `troupe store check`."},
     {"messages_lost", "critical", "",
      "Check the disk. Restore the stream from a backup, or accept the loss and delete the report: "
      "that clears this problem."},

@@ -352,6 +352,10 @@ private:
       check_progress(consumer, name);
       attribute(of_consumer, &problem::consumer, consumer.name);
     }
+    for (const auto& [name, reason] : stream.offline_consumers) {
+      add(kind::stream_failed, consumer_title(name, config.name) + " is offline", reason);
+      attribute(found_.size() - 1, &problem::consumer, name);
+    }
     attribute(first, &problem::stream, config.name);
   }
 

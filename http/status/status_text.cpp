@@ -71,6 +71,16 @@ std::string headline_text(json_element s) {
                      printable_at(s, "/version"), printable_at(s, "/uptime"));
 }
 
+std::string level_text(json_element js) {
+  if (number_at(js, "/cluster/level") == 0) return {};
+  const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/cluster/level"));
+  if (number_at(js, "/cluster/upgrade/level") == 0) return level + '\n';
+  const std::string obstacle = printable_at(js, "/cluster/upgrade/obstacle");
+  if (!obstacle.empty()) return level + "; an upgrade is under way: " + obstacle + '\n';
+  return fmt::format("{}; `troupe cluster upgrade` raises it to {}\n", level,
+                     whole_at(js, "/cluster/upgrade/level"));
+}
+
 std::string jetstream_text(json_element js) {
   std::string out = fmt::format(
       "JetStream  {}, {}, files {} of {}, memory {} of {}\n", count_at(js, "/streams", "stream"),
@@ -82,6 +92,7 @@ std::string jetstream_text(json_element js) {
         fmt::format("Replicas   on {}, {} down; {}\n", count_at(js, "/cluster/servers", "server"),
                     whole_at(js, "/cluster/servers_down"),
                     leader.empty() ? "no meta leader" : "the meta leader is " + leader);
+    out += level_text(js);
   }
   const std::string interval = printable_at(js, "/sync_interval");
   const std::string time = printable_at(js, "/sync_time");

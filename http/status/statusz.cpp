@@ -68,7 +68,7 @@ void write_status_identity(json_writer& w, const statusz_view& view) {
   w.member("server_id", node.server_id);
   w.member("server_name", node.server_name);
   w.member_if("cluster", view.status.evidence.cluster_name);
-  w.member("version", config::own_version);
+  w.member("version", own_release().version);
   w.member("compatible_version", config::compatible_version);
   w.member("now", format_time(view.now));
   w.member("start", format_time(node.start));
@@ -89,6 +89,28 @@ void write_status_traffic(json_writer& w, const Traffic& traffic) {
   w.member("out_bytes", traffic.out_bytes);
 }
 
+void write_status_releases(json_writer& w, const observe::release_snapshot& releases) {
+  w.member("level", releases.level);
+  w.key("members");
+  w.begin_array();
+  for (const observe::member_release& member : releases.members) {
+    w.begin_object();
+    w.member("name", member.name);
+    w.member_if("release", member.release);
+    w.member_if("level", member.level);
+    w.member("up", member.is_up);
+    w.end_object();
+  }
+  w.end_array();
+  if (!releases.upgrade) return;
+  w.key("upgrade");
+  w.begin_object();
+  w.member("level", releases.upgrade->level);
+  w.member("enables", releases.upgrade->enables);
+  w.member_if("obstacle", releases.upgrade->obstacle);
+  w.end_object();
+}
+
 void write_status_meta(json_writer& w, const observe::meta_snapshot& meta) {
   w.key("cluster");
   w.begin_object();
@@ -96,6 +118,7 @@ void write_status_meta(json_writer& w, const observe::meta_snapshot& meta) {
   w.member("servers", meta.voters);
   const auto is_down = [](const replica_info& peer) { return peer.offline && !peer.pending; };
   w.member("servers_down", std::ranges::count_if(meta.group.replicas, is_down));
+  if (meta.releases.level != 0) write_status_releases(w, meta.releases);
   w.end_object();
 }
 
@@ -207,6 +230,7 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
   for (const auto& [name, in_statsz] : figures)
     w.member(name, number_at(*root, prefix + (is_statusz ? name : in_statsz)));
   if (!is_statusz) return w.member("status", "up");
+  w.member_if("release", text_at(*root, "/data/version"));
   if (const std::vector<json_element> routes = list_at(*root, "/data/routes"); !routes.empty()) {
     w.key("routes");
     w.begin_array();

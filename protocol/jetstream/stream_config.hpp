@@ -132,6 +132,9 @@ std::optional<api_error> read_request(std::string_view body, unknown_fields rule
 /// For what the server itself stored: unknown fields are an error, so that a stream of a newer
 /// version is not served by rules that do not know all of its configuration.
 result<stream_config> read_stream_config(std::string_view json);
+/// The members that this release understands, of a configuration that it cannot read as a whole.
+/// They reserve the stream's name, subjects and space; no stream runs on them.
+stream_config outline_stream_config(std::string_view name, std::string_view json);
 
 void write_json(json_writer& w, const stream_config& config);
 /// Byte for byte as Go's encoding/json writes it.

@@ -13,6 +13,8 @@ inline constexpr std::string_view handover_group_prefix = "_sys_.";
 /// Stands for the group of a stream that the sender has not heard of yet. The receiver gives the
 /// message to all handover groups that match.
 inline constexpr std::string_view any_handover_group = "_sys_.*";
+/// The gates' group; the option `domain` follows as a further token.
+inline constexpr std::string_view gate_group = "_sys_.api";
 
 constexpr bool is_handover_group(std::string_view queue) {
   return queue.starts_with(handover_group_prefix);

@@ -1,5 +1,6 @@
 #include "protocol/raft/beat.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "protocol/json/record.hpp"
@@ -16,7 +17,16 @@ struct beat_document {
   std::vector<std::string> tags;
   std::int64_t memory_room = 0, disk_room = 0;
   std::vector<std::uint64_t> hears;
+  // The beats of release 0.1.0 lack these.
+  std::string release = "0.1.0";
+  level_number domain_level = first_level;
 };
+
+bool is_version_text(std::string_view text) {
+  constexpr std::size_t longest = 64;
+  return !text.empty() && text.size() <= longest
+         && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
 
 } // namespace
 
@@ -39,6 +49,8 @@ struct json_record<beat_document> {
       field_if<&beat_document::memory_room>("memory_room"),
       field_if<&beat_document::disk_room>("disk_room"),
       field_if<&beat_document::hears>("hears"),
+      field<&beat_document::release>("release"),
+      field<&beat_document::domain_level>("domain_level"),
   });
 };
 
@@ -59,7 +71,9 @@ std::string write_beat(const beat& from) {
                     .tags = from.facts.tags,
                     .memory_room = from.facts.memory_room,
                     .disk_room = from.facts.disk_room,
-                    .hears = {}};
+                    .hears = {},
+                    .release = from.release,
+                    .domain_level = from.facts.domain_level};
   for (const incarnation peer : from.hears)
     out.hears.push_back(value(peer));
   return to_json(out);
@@ -74,7 +88,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   decode(decoder, in);
   if (!decoder.error().empty() || in.level == 0 || in.sender == 0 || in.start == 0
       || in.reactors == 0 || in.reactors > max_reactors || in.hears.size() > most_peers
-      || in.tags.size() > most_node_tags)
+      || in.tags.size() > most_node_tags || !is_version_text(in.release) || in.domain_level == 0)
     return std::nullopt;
   beat out{.level = in.level,
            .sender = node_id{in.sender},
@@ -84,8 +98,9 @@ std::optional<beat> read_beat(std::string_view payload) {
            .is_leaving = in.is_leaving,
            .facts = {std::move(in.name), std::move(in.cluster), std::move(in.tags),
                      domain_id{in.domain}, in.has_streams, in.memory_room, in.disk_room,
-                     in.is_outpost},
-           .hears = {}};
+                     in.is_outpost, in.domain_level},
+           .hears = {},
+           .release = std::move(in.release)};
   for (const std::uint64_t peer : in.hears)
     out.hears.push_back(incarnation{peer});
   return out;

@@ -26,11 +26,12 @@ struct node_facts {
   bool has_streams = false;                    // its domain has some, or without a domain its store
   std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
   bool is_outpost = false;                     // it extends the JetStream of a hub, or may do so
+  level_number domain_level = first_level;     // at which it writes
   bool operator==(const node_facts&) const = default;
 };
 
 struct beat {
-  std::uint32_t level = protocol_level; // the highest that the sender speaks
+  level_number level = own_release().level; // the highest that the sender speaks
   node_id sender{};
   incarnation start{};
   std::uint32_t reactors = 1;
@@ -38,6 +39,7 @@ struct beat {
   bool is_leaving = false; // the last beat of this incarnation
   node_facts facts;
   std::vector<incarnation> hears; // of the peers that it hears
+  std::string release{own_release().version};
 
   bool operator==(const beat&) const = default;
 };

@@ -23,7 +23,7 @@ static_assert(std::has_unique_object_representations_v<envelope_layout>);
 } // namespace
 
 void write_envelope(char* to, const envelope& head) {
-  const envelope_layout raw{.level = protocol_level,
+  const envelope_layout raw{.level = static_cast<std::uint8_t>(head.level),
                             .kind = static_cast<std::uint8_t>(head.kind),
                             .reactor = head.reactor,
                             .spare_byte = 0,
@@ -44,7 +44,7 @@ std::optional<envelope> read_envelope(std::string_view payload) {
   envelope_layout raw{};
   std::memcpy(&raw, payload.data(), sizeof raw);
   const std::size_t piece = payload.size() - envelope_bytes;
-  if (raw.level != protocol_level || raw.kind > static_cast<std::uint8_t>(envelope_kind::ack)
+  if (!speaks_level(raw.level) || raw.kind > static_cast<std::uint8_t>(envelope_kind::ack)
       || raw.reactor >= max_reactors || raw.spare_byte != 0 || raw.spare != 0)
     return std::nullopt;
   const auto kind = static_cast<envelope_kind>(raw.kind);
@@ -60,7 +60,8 @@ std::optional<envelope> read_envelope(std::string_view payload) {
                   .position = raw.position,
                   .group = group_id{raw.group},
                   .total = raw.total,
-                  .offset = raw.offset};
+                  .offset = raw.offset,
+                  .level = raw.level};
 }
 
 std::string lane_subject(node_id node, lane_number lane) {
@@ -79,5 +80,7 @@ bool is_presence_subject(std::string_view subject) {
 std::string beat_subject(std::string_view jetstream_domain) {
   return std::string(subject_prefix) + "beat." + to_text(node_id_of(jetstream_domain));
 }
+
+std::string beat_filter() { return std::string(subject_prefix) + "beat.*"; }
 
 } // namespace troupe::raft

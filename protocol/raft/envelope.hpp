@@ -11,11 +11,9 @@
 
 #include "protocol/ids.hpp"
 #include "protocol/raft/ids.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::raft {
-
-/// The highest level of the protocol that this release speaks.
-inline constexpr std::uint8_t protocol_level = 1;
 
 inline constexpr std::size_t envelope_bytes = 64;
 /// With its head a piece stays below 256 KiB, and two fit into a pooled block.
@@ -23,9 +21,9 @@ inline constexpr std::size_t most_piece_bytes = std::size_t{255} * 1024;
 inline constexpr std::size_t most_message_bytes = std::size_t{512} * 1024 * 1024;
 
 enum class envelope_kind : std::uint8_t {
-  piece, // of a group's message
-  probe, // asks for an ack
-  ack,   // all up to `position` has arrived or is lost
+  piece = 0, // of a group's message
+  probe = 1, // asks for an ack
+  ack = 2,   // all up to `position` has arrived or is lost
 };
 
 /// A *channel* leads from one reactor of the sender to one of the receiver, and keeps the order.
@@ -39,6 +37,7 @@ struct envelope {
   std::uint64_t position = 0;
   group_id group{};
   std::uint32_t total = 0, offset = 0; // the message's size, and where this piece begins in it
+  level_number level = first_level;    // at which the sender writes
 
   bool operator==(const envelope&) const = default;
 };
@@ -46,7 +45,7 @@ struct envelope {
 /// Fills `envelope_bytes` at `to`.
 void write_envelope(char* to, const envelope& head);
 /// The piece is the rest of `payload`, and lies within its message. Nothing: it is malformed, or of
-/// another level.
+/// a later level.
 std::optional<envelope> read_envelope(std::string_view payload);
 
 std::string lane_subject(node_id node, lane_number lane);
@@ -55,5 +54,7 @@ std::string presence_subject(node_id node);
 bool is_presence_subject(std::string_view subject);
 /// Shared by all nodes with this option `domain`.
 std::string beat_subject(std::string_view jetstream_domain);
+/// Matches that of each `domain`.
+std::string beat_filter();
 
 } // namespace troupe::raft

@@ -50,7 +50,14 @@ struct membership {
   bool operator==(const membership&) const = default;
 };
 
-enum class entry_kind : std::uint8_t { empty, command, members };
+void fields(auto& io, log_position& x) { io(x.index, x.term); }
+void fields(auto& io, membership& x) { io(x.voters, x.learners); }
+
+inline bool is_sorted(const membership& members) {
+  return std::ranges::is_sorted(members.voters) && std::ranges::is_sorted(members.learners);
+}
+
+enum class entry_kind : std::uint8_t { empty = 0, command = 1, members = 2 };
 
 struct log_entry {
   log_position at;

@@ -69,13 +69,13 @@ struct append_refusal {
 
 /// Why a member would rather not lead. The worse, the higher.
 enum class reluctance : std::uint8_t {
-  none,
-  slow_disk,
-  leaving,
-  full_disk,
-  hole,     // from here on it cannot serve
-  no_state, // its peers cannot just fill the hole
-  no_files,
+  none = 0,
+  slow_disk = 1,
+  leaving = 2,
+  full_disk = 3,
+  hole = 4,     // from here on it cannot serve
+  no_state = 5, // its peers cannot just fill the hole
+  no_files = 6,
 };
 
 struct append_answer {

@@ -36,7 +36,7 @@ struct log_header {
 };
 
 std::string encode_log_header(const log_header& header);
-/// Errors: `malformed` if it is damaged or no log, `unavailable` if its format is too new.
+/// Errors: `malformed` if it is damaged or no log, `unsupported` if its format is too new.
 result<log_header> decode_log_header(std::string_view bytes);
 
 enum class log_record_kind : uint8_t {

@@ -41,7 +41,7 @@ void raise(consumer_position& position, const consumer_position& to) {
 }
 
 error too_new() {
-  return {errc::unavailable, "the file has changes that this release does not know; a newer one "
+  return {errc::unsupported, "the file has changes that this release does not know; a newer one "
                              "wrote it"};
 }
 
@@ -141,7 +141,7 @@ result<void> consumer_replay::read_header(std::string_view log) {
     durable_ = header_.snapshot_bytes;
     return {};
   }
-  if (header.error().code == errc::unavailable) return header.error();
+  if (header.error().code == errc::unsupported) return header.error();
   note(0, ": the header");
   header_.salt = format::guess_log_salt(log).value_or(0);
   end_ = std::min(format::find_log_record(log, 0, header_.salt), log.size());

@@ -50,7 +50,7 @@ private:
 
 class consumer_replay {
 public:
-  /// The whole content of a log. Fails only if a newer release wrote it (`unavailable`), or if it
+  /// The whole content of a log. Fails only if a newer release wrote it (`unsupported`), or if it
   /// needs a key and there is none (`unauthorized`).
   result<void> run(std::string_view log, const data_key* key = nullptr);
 

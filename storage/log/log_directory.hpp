@@ -58,7 +58,7 @@ public:
   result<void> discard(const std::string& name);
   result<void> sync() { return files_.sync_directory(options_.directory); }
 
-  /// Errors: `not_found`, `malformed`, `unavailable` for a newer format, and those of the disk.
+  /// Errors: `not_found`, `malformed`, `unsupported` for a newer format, and those of the disk.
   result<log_format::members_by_group> read_members() const;
   result<void> write_members(const log_format::members_by_group& all);
   /// The same, and `unauthorized` if no configured key fits.

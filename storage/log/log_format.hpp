@@ -34,7 +34,7 @@ inline constexpr size_t frame_head_bytes = 64, record_head_bytes = 44;
 inline constexpr uint64_t most_write_bytes = uint64_t{1} << 30, most_part_bytes = uint64_t{1} << 31;
 
 std::string encode_part_header(uint64_t number, uint64_t salt);
-/// The salt. Errors: `malformed` if it is damaged, `unavailable` if its format is too new.
+/// The salt. Errors: `malformed` if it is damaged, `unsupported` if its format is too new.
 result<uint64_t> decode_part_header(std::string_view bytes, uint64_t number);
 
 using members_by_group = std::map<raft::group_id, raft::membership>;
@@ -47,13 +47,13 @@ std::string encode_key(const log_key& own, const store_keys& keys);
 result<log_key> decode_key(std::string_view bytes, const store_keys& keys);
 
 enum class record_kind : uint8_t {
-  entry = 1,   // replaces the entries from its index on
-  moved_entry, // the copy of an entry whose part is retired: replaces no other
-  vote,
-  checkpoint,
-  drop_entries,
-  forget_entries,
-  drop_group,
+  entry = 1,       // replaces the entries from its index on
+  moved_entry = 2, // the copy of an entry whose part is retired: replaces no other
+  vote = 3,
+  checkpoint = 4,
+  drop_entries = 5,
+  forget_entries = 6,
+  drop_group = 7,
 };
 
 struct record {

@@ -33,7 +33,7 @@ struct recovered_log;
 class node_log {
 public:
   /// Reads all parts; what it has found is durable when it returns. Errors: those of the disk,
-  /// `unavailable` for a newer format, `unauthorized` if no key fits. Damage is no error.
+  /// `unsupported` for a newer format, `unauthorized` if no key fits. Damage is no error.
   static result<std::unique_ptr<node_log>> open(file_system& files, log_options options);
 
   /// The findings and repairs of the start, for the server's log.

@@ -19,10 +19,10 @@ namespace troupe::storage {
 
 /// The worse, the higher.
 enum class hole_kind : uint8_t {
-  none,
-  messages,  // or their removals
-  consumers, // perhaps messages too
-  all,       // the files differ from the leader's, and no damage says where
+  none = 0,
+  messages = 1,  // or their removals
+  consumers = 2, // perhaps messages too
+  all = 3,       // the files differ from the leader's, and no damage says where
 };
 
 /// A damaged segment, or the place of missing ones.

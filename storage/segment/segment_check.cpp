@@ -25,7 +25,8 @@ result<bool> segment_check::is_intact() const {
 
 void segment_check::run() {
   const result<bool> found = durable_ == 0 ? result<bool>(true) : is_intact();
-  has_verdict_ = found || found.error().code != errc::unavailable;
+  has_verdict_ =
+      found || (found.error().code != errc::unavailable && found.error().code != errc::unsupported);
   is_damaged_ = has_verdict_ && !(found && *found);
 }
 

@@ -87,8 +87,8 @@ result<segment_file> find_segment(const stream_files& files, uint64_t number) {
   if (const auto header = format::decode_header(*bytes)) {
     segment.header = *header;
     segment.has_header = true;
-  } else if (header.error().code == errc::unavailable) {
-    return error{errc::unavailable, segment.path + ": " + header.error().context};
+  } else if (header.error().code == errc::unsupported) {
+    return error{errc::unsupported, segment.path + ": " + header.error().context};
   } else {
     guess_header(*bytes, files.key != nullptr, segment);
   }

@@ -43,7 +43,7 @@ struct segment_file {
   bool has_encrypted_records() const { return header.cipher != 0 && !is_compressed(); }
 };
 
-/// Reads the header. Errors: `unavailable` for a newer format, `unauthorized` without a needed key.
+/// Reads the header. Errors: `unsupported` for a newer format, `unauthorized` without a needed key.
 result<segment_file> find_segment(const stream_files& files, uint64_t number);
 /// The first `size` bytes, expanded.
 result<std::string> load_segment(const stream_files& files, const segment_file& segment);

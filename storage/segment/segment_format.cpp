@@ -59,7 +59,7 @@ result<segment_header> decode_header(std::string_view bytes) {
   header.cipher = get<uint8_t>(at + 14);
   header.codec = get<uint8_t>(at + 15);
   if (header.cipher > 1 || header.codec > 1)
-    return error{errc::unavailable, "the file has cipher " + std::to_string(header.cipher)
+    return error{errc::unsupported, "the file has cipher " + std::to_string(header.cipher)
                                         + " and codec " + std::to_string(header.codec)
                                         + ", this release knows 0 and 1"};
   header.stream_id = get<uint64_t>(at + 16);

@@ -49,7 +49,7 @@ struct segment_header {
 };
 
 void encode_header(const segment_header& header, char* to);
-/// Errors: `malformed` if it is damaged or no segment, `unavailable` if its format is too new.
+/// Errors: `malformed` if it is damaged or no segment, `unsupported` if its format is too new.
 result<segment_header> decode_header(std::string_view bytes);
 
 struct frame_header {

@@ -35,7 +35,7 @@ public:
       const bool is_record = walk_.what == segment_walk::item::record;
       const record_kind kind = walk_.record.kind;
       if (is_record && kind > record_kind::encrypted && kind < record_kind::optional)
-        return error{errc::unavailable, segment_.path
+        return error{errc::unsupported, segment_.path
                                             + ": the file has records that this release does not "
                                               "know; a newer one wrote it"};
       if (!is_record || !add_record())

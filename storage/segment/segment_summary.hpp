@@ -49,7 +49,7 @@ struct segment_summary {
   std::vector<segment_damage> damage; // not stored
 };
 
-/// Decrypts `bytes` in place. `unavailable` if a newer release wrote the segment.
+/// Decrypts `bytes` in place. `unsupported` if a newer release wrote the segment.
 result<segment_summary> scan_segment(std::string& bytes, const segment_file& segment,
                                      const data_key* key);
 

@@ -30,6 +30,7 @@ result<std::vector<inspected_stream>> list_streams(const tool_context& tool,
       return error{errc::unauthorized, directory + ": " + meta.error().context
                                            + "; name the configuration file with -c"};
     if (!meta) tool.problem(directory + "/meta: " + meta.error().context);
+    else if (!meta->unsupported.empty()) tool.problem(directory + '/' + meta->unsupported);
     else if (!meta->config.empty()) streams.push_back({*meta, directory, nullptr, {}, {}});
   }
   std::sort(streams.begin(), streams.end(), [](const auto& a, const auto& b) {

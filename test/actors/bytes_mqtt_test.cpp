@@ -119,9 +119,8 @@ TEST_CASE("bytes: the pages and inquiries of MQTT are as recorded", "[bytes]") {
   page_writer().finish(asked, "next", -1,
                        [&r](const std::string& bytes) { r.check_written("empty_page", bytes); });
   r.check("retained_item", retained_item{.qos = 2, .message = parts});
-  r.check(
-      "inquiry",
-      inquiry{.version = inquiry_version, .client_id = "client_id", .limit = 2, .removes = false});
+  r.check("inquiry",
+          inquiry{.version = first_level, .client_id = "client_id", .limit = 2, .removes = false});
   const observe::mqtt_store_figures figures{
       .sessions = 2, .connected = 3, .subscriptions = 4, .shared_groups = 5, .messages = 6};
   const observe::mqtt_session_line line{.client_id = "client_id",

@@ -57,12 +57,11 @@ TEST_CASE("meta catalog: the load of a node follows each change of its streams")
   CHECK(load(2) == counts{0, 0, 0, 0, 0});
 }
 
-TEST_CASE("meta catalog: a stream that cannot be read is an error and changes nothing") {
+TEST_CASE("meta catalog: a stream that makes no sense is an error and changes nothing") {
   meta_catalog catalog;
   stream_assignment stream = assignment(10, "S", nodes({1}));
   SECTION("no peers") { stream.peers.clear(); }
   SECTION("two names") { stream.name = "T"; }
-  SECTION("no JSON") { stream.config = "{"; }
   CHECK_FALSE(catalog.apply(raft::log_index{1}, stream));
   CHECK(catalog.encode() == meta_catalog{}.encode());
   CHECK(catalog.accounts().empty());
@@ -95,20 +94,21 @@ TEST_CASE(
 // Logs and files keep these bytes, so a change needs a new protocol level.
 TEST_CASE("meta catalog: the bytes of commands and snapshots stay as they are") {
   using namespace std::string_literals;
-  CHECK(encode_command(catalog_node{raft::node_id{1}, "n", "c", {"t"}, true})
+  CHECK(encode_command(catalog_node{raft::node_id{1}, "n", "c", {"t"}, true}, first_level)
         == "\0\1\1n\1c\1\1t\1"s);
   CHECK(encode_command(stream_assignment{3, "A", "S", "{}", 4, nodes({5}), raft::log_index{6},
-                                         raft::log_index{7}})
+                                         raft::log_index{7}},
+                       first_level)
         == "\1\3\1A\1S\2{}\4\1\5\6\7"s + std::string(8, 0));
   CHECK(decode_command("\1\3\1A\1S\2{}\4\1\5\6\7")); // without moves
-  CHECK(encode_command(stream_removal{"A", "S"}) == "\2\1A\1S");
-  CHECK(encode_command(removals_done{raft::node_id{1}, {5}}) == "\3\1\1\5");
+  CHECK(encode_command(stream_removal{"A", "S"}, first_level) == "\2\1A\1S");
+  CHECK(encode_command(removals_done{raft::node_id{1}, {5}}, first_level) == "\3\1\1\5");
   CHECK_FALSE(decode_command("\4"));
 
   catalog_snapshot snapshot{
       raft::domain_id{1}, {raft::log_index{2}, raft::term_number{3}}, {nodes({4, 5}), {}}, "x"};
-  CHECK(encode_snapshot(snapshot) == "\1\2\3\2\4\5\0\1x"s);
-  CHECK(decode_snapshot(encode_snapshot(snapshot)));
+  CHECK(encode_snapshot(snapshot, first_level) == "\1\2\3\2\4\5\0\1x"s);
+  CHECK(decode_snapshot(encode_snapshot(snapshot, first_level)));
   snapshot.members.voters = nodes({5, 4});
-  CHECK_FALSE(decode_snapshot(encode_snapshot(snapshot)));
+  CHECK_FALSE(decode_snapshot(encode_snapshot(snapshot, first_level)));
 }

@@ -45,8 +45,8 @@ struct meta_leader {
       core.on_offer(node.id, {});
   }
 
-  raft::log_index commit(const catalog_command& command) {
-    const auto read = decode_command(encode_command(command));
+  raft::log_index commit(const catalog_command& command, level_number level = first_level) {
+    const auto read = decode_command(encode_command(command, level));
     REQUIRE(read);
     last = last + 1;
     REQUIRE(catalog.apply(last, read.value_or(catalog_command{})));
@@ -79,7 +79,9 @@ struct meta_leader {
 
   meta_catalog catalog; // as a follower has it
   raft::log_index last{};
-  meta_core core{{}, [this](const catalog_command& command) { return commit(command); }};
+  meta_core core{{}, [this](const catalog_command& command, level_number level) {
+                   return commit(command, level);
+                 }};
   domain_view view;
   change_call caller{{}, "A", {}, {}, {}, {}, {}, "east"};
   call_reply reply;

@@ -222,3 +222,12 @@ TEST_CASE("founding: the only JetStream of a hub serves, and founds for a leaf n
   CHECK(f.at(1h).is_single);
   CHECK(f.founds_at(2h));
 }
+
+TEST_CASE("founding: a node neither joins a domain of a later level nor founds its own") {
+  forming_node f;
+  f.hears(7, 1);
+  CHECK(f.joins() == 1);
+  f.in.peers[0].domain_level = own_release().level + 1;
+  CHECK(f.at(1h).what == founding_action::none);
+  CHECK(f.at(2h).later_level == own_release().level + 1);
+}

@@ -105,7 +105,8 @@ TEST_CASE("imported: a held name is not given away, also after the wait for its 
   meta_test::meta_leader meta;
   meta.view.nodes = {meta_test::node_up(1)};
   meta.core.on_view(meta.view);
-  const auto call = decode_call(encode_call({1, partial_offer{{{}, {{"A", "S", {}}}}}}));
+  const auto call =
+      decode_call(encode_call({1, partial_offer{{{}, {{"A", "S", {}}}}}}, first_level));
   REQUIRE(call);
   meta.core.on_offer(raft::node_id{1},
                      std::get<partial_offer>(call.value_or(call_message{}).body).offer);

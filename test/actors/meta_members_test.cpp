@@ -217,22 +217,3 @@ TEST_CASE("members: after a rescue of the meta group versions pass those of lost
   REQUIRE(f.create("S") == 0);
   CHECK(f.stream("S").version > f.last + 1'000'000'000);
 }
-
-TEST_CASE("members: the level rises once all have offered it for a day") {
-  changing_cluster f(2);
-  level_core levels;
-  const auto after = [&](int hours) {
-    f.view.now += std::chrono::hours(hours);
-    return levels.step(f.catalog, f.view);
-  };
-  f.view.nodes[0].level = 3;
-  CHECK(after(0) == 1);
-  CHECK(after(48) == 1);
-  f.view.nodes[1].level = 2;
-  CHECK(after(0) == 1);
-  CHECK(after(23) == 1);
-  CHECK(after(1) == 2);
-  f.view.nodes[1].is_up = false;
-  CHECK(after(1) == 1);
-  CHECK_FALSE(f.catalog.apply(f.last + 1, domain_state{200, 0, {}}));
-}

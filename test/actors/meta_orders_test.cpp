@@ -117,9 +117,10 @@ TEST_CASE("manager orders: one that throws ends with an error, and can be repeat
   const auto disk = std::make_shared<throwing_disk>();
   ordered_manager f(disk);
   disk->trap = "store.meta";
-  CHECK_FALSE(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}}));
+  CHECK_FALSE(
+      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}}));
   disk->trap = "catalog";
-  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}}));
+  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}}));
   CHECK(f.parts.storage->directory->identity().domain == value(ordered_domain));
   CHECK_FALSE(f.carry_out<result<void>>(save_catalog{}));
   disk->trap.clear();
@@ -131,7 +132,8 @@ TEST_CASE("manager orders: a node that joins forgets a founding that a crash has
   storage::log_write begun{.group = raft::meta_group};
   begun.newest_members = {nodes({1}), {}};
   f.parts.storage->log->write(std::move(begun), nullptr);
-  const auto joined = f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, {}});
+  const auto joined =
+      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}});
   REQUIRE(joined);
   CHECK_FALSE(joined->group.newest_members);
 }

@@ -339,7 +339,7 @@ TEST_CASE("mqtt parcels: only a whole head of this version is read", "[mqtt]") {
   const std::string head = encode_fields(parcel_head{});
   CHECK(read_parcel(head));
   CHECK_FALSE(read_parcel(head.substr(0, head.size() - 1)));
-  CHECK_FALSE(read_parcel(encode_fields(parcel_head{.version = channel_version + 1})));
+  CHECK_FALSE(read_parcel(encode_fields(parcel_head{.version = own_release().level + 1})));
   CHECK(channel_in(subject_of(channel_id{UINT64_MAX}) + ".w.1.2") == channel_id{UINT64_MAX});
   CHECK(channel_in("_GR_.abcdef.ghijkl.$MQTT.node.7.c") == channel_id{7});
   CHECK_FALSE(channel_in("$MQTT.node.x"));

@@ -155,4 +155,16 @@ TEST_CASE("liveness: the number of peers is bounded", "[raft]") {
   CHECK(read_beat(write_beat(core.next_beat())));
 }
 
+TEST_CASE("liveness: a member below the level of the domain is down", "[raft]") {
+  watching_node f;
+  node_facts own = f.core.own().facts;
+  own.domain = domain_id{1};
+  own.domain_level = f.theirs.level + 1;
+  f.core.set_facts(own);
+  f.hear();
+  CHECK(f.peer().is_up); // this node may have to join its domain
+  f.theirs.facts.domain = own.domain;
+  CHECK(f.hear().changes.at(0).status == liveness_status::too_old);
+}
+
 } // namespace troupe::raft

@@ -70,7 +70,7 @@ TEST_CASE("handover: neither side waits for ever") {
 
 TEST_CASE("handover: a note is refused if a message would break a protocol line") {
   const auto is_taken = [](const relayed_message& m) {
-    return decode_note(encode_note(relay_note{{}, 1, false, {m}})).has_value();
+    return decode_note(encode_note(relay_note{{}, 1, false, {m}}, first_level)).has_value();
   };
   CHECK(is_taken({"s", "", "x", 1}));
   CHECK_FALSE(is_taken({"s", "", "x", 2}));

@@ -75,10 +75,11 @@ TEST_CASE("repair: the removals come from one whole peer, or else from all voter
 
 TEST_CASE("repair: a checkpoint is read with and without its digest") {
   replica_checkpoint state{{}, raft::log_index{4}};
-  CHECK(decode_checkpoint(encode_checkpoint(state)).compares_after == state.compares_after);
-  CHECK_FALSE(decode_checkpoint(encode_checkpoint(state)).digest);
+  CHECK(decode_checkpoint(encode_checkpoint(state, first_level)).compares_after
+        == state.compares_after);
+  CHECK_FALSE(decode_checkpoint(encode_checkpoint(state, first_level)).digest);
   state.digest = {stream_seq{2}, stream_seq{9}, 5, 300, -1};
-  CHECK(decode_checkpoint(encode_checkpoint(state)).digest == state.digest);
+  CHECK(decode_checkpoint(encode_checkpoint(state, first_level)).digest == state.digest);
 }
 
 TEST_CASE("scrubber: a round does not end before each segment has a verdict") {

@@ -81,7 +81,7 @@ struct transfer_pair {
   /// False: the follower has no request now.
   bool ask() {
     const auto request = receiver.take_request(follower.core->store(), now);
-    if (request) sender.on_request(receiving_node, decoded(encode_note(*request)));
+    if (request) sender.on_request(receiving_node, decoded(encode_note(*request, first_level)));
     return request.has_value();
   }
   void answer(std::size_t applied) {
@@ -93,7 +93,7 @@ struct transfer_pair {
   replica_note exchange() {
     REQUIRE(ask());
     answer(entries.size());
-    const auto notes = sender.take_ready(raft::log_index{entries.size()});
+    const auto notes = sender.take_ready(raft::log_index{entries.size()}, first_level);
     REQUIRE(notes.size() == 1);
     CHECK(notes[0].first == receiving_node);
     replica_note note = decoded(notes[0].second);
@@ -215,17 +215,17 @@ TEST_CASE("transfer: no note leaves before the state that it shows is committed"
   f.remove(2);
   REQUIRE(f.ask());
   f.answer(7);
-  CHECK(f.sender.take_ready(raft::log_index{6}).empty());
+  CHECK(f.sender.take_ready(raft::log_index{6}, first_level).empty());
 
   f.append("g");
   f.now += 1s;
   REQUIRE(f.ask());
   f.answer(8);
   CHECK(f.sender.held_since() == 1s); // or a follower's repetitions would hide the stall
-  CHECK(f.sender.take_ready(raft::log_index{7}).empty());
-  CHECK(transfer_sender(f.sender).take_ready(raft::log_index{8}).size() == 1);
+  CHECK(f.sender.take_ready(raft::log_index{7}, first_level).empty());
+  CHECK(transfer_sender(f.sender).take_ready(raft::log_index{8}, first_level).size() == 1);
   f.sender.drop_answers();
-  CHECK(f.sender.take_ready(raft::log_index{8}).empty());
+  CHECK(f.sender.take_ready(raft::log_index{8}, first_level).empty());
   CHECK(f.sender.held_since() == std::chrono::nanoseconds::max());
 }
 
@@ -263,7 +263,7 @@ TEST_CASE("transfer: a leader that lacks the state of the head gives no slice") 
   f.sender.on_request(receiving_node, asked);
   f.answer(6);
   CHECK_FALSE(f.sender.has_requests());
-  CHECK(f.sender.take_ready(raft::log_index{9}).empty());
+  CHECK(f.sender.take_ready(raft::log_index{9}, first_level).empty());
 }
 
 TEST_CASE("transfer: a malformed slice or snapshot is an error, and installs nothing") {
@@ -307,7 +307,8 @@ TEST_CASE("recall: a follower gets each id up to its last message, over a lossy 
     now = recall.next_due();
     CHECK(recall.take_request(sending_node, term, now) == lost);
     const std::string note =
-        encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core).value_or(ids_note{}));
+        encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core).value_or(ids_note{}),
+                    first_level);
     for (int copy = 0; copy < 2; ++copy)
       recall.on_note(sending_node, std::get<ids_note>(transfer_pair::decoded(note)),
                      *follower.core);

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "actors/session/link_roster.hpp"
+#include "protocol/raft/names.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -87,4 +88,17 @@ TEST_CASE("census: borders follow the peers and a reload") {
   CHECK(roster.census()->hides_jetstream);
   roster.set_announced("D", std::nullopt);
   CHECK(changes == 2);
+}
+
+TEST_CASE("census: a member with another domain replicates, and its gates get no requests") {
+  link_roster roster;
+  roster.configure(replicating_options());
+  link_tally routes;
+  routes.servers = {{"A", linked("n1", peer_software::troupe, true, true)}};
+  routes.servers["A"].domain = "hub";
+  roster.set_routes(routes);
+  CHECK(roster.census()->border_to("A") == api_border::closed);
+  roster.set_members({{raft::node_id_of("n1")}, {}});
+  CHECK(roster.census()->border_to("A") == api_border::own_gates);
+  CHECK(roster.census()->raft_peers == census_names{"n1"});
 }

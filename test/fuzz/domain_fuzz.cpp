@@ -12,9 +12,9 @@
 
 #include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/report/stream_directory.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 
 using namespace troupe;
@@ -30,14 +30,15 @@ template <class Decode, class Encode>
 auto read_twice(std::string_view bytes, Decode decode, Encode encode) {
   auto first = decode(bytes);
   if (!first) return first;
-  const std::string written = encode(*first);
+  const std::string written = encode(*first, first_level);
   const auto second = decode(written);
-  require(second && encode(*second) == written);
+  require(second && encode(*second, first_level) == written);
   return first;
 }
 
 result<meta_catalog> read_catalog(std::string_view bytes) {
-  return read_twice(bytes, meta_catalog::decode, [](const meta_catalog& c) { return c.encode(); });
+  return read_twice(bytes, meta_catalog::decode,
+                    [](const meta_catalog& c, level_number) { return c.encode(); });
 }
 
 /// Three nodes, a replicated stream and a tombstone.
@@ -57,8 +58,8 @@ meta_catalog small_catalog() {
 
 void lead(meta_catalog catalog, const call_body& call) {
   raft::log_index last{1};
-  meta_core core(catalog, [&](const catalog_command& command) {
-    const auto read = decode_command(encode_command(command));
+  meta_core core(catalog, [&](const catalog_command& command, level_number level) {
+    const auto read = decode_command(encode_command(command, level));
     require(read && catalog.apply(last = last + 1, *read));
     return last;
   });
@@ -140,8 +141,8 @@ void run(char kind, std::string_view bytes) {
   if (kind == 'd') read_step_down(bytes);
   if (kind == 'z') count_figures(bytes);
   if (kind == 'p') {
-    const std::string written = encode_checkpoint(decode_checkpoint(bytes));
-    require(encode_checkpoint(decode_checkpoint(written)) == written);
+    const std::string written = encode_checkpoint(decode_checkpoint(bytes), first_level);
+    require(encode_checkpoint(decode_checkpoint(written), first_level) == written);
   }
   if (kind == 'k')
     if (const auto catalog = read_catalog(bytes)) lead_on(*catalog);

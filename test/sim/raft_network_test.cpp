@@ -184,7 +184,7 @@ TEST_CASE("raft network: only nodes of one domain id exchange messages", "[raft]
   cluster.stop_network(2);
   cluster.run(1s);
   cluster.start_network(1, 2);
-  cluster.start_network(2, 1, "elsewhere");
+  cluster.start_network(2, 3, "elsewhere");
   cluster.run(1s);
   CHECK(cluster.port(2).peers().empty());
   REQUIRE(cluster.port(1).peers().size() == 1);
@@ -198,6 +198,11 @@ TEST_CASE("raft network: only nodes of one domain id exchange messages", "[raft]
   cluster.send(1, 0, 1, "member");
   cluster.run(1s);
   CHECK(cluster.members[0].receivers[1].bodies == std::vector<std::string>{"member"});
+  cluster.stop_network(2);
+  cluster.run(1s);
+  cluster.start_network(2, 1, "elsewhere"); // a member whose option has changed
+  cluster.run(1s);
+  CHECK((cluster.sees(0, 2) && cluster.sees(2, 0)));
 }
 
 TEST_CASE("raft network: a node with a stalled or failed log is down", "[raft]") {

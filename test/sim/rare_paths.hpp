@@ -73,6 +73,11 @@ enum class rare_path : uint8_t {
   direct_get,
   dead_letter,
   overtaken_key,
+  // releases
+  way_back,
+  refused_upgrade,
+  raised_level,
+  founded_at_next_level,
   // MQTT
   lost_parcel,
   cut_batch,
@@ -159,6 +164,10 @@ inline constexpr std::array rare_path_names{
     "a direct get found a message",
     "a job became a dead letter",
     "a job passed an earlier one that waited for its key",
+    "a server went back to the earlier release",
+    "an older member kept the level from rising",
+    "the level rose in the midst of faults",
+    "a cluster began at the next level",
     "the network lost a message",
     "a batch was cut at max_payload",
     "the session store asked for a new greeting",

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/jetstream/manager/storage_setup.hpp"
+#include "test/running_release.hpp"
 #include "test/sim/fiber.hpp"
 #include "test/sim/simulated_disk.hpp"
 #include "test/sim/simulated_machine.hpp"
@@ -29,7 +30,8 @@ struct simulated_host {
   simulated_disk disk;
   jetstream::storage_setup sizes{};
   nanos wall_offset{};
-  nanos disk_delay = usual_disk_delay; // bounds most steps of threads
+  nanos disk_delay = usual_disk_delay;          // bounds most steps of threads
+  const release_info* release = &built_release; // of its next process
 };
 
 class simulated_process {
@@ -49,6 +51,7 @@ public:
   template <class F>
   void run(const F& what) {
     simulated_process* const before = std::exchange(machine.running, this);
+    const running_release as(release);
     what();
     end_event();
     machine.running = before;
@@ -66,6 +69,7 @@ public:
 
   simulated_machine& machine;
   simulated_host& host;
+  const release_info& release = *host.release;
   bool is_dead = false; // it runs on only to end its actors, and nothing of that is seen
   std::function<void()> on_event_end = [] {};
 

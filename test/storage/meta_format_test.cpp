@@ -79,5 +79,5 @@ TEST_CASE("sealed file: it opens with its key or as the previous one, and shows 
   CHECK(failure(plain + "x", {}) == errc::malformed);
   CHECK(failure(encode_sealed_file("TRPxxx\r\n", "content", {}), {}) == errc::malformed);
   sealed[8] = sealed[10] = 2;
-  CHECK(failure(sealed, keys("old")) == errc::unavailable);
+  CHECK(failure(sealed, keys("old")) == errc::unsupported);
 }

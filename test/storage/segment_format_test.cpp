@@ -112,7 +112,7 @@ TEST_CASE("segment format: a newer format is refused by its number") {
   format::encode_header(header, bytes.data());
   const auto refused = format::decode_header(bytes);
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == errc::unavailable);
+  CHECK(refused.error().code == errc::unsupported);
   CHECK(refused.error().context.find("format 3") != std::string::npos);
 }
 

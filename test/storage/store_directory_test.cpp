@@ -8,6 +8,7 @@
 #include "storage/files/posix_file_system.hpp"
 #include "storage/journal.hpp"
 #include "test/catch.hpp"
+#include "test/next_release.hpp"
 #include "test/storage/faulty_file_system.hpp"
 #include "test/storage/temporary_directory.hpp"
 
@@ -92,7 +93,7 @@ TEST_CASE("store directory: what is damaged or unknown goes to the quarantine as
   CHECK(*read_file(files, "js/troupe/quarantine/note.txt") == "mine");
 }
 
-TEST_CASE("store directory: a newer format is refused and left alone") {
+TEST_CASE("store directory: a stream of a newer format is named and left alone") {
   memory_file_system files;
   std::string path;
   {
@@ -102,12 +103,39 @@ TEST_CASE("store directory: a newer format is refused and left alone") {
   std::string bytes = *read_file(files, path);
   bytes[8] = bytes[10] = 9;
   REQUIRE(replace_file(files, path, bytes));
+  {
+    const auto store = open(files);
+    const stream_meta& later = store->streams().at(0);
+    CHECK(later.name == "ONE");
+    CHECK(later.unsupported.find("format 9") != std::string::npos);
+    CHECK_FALSE(store->update(later));
+    CHECK(*read_file(files, path) == bytes);
+  }
+  CHECK_FALSE(store_directory::open(files, "js", {"a new key", {}, cipher_kind::aes}));
+  bytes = format::with_head("TRPstr\r\n", 9, "without a name");
+  REQUIRE(replace_file(files, path, bytes));
   const auto refused = store_directory::open(files, "js");
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == errc::unavailable);
+  CHECK(refused.error().code == errc::unsupported);
   CHECK(refused.error().context.find(path) != std::string::npos);
   CHECK(refused.error().context.find("format 9") != std::string::npos);
   CHECK(*read_file(files, path) == bytes);
+}
+
+TEST_CASE("store directory: a release refuses a store of a later level") {
+  memory_file_system files;
+  const auto lowest_reader = [&] { return read_file(files, "js/troupe/store.meta")->at(10); };
+  {
+    const troupe::test::running_release as(troupe::test::next_release);
+    REQUIRE(open(files)->set_identity({5, 6, first_level}));
+    CHECK(lowest_reader() == 1);
+    REQUIRE(open(files)->set_identity({5, 6, troupe::test::next_level}));
+    CHECK(lowest_reader() == 2);
+    CHECK(open(files)->identity().level == troupe::test::next_level);
+  }
+  const auto refused = store_directory::open(files, "js");
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().context.ends_with(later_level_text(troupe::test::next_level)));
 }
 
 TEST_CASE("store directory: a crash at any call leaves whole streams") {

@@ -15,6 +15,7 @@ ALLOWED = {
     "protocol/client": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/peer": ["protocol/client"],
     "protocol/mqtt": ["protocol/subject", "protocol/json", "protocol/headers"],
+    "protocol/codec": ["protocol"],
     "protocol/compress": ["protocol"],
     "protocol/websocket": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/jetstream": ["protocol/mqtt"],

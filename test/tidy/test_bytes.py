@@ -22,6 +22,12 @@ class Bytes(Rules):
         self.none([f"{path}: {name}" for path, name in types if name not in named],
                   "record a value of these types in test/actors/bytes_*_test.cpp")
 
+    def test_a_new_option_has_a_level(self):
+        """An older meta leader would drop it, and an older replica would go offline."""
+        tables = tree.read("protocol/jetstream/stream_record.hpp") + tree.read("protocol/jetstream/consumer_config.cpp")
+        self.assertEqual(len(re.findall(r"\bfield(?:_if)?<", tables)), 99,
+                         "give the option a level_feature (docs/architecture-releases.md), then correct this count")
+
     def test_every_recorded_file_is_read(self):
         read = set(re.findall(r'\brecording \w+\("([^"]+)"', byte_tests()))
         self.none({f.name for f in (tree.ROOT / "test/actors/recorded").iterdir()} - read,

@@ -14,6 +14,7 @@
 #include "actors/jetstream/api/api_queue.hpp"
 #include "actors/jetstream/api/awaited_answers.hpp"
 #include "actors/reactor/driver_pool.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 
@@ -21,6 +22,7 @@ struct api_identity {
   std::string server_name, server_id, cluster, domain;
   routing::account_ptr system_account; // nullptr: there is none
   raft::node_id node{};                // none: the node cannot join a JetStream cluster
+  shared_level level{};
 };
 
 /// At the start of the node no driver runs yet: the caller enters the reactors instead of asking

@@ -8,10 +8,10 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/meta/cluster_subjects.hpp"
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/advisory.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
@@ -213,10 +213,13 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   routing::account& in = is_detour ? *front_.identity().system_account : *request->account;
   const request_route& route = request->route;
   const std::string subject = forward_subject(to);
+  const level_number level = front_.identity().level.get();
   std::string body = encode_forwarded({request->subject, request->headers, request->body,
                                        route.requester, route.purpose, route.version,
-                                       std::max(route.deadline - home_.now(), nanos{})});
-  if (is_detour) body = encode_fields(detoured_request{request->account->name(), std::move(body)});
+                                       std::max(route.deadline - home_.now(), nanos{})},
+                                      level);
+  if (is_detour)
+    body = encode_fields(detoured_request{request->account->name(), std::move(body)}, level);
   if (request->reply.empty()) return client().publish(in, {subject, {}, {}, body, true});
   const auto number = front_.with_awaited(
       [&](awaited_answers& all) { return all.add(request, to, start, home_.now(), &in); });

@@ -1,6 +1,6 @@
 #include "actors/jetstream/api/forwarded_request.hpp"
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/json/syntax.hpp"
 #include "protocol/line_word.hpp"
@@ -11,7 +11,9 @@ void fields(auto& io, forwarded_request& x) {
   io(x.subject, x.headers, x.body, x.requester, x.purpose, x.version, x.time_left);
 }
 
-std::string encode_forwarded(const forwarded_request& request) { return encode_fields(request); }
+std::string encode_forwarded(const forwarded_request& request, level_number level) {
+  return encode_fields(request, level);
+}
 
 std::optional<forwarded_request> decode_forwarded(std::string_view bytes) {
   auto out = decode_fields<forwarded_request>(bytes);

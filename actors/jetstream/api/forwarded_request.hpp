@@ -10,16 +10,19 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/release.hpp"
+
 namespace troupe::jetstream {
 
 /// Tells the receiving node how to serve a request.
 enum class request_purpose : std::uint8_t {
-  as_asked,
-  alone,       // its manager serves it, as on a node without a cluster
-  created,     // the catalog has the change: the stream's leader gives the answer
-  updated,     // the same
-  last_resort, // no leader was found in time
-  migration,   // a restore that copies nats-server's stream; `version` is the time of its creation
+  as_asked = 0,
+  alone = 1,       // its manager serves it, as on a node without a cluster
+  created = 2,     // the catalog has the change: the stream's leader gives the answer
+  updated = 3,     // the same
+  last_resort = 4, // no leader was found in time
+  migration =
+      5, // a restore that copies nats-server's stream; `version` is the time of its creation
 };
 
 struct forwarded_request {
@@ -36,7 +39,7 @@ struct detoured_request {
 };
 void fields(auto& io, detoured_request& x) { io(x.account, x.request); }
 
-std::string encode_forwarded(const forwarded_request& request);
+std::string encode_forwarded(const forwarded_request& request, level_number level);
 std::optional<forwarded_request> decode_forwarded(std::string_view bytes);
 
 } // namespace troupe::jetstream

@@ -1,6 +1,7 @@
 #include "actors/jetstream/backup/restore_limits.hpp"
 
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/level_rules.hpp"
 #include "storage/backup/packed_archive.hpp"
 
 namespace troupe::jetstream {
@@ -27,6 +28,8 @@ result<void> restore_limits::reserve(std::uint64_t bytes) {
 result<void> restore_limits::admit(storage::stored_consumer& consumer) {
   auto config = read_consumer_config(consumer.config);
   if (!config) return config.error();
+  if (const auto why = check_level(*config, job_.limits.level.get()))
+    return error{errc::malformed, to_text(*why)};
   config->name = consumer.name;
   if (!config->durable_name.empty()) config->durable_name = consumer.name;
   // The stream of a cluster is restored with fewer replicas; its consumers follow.

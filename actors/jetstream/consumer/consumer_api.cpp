@@ -8,6 +8,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/consumer_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/level_rules.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/source_header.hpp"
 
@@ -122,8 +123,16 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
     context.account.max_consumers = call.limits.default_max_consumers;
   if (auto why = check_consumer_config(asked.config, stream, context)) return why;
+  if (auto why = check_level(asked.config, call.limits.level.get())) return why;
   std::vector<consumer_beside> others;
   if (stream.retention == retention_policy::workqueue) {
+    // The filters of an offline consumer are unknown, and another one could take its messages.
+    if (!consumers.offline().empty() && is_limitable(asked.config)
+        && (old == nullptr || old->config().filters() != asked.config.filters()))
+      return make_api_error(
+          api_errc::consumer_offline_reason,
+          "'" + consumers.offline().begin()->first
+              + "' of this work queue may have the same subjects; delete it first");
     std::vector<const consumer_core*> near = consumers.colliding(asked.config.filters());
     std::ranges::sort(near);
     near.erase(std::unique(near.begin(), near.end()), near.end());

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "protocol/jetstream/limits.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 
@@ -12,6 +13,7 @@ struct consumer_limits {
   jetstream_server_limits server;
   /// For streams and accounts without a limit of their own; none unless above 0.
   std::int64_t default_max_consumers = 0;
+  shared_level level{};
 };
 
 } // namespace troupe::jetstream

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -100,7 +101,7 @@ void consumer_set::load(const storage::stored_consumer& from) {
   remove(from.name); // damage to the log may have cost the removal of a predecessor
   result<consumer_config> config = read_consumer_config(from.config);
   if (config) add(std::move(*config), from);
-  else offline_[from.name] = {from, "unsupported configuration: " + config.error().context};
+  else offline_[from.name] = {from, unsupported_text(config.error().context)};
   if (const consumer_core* one = find(from.name); one != nullptr && !one->cursor().is_ready())
     unready_.push_back(from.name);
 }

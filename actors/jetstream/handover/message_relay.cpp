@@ -67,7 +67,7 @@ void message_relay::announce(raft::node_id successor) {
   if (!core_.is_catching()) return;
   relay_note note = core_.first_note();
   note.batches = batches_;
-  member_.send_note(successor, encode_note(std::move(note)));
+  member_.send_note(successor, encode_note(std::move(note), member_.level()));
 }
 
 void message_relay::take(const routing::message& m, bool is_for_consumer) {
@@ -155,7 +155,7 @@ void message_relay::pass_on(raft::node_id successor) {
   if (!core_.is_passing()) return give_up(); // it was deposed before it could serve them
   while (std::optional<relay_note> taken = core_.take_note()) {
     replica_note note = std::move(*taken);
-    if (!member_.send_note(successor, encode_note(note)))
+    if (!member_.send_note(successor, encode_note(note, member_.level())))
       return core_.put_back(std::get<relay_note>(std::move(note)));
     stranded_since_.reset();
   }

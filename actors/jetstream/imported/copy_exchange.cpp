@@ -5,9 +5,9 @@
 #include <mutex>
 
 #include "actors/jetstream/members/rescue_core.hpp"
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
+#include "protocol/codec/field_codec.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -17,9 +17,9 @@ constexpr std::chrono::seconds warn_of_copies_after{5}, warn_of_copies_every{30}
 constexpr std::chrono::seconds release_again_after{5};
 
 template <class T>
-call_reply reply_with(const T& answer) {
+call_reply reply_with(const T& answer, level_number level) {
   call_reply out;
-  out.response = encode_fields(answer);
+  out.response = encode_fields(answer, level);
   return out;
 }
 
@@ -46,13 +46,13 @@ std::vector<held_copy> copy_exchange::own_copies() const {
 
 bool copy_exchange::serve(const call_body& call, const call_port::on_reply& reply) {
   if (std::holds_alternative<copies_call>(call)) {
-    reply(reply_with(own_copies()));
+    reply(reply_with(own_copies(), context_.port.level()));
     return true;
   }
   const auto* asked = std::get_if<consumers_call>(&call);
   if (asked == nullptr) return false;
-  const auto then = [reply, label = asked->heir.label()](const result<consumer_page>& page) {
-    if (page) return reply(reply_with(*page));
+  const auto then = [this, reply, label = asked->heir.label()](const result<consumer_page>& page) {
+    if (page) return reply(reply_with(*page, context_.port.level()));
     if (page.error().code != errc::not_found)
       log::error("Stream {}: the imported consumers cannot be read: {}", label,
                  page.error().context);

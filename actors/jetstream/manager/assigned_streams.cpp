@@ -87,13 +87,8 @@ void assigned_streams::carry_out(const local_order& order) {
   if (const auto* chosen = std::get_if<release_copy>(&order))
     return finish_order(chosen->done, result<void>(thrown),
                         [&] { return copies_.release(*chosen); });
-  const auto& save = std::get<save_catalog>(order);
-  finish_order(save.done, result<void>(thrown), [&] {
-    node_storage& store = *parts_.storage;
-    return storage::replace_file(
-        *store.disk, catalog_path(),
-        storage::encode_sealed_file(catalog_magic, encode_snapshot(save.snapshot), store.keys));
-  });
+  const auto& catalog = std::get<save_catalog>(order);
+  finish_order(catalog.done, result<void>(thrown), [&] { return save(catalog); });
 }
 
 // The domain.
@@ -116,7 +111,26 @@ result<void> assigned_streams::begin_domain(const open_domain& order) {
   if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
   const raft::node_id voter = order.founds ? cluster.self : raft::node_id{};
   if (auto ok = reset_group(*cluster.log, raft::meta_group, voter); !ok) return ok;
-  return parts_.storage->directory->set_identity({value(cluster.self), value(order.domain)});
+  return set_identity(order.domain, order.level);
+}
+
+/// No byte of a level is written before the store refuses the releases that lack it.
+result<void> assigned_streams::set_identity(raft::domain_id domain, level_number level) const {
+  cluster_tools& cluster = *parts_.tools->cluster;
+  auto ok = parts_.storage->directory->set_identity({value(cluster.self), value(domain), level});
+  if (ok) cluster.level.set(level);
+  return ok;
+}
+
+result<void> assigned_streams::save(const save_catalog& order) const {
+  node_storage& store = *parts_.storage;
+  if (order.level > store.directory->identity().level) {
+    if (auto ok = set_identity(order.snapshot.domain, order.level); !ok) return ok;
+    log::info("JetStream cluster: this server uses protocol level {}", order.level);
+  }
+  const std::string content = encode_snapshot(order.snapshot, order.level);
+  return storage::replace_file(*store.disk, catalog_path(),
+                               storage::encode_sealed_file(catalog_magic, content, store.keys));
 }
 
 result<std::optional<catalog_snapshot>>
@@ -242,18 +256,30 @@ result<void> assigned_streams::place(const stream_assignment& stream, const appl
     local = &of.streams.at(stream.name);
   }
   local->is_listed = true;
-  if (local->meta.group != stream.group()) {
-    result<void> how = regroup_stream(parts_, supervisor_, *local, stream);
-    if (how) how = refresh(of, *local, stream, plan);
+  return align({&of, local}, stream, plan, unopened);
+}
+
+result<void> assigned_streams::align(stream_ref which, const stream_assignment& stream,
+                                     const apply_plan& plan, std::vector<stream_ref>& unopened) {
+  account_entry& of = *which.of;
+  stream_entry& local = *which.stream;
+  const bool knows_format = local.meta.unsupported.empty();
+  if (knows_format && local.meta.config != stream.config
+      && (!stream.unsupported.empty() || !read_stream_config(local.meta.config)))
+    if (auto ok = supervisor_.replace_config(local, stream.config); !ok) return ok;
+  // Otherwise its group, peers and version wait for a release that reads it.
+  const bool is_supported = knows_format && stream.unsupported.empty();
+  if (is_supported && local.meta.group != stream.group()) {
+    result<void> how = regroup_stream(parts_, supervisor_, local, stream);
+    if (how) how = refresh(of, local, stream, plan);
     // At once, since its clients are waiting.
-    const stream_ref again{&of, local};
-    if (!of.share.empty() && !local->actor)
-      supervisor_.open_entries({&again, 1}, node_phase::running);
+    if (!of.share.empty() && !local.actor)
+      supervisor_.open_entries({&which, 1}, node_phase::running);
     return how;
   }
-  if (!of.share.empty() && !local->actor && local->offline.empty() && !local->restoring)
-    unopened.push_back({&of, local});
-  return refresh(of, *local, stream, plan);
+  if (!of.share.empty() && !local.actor && local.offline.empty() && !local.restoring)
+    unopened.push_back(which);
+  return is_supported ? refresh(of, local, stream, plan) : result<void>{};
 }
 
 result<void> assigned_streams::refresh(account_entry& of, stream_entry& local,
@@ -296,9 +322,8 @@ void assigned_streams::create_new(const apply_plan& plan) {
 
 result<void> assigned_streams::create(account_entry& of, const stream_assignment& stream,
                                       const apply_plan& plan) {
-  const auto config = read_stream_config(stream.config);
-  if (!config) return config.error();
-  const bool is_in_memory = config->storage == storage_type::memory;
+  const bool is_in_memory =
+      outline_stream_config(stream.name, stream.config).storage == storage_type::memory;
   stream_entry entry;
   storage::stream_meta& meta = entry.meta;
   meta.account = stream.account;
@@ -341,7 +366,7 @@ offer_call assigned_streams::unlisted(raft::domain_id domain) {
       if (stream.held || stream.restoring || stream.is_listed) continue;
       if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
       const auto config = read_stream_config(meta.config);
-      if (!config || config->name != name) continue;
+      if (!config || config->name != name || !meta.unsupported.empty()) continue;
       offered_stream& one = out.streams.emplace_back();
       one.stream = {stream.id(), account, name, meta.config, meta.created, {}, {}, {}};
       one.stream.moves.group = meta.group;

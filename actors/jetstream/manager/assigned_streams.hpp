@@ -28,6 +28,8 @@ public:
 private:
   result<stored_meta> open(const open_domain& order);
   result<void> begin_domain(const open_domain& order);
+  result<void> set_identity(raft::domain_id domain, level_number level) const;
+  result<void> save(const save_catalog& order) const;
   result<std::optional<catalog_snapshot>> read_catalog(raft::domain_id domain) const;
   std::string catalog_path() const;
 
@@ -35,6 +37,9 @@ private:
   result<void> remove(const stream_tombstone& tombstone);
   /// Adds the stream to `unopened` if it is new here, or a plan that failed has left it so.
   result<void> place(const stream_assignment& stream, const apply_plan& plan,
+                     std::vector<stream_ref>& unopened);
+  /// The rest of `place`, for a stream that this node has.
+  result<void> align(stream_ref which, const stream_assignment& stream, const apply_plan& plan,
                      std::vector<stream_ref>& unopened);
   result<void> leave(const stream_assignment& stream);
   /// Gives it the catalog's version of configuration, peers and wish.

@@ -87,7 +87,13 @@ std::string manager_requests::answer_system(const call& c) {
 std::optional<std::string> manager_requests::answer_routed(const call& c) const {
   const request_route& route = c.request->route;
   const stream_entry* stream = c.of->find(c.what.stream);
-  if (stream != nullptr && !stream->actor) return c.refuse(stream->offline_error());
+  if (stream != nullptr && !stream->actor) {
+    // Replicas of a later release may be electing a leader.
+    const bool may_have_leader = stream->is_unsupported && stream->meta.group != 0
+                                 && route.purpose != request_purpose::last_resort;
+    if (may_have_leader && parts_.front->route_again(c.what.call, c.request)) return std::nullopt;
+    return c.refuse(stream->offline_error());
+  }
   if (route.purpose == request_purpose::last_resort) {
     if (stream == nullptr || c.what.call != api_call::stream_info)
       return c.refuse(api_errc::cluster_not_avail);

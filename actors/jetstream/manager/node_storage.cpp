@@ -59,6 +59,7 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
   for (const std::string& note : (*opened)->notes())
     log::warn("JetStream: {}", note);
   if ((*opened)->was_damaged()) node.watch->on_quarantined();
+  node.members = (*opened)->load(raft::meta_group).newest_members.value_or(raft::membership{});
   node.log = std::make_shared<raft::log_writer>(std::move(*opened));
   return {};
 }

@@ -46,6 +46,7 @@ struct node_storage {
   std::unique_ptr<wait_pool> readers, compactors, memory_compactors;
   std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
   bool was_removed = false;              // from that cluster, before this start
+  raft::membership members;              // of its meta group, at this start
 };
 
 } // namespace troupe::jetstream

@@ -19,6 +19,7 @@ observe::stream_status status_of(const stream_entry& stream) {
   observe::stream_status out;
   out.name = stream.meta.name;
   out.offline = stream.offline;
+  out.awaits_release = stream.is_unsupported && stream.meta.id != 0;
   out.last_error = stream.last_error;
   out.restarts = stream.restarts.total();
   out.is_replicated = stream.meta.group != 0;

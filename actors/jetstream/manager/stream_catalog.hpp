@@ -48,7 +48,8 @@ struct stream_entry {
   storage::stream_meta meta; // id 0: in memory
   stream_handle actor;       // null: offline, being restored, or its account has no JetStream
   std::shared_ptr<stream_link> link;
-  std::string offline; // the reason
+  std::string offline;         // the reason
+  bool is_unsupported = false; // offline, since a later release has written it
   bool restoring = false;
   std::string last_error;
   restart_budget restarts{restarts_per_minute, std::chrono::minutes(1)};

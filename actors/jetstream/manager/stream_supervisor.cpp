@@ -58,7 +58,7 @@ stream_supervisor::stream_supervisor(const manager_parts& parts,
     : parts_(parts), catalog_(*parts.catalog), on_failure_(std::move(on_failure)) {
   storage::store_directory& directory = *parts_.storage->directory;
   for (const storage::stream_meta& meta : directory.streams()) {
-    if (meta.config.empty()) {
+    if (meta.config.empty() && meta.unsupported.empty()) {
       log::warn("Stream '{} > {}': removing an unfinished restore", meta.account, meta.name);
       if (auto ok = directory.remove(meta.id); !ok) log::error("{}", ok.error().context);
       continue;
@@ -75,11 +75,13 @@ stream_supervisor::stream_supervisor(const manager_parts& parts,
   }
 }
 
-void stream_supervisor::set_offline(stream_entry& stream, const std::string& reason) const {
+void stream_supervisor::set_offline(stream_entry& stream, const std::string& reason,
+                                    errc kind) const {
   log::error("Stream '{} > {}' is offline: {}", stream.meta.account, stream.meta.name, reason);
   const std::lock_guard lock(catalog_.mutex);
   stream.actor = nullptr;
   stream.offline = reason;
+  stream.is_unsupported = kind == errc::unsupported;
 }
 
 result<stream_place>
@@ -144,6 +146,7 @@ result<void> stream_supervisor::spawn(opening& what) const {
   what.stream->actor = std::move(actor);
   what.stream->link = std::move(link);
   what.stream->offline.clear();
+  what.stream->is_unsupported = false;
   what.stream->started = std::chrono::steady_clock::now();
   return {};
 }
@@ -168,7 +171,8 @@ void stream_supervisor::join_group(stream_entry& stream, stream_setup& setup) co
 void stream_supervisor::open(std::span<opening> streams, node_phase phase) {
   for_each_in_parallel(streams.size(), [&](std::size_t i) {
     try {
-      if (auto ok = spawn(streams[i]); !ok) set_offline(*streams[i].stream, ok.error().context);
+      if (auto ok = spawn(streams[i]); !ok)
+        set_offline(*streams[i].stream, ok.error().context, ok.error().code);
     } catch (const std::exception& e) {
       set_offline(*streams[i].stream, e.what());
     }
@@ -212,9 +216,14 @@ void stream_supervisor::open_entries(std::span<const stream_ref> streams, node_p
   std::vector<opening> able;
   for (const auto& [of, stream] : streams) {
     const auto config = read_stream_config(stream->meta.config);
-    if (!config || config->name != stream->meta.name) {
-      set_offline(*stream, "unsupported configuration: "
-                               + (config ? "it names another stream" : config.error().context));
+    const std::string fault = config ? stream->meta.unsupported : config.error().context;
+    if (!fault.empty()) {
+      enroll(*of, *stream, outline_stream_config(stream->meta.name, stream->meta.config));
+      set_offline(*stream, unsupported_text(fault), errc::unsupported);
+      continue;
+    }
+    if (config->name != stream->meta.name) {
+      set_offline(*stream, "unsupported configuration: it names another stream");
       continue;
     }
     enroll(*of, *stream, *config);
@@ -267,7 +276,7 @@ void stream_supervisor::update_limits(const account_entry& of) const {
 consumer_limits stream_supervisor::limits_of(const account_entry& of, std::int64_t replicas) const {
   const jetstream_limits* limits = limits_for(of.share, replicas);
   return {limits != nullptr ? *limits : jetstream_limits{}, catalog_.server_limits(),
-          catalog_.options.default_max_consumers};
+          catalog_.options.default_max_consumers, parts_.front->identity().level};
 }
 
 std::string stream_supervisor::consumers_beyond(const stream_handle& stream,
@@ -327,6 +336,21 @@ result<stream_info_ptr> stream_supervisor::launch(account_entry& of, stream_entr
   if (why.context.empty()) why.context = "the stream failed at its start";
   if (auto ok = remove(of, {stream.meta.name}); !ok) log::error("{}", ok.error().context);
   return why;
+}
+
+result<void> stream_supervisor::replace_config(stream_entry& stream,
+                                               const std::string& config) const {
+  suspend(stream);
+  storage::stream_meta changed = stream.meta;
+  changed.config = config;
+  if (changed.id != 0)
+    if (auto ok = parts_.storage->directory->update(changed); !ok) {
+      set_offline(stream, "its configuration cannot be stored: " + ok.error().context);
+      return ok;
+    }
+  const std::lock_guard lock(catalog_.mutex);
+  stream.meta = std::move(changed);
+  return {};
 }
 
 result<stream_info_ptr> stream_supervisor::update(account_entry& of, stream_entry& stream,

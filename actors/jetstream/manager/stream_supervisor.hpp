@@ -81,6 +81,9 @@ public:
   /// Removes the stream if it fails. `files`: the content of a restored memory stream.
   result<stream_info_ptr> launch(account_entry& of, stream_entry& stream,
                                  std::shared_ptr<storage::file_system> files = nullptr);
+  /// Closes the stream and stores the text as it is: this release cannot read it, or the one
+  /// before.
+  result<void> replace_config(stream_entry& stream, const std::string& config) const;
   /// `changed`: its meta, but for the configuration. The info is nullptr if it does not run.
   result<stream_info_ptr> update(account_entry& of, stream_entry& stream,
                                  storage::stream_meta changed, const stream_config& config);
@@ -110,7 +113,8 @@ private:
   /// Registers the configuration, and the meter of its tier.
   void enroll(account_entry& of, stream_entry& stream, const stream_config& config) const;
   void join_group(stream_entry& stream, stream_setup& setup) const;
-  void set_offline(stream_entry& stream, const std::string& reason) const;
+  void set_offline(stream_entry& stream, const std::string& reason,
+                   errc kind = errc::unavailable) const;
   void finish(std::span<const stream_handle> streams, bool deleted) const;
 
   const manager_parts& parts_;

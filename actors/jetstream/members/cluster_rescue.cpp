@@ -25,8 +25,10 @@ call_reply cluster_rescue::own_standings() const {
   const std::lock_guard lock(local_.mutex);
   for (const auto& [account, of] : local_.accounts)
     for (const auto& [name, stream] : of.streams)
-      if (stream.actor && stream.meta.group != 0)
-        out.standings.push_back({stream.meta.group, stream.standing->read()});
+      // A replica that waits for a later release may be the longest, so it prevents a rescue.
+      if ((stream.actor || stream.is_unsupported) && stream.meta.group != 0)
+        out.standings.push_back({stream.meta.group, stream.actor ? stream.standing->read()
+                                                                 : stranded_board::standing{}});
   return out;
 }
 

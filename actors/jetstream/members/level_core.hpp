@@ -1,43 +1,44 @@
-// When the meta leader raises the domain's protocol level: once all members have offered a higher
-// one for a day. Until then a server can go back to its earlier release.
+// Decides whether a domain can raise its protocol level, and when `troupe cluster upgrade` is done.
+// Only that command raises the level: until then each server can go back to its earlier release.
 //
-// Pure. Lives as long as one leadership, so a new leader begins the day anew.
+// Pure; times are those of the steady clock.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
-#include <utility>
+#include <optional>
+#include <span>
+#include <string>
 
 #include "actors/jetstream/meta/placement.hpp"
+#include "actors/observe/release_snapshot.hpp"
+#include "actors/raft/peer_state.hpp"
 
 namespace troupe::jetstream {
 
-class level_core {
+/// For a node that enters a domain: the highest that all founders speak, or the domain's.
+level_number level_to_begin(raft::domain_id domain, bool founds,
+                            std::span<const raft::peer_state> heard);
+/// The highest level that all members speak. A member that is down may come back with any release.
+level_number common_level(const meta_catalog& catalog, const domain_view& view);
+observe::release_snapshot releases_of(const meta_catalog& catalog, const domain_view& view);
+
+/// One run of the command. Its owner sends a `level_call` to the meta leader until it has ended.
+class upgrade_run {
 public:
-  static constexpr std::chrono::hours probation{24};
+  static constexpr std::chrono::seconds timeout{8};
 
-  /// The highest level that all members speak. One that is down may come back with any release.
-  static std::uint32_t offered(const meta_catalog& catalog, const domain_view& view) {
-    const std::uint32_t present = catalog.domain().level;
-    std::uint32_t least = UINT32_MAX;
-    for (const auto& [id, node] : catalog.nodes()) {
-      if (catalog.is_gone(id)) continue;
-      const auto heard = std::ranges::find(view.nodes, id, &heard_node::id);
-      least = std::min(least, heard != view.nodes.end() && heard->is_up ? heard->level : present);
-    }
-    return least == UINT32_MAX ? present : std::max(least, present);
-  }
-
-  /// The level that the domain is to have now.
-  std::uint32_t step(const meta_catalog& catalog, const domain_view& view) {
-    const std::uint32_t now = offered(catalog, view);
-    if (std::exchange(offered_, now) != now) since_ = view.now;
-    return view.now - since_ >= probation ? now : catalog.domain().level;
-  }
+  /// The error names the members that are down or older than others.
+  static result<upgrade_run> begin(const meta_catalog& catalog, const domain_view& view);
+  /// The text for the operator once all members write at the new level; an error at the timeout.
+  std::optional<result<std::string>> step(const meta_catalog& catalog,
+                                          const domain_view& view) const;
 
 private:
-  std::uint32_t offered_ = 0;
-  std::chrono::nanoseconds since_{};
+  upgrade_run(level_number from, level_number to, std::chrono::nanoseconds deadline)
+      : from_(from), to_(to), deadline_(deadline) {}
+
+  level_number from_, to_;
+  std::chrono::nanoseconds deadline_;
 };
 
 } // namespace troupe::jetstream

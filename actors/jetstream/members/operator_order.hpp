@@ -10,7 +10,7 @@
 namespace troupe::jetstream {
 
 struct operator_order {
-  enum class verb : std::uint8_t { rescue, raise_level } what = verb::rescue;
+  enum class verb : std::uint8_t { rescue, raise_level, upgrade } what = verb::rescue;
   std::string stream; // to rescue; empty: all, and the meta group
   /// Gets the text for the operator, on reactor 0; not if the node stops first.
   std::function<void(result<std::string>)> done;

@@ -198,6 +198,11 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
   }
   if (!rules_in_force.confirms_absence) search->current_at = meta_->applied();
   if (search->current_at && meta_->applied() >= *search->current_at) {
+    // A request that comes back has just had a leader, so it waits for the next one.
+    if (stream && !stream->unsupported.empty() && r->request->route.deadline == nanos{}) {
+      give_up_stream(r);
+      return true;
+    }
     if (stream && replica_of(*stream) != raft::node_id{}) return false;
     const auto why = check_request_body(r->what, r->request->body, r->strictness, true);
     r->refuse(why.value_or(stream ? lacking(*r, api_errc::stream_offline, stream->peers)
@@ -217,6 +222,8 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
 void api_router::give_up_stream(const routed_ptr& r) {
   const assignment_ptr stream = find(r->account(), r->what.stream);
   if (!stream) return refuse_without_meta(r);
+  if (!stream->unsupported.empty())
+    return r->refuse(make_api_error(api_errc::stream_offline_reason, stream->unsupported));
   const raft::node_id replica = replica_of(*stream);
   const bool are_all_up = std::ranges::all_of(
       stream->peers, [this](raft::node_id peer) { return context_.port.is_up(peer); });

@@ -42,7 +42,7 @@ bool call_port::send(raft::node_id to, call_message message) {
     context_.wake();
     return true;
   }
-  const std::string bytes = encode_call(message);
+  const std::string bytes = encode_call(message, context_.port.level());
   const std::string_view part = bytes;
   return context_.port.send(to, raft::lane_number{}, raft::calls_group, {&part, 1});
 }

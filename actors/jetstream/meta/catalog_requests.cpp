@@ -14,6 +14,7 @@
 #include "config/version.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/level_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -111,6 +112,8 @@ std::optional<change_call> catalog_requests::call_for(const routed_request& r, c
 void catalog_requests::configure(const routed_ptr& r, const caller& of) {
   stream_config_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  // A meta leader of an earlier release would not know the feature.
+  if (auto why = check_level(asked.config, context_.port.level())) return r->refuse(*why);
   auto made = call_for(*r, of, asked.config.num_replicas);
   if (!made) return r->refuse(api_errc::no_limits);
   change_call call = std::move(*made);
@@ -180,6 +183,7 @@ void catalog_requests::remove(const routed_ptr& r, const change_call& call,
 void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  if (auto why = check_level(asked.config, context_.port.level())) return r->refuse(*why);
   auto call = call_for(*r, of, asked.config.num_replicas);
   if (!call) return r->refuse(api_errc::no_limits);
   const bool migrates = r->route.purpose == request_purpose::migration;

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
@@ -39,7 +40,7 @@ inline std::string leader_subject(std::uint64_t stream, raft::node_id node) {
 inline std::string stream_queue(std::uint64_t stream) { return "_sys_." + std::to_string(stream); }
 
 inline std::string api_queue_group(std::string_view domain) {
-  return domain.empty() ? "_sys_.api" : "_sys_.api." + std::string(domain);
+  return std::string(gate_group).append(domain.empty() ? "" : ".").append(domain);
 }
 
 } // namespace troupe::jetstream

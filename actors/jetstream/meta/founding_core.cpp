@@ -88,6 +88,13 @@ raft::domain_id domain_of_hub(const founding_input& in) {
   return out;
 }
 
+level_number later_level_of(const founding_input& in, raft::domain_id domain) {
+  for (const std::vector<beating_node>* nodes : {&in.peers, &in.hub})
+    for (const beating_node& node : *nodes)
+      if (node.domain == domain && !speaks_level(node.domain_level)) return node.domain_level;
+  return 0;
+}
+
 } // namespace
 
 founding_step founding_core::step(const founding_input& in, nanos now) {
@@ -107,7 +114,10 @@ founding_step founding_core::step(const founding_input& in, nanos now) {
       out.what = founding_step::action::join;
     }
   }
-  return out.domain != raft::domain_id{} ? out : form(in, std::move(out), now);
+  if (out.domain == raft::domain_id{}) return form(in, std::move(out), now);
+  out.later_level = later_level_of(in, out.domain);
+  if (out.later_level != 0) out.what = founding_step::action::none;
+  return out;
 }
 
 founding_step founding_core::form(const founding_input& in, founding_step out, nanos now) {

@@ -23,12 +23,15 @@ struct stored_meta {
 /// Reads it. If the store has no domain or another one, it first forgets that one's meta group.
 struct open_domain {
   raft::domain_id domain{};
-  bool founds = false; // this node is the only voter
+  bool founds = false;              // this node is the only voter
+  level_number level = first_level; // with which a store begins that domain
   std::function<void(result<stored_meta>)> done;
 };
 
+/// Raises the level of the store and of the node first, if the catalog's is higher.
 struct save_catalog {
   catalog_snapshot snapshot;
+  level_number level = first_level;
   std::function<void(result<void>)> done;
 };
 

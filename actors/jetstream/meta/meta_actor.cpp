@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/jetstream/imported/copy_exchange.hpp"
+#include "actors/jetstream/members/cluster_upgrade.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/catalog_requests.hpp"
 #include "actors/jetstream/meta/founding_core.hpp"
@@ -79,6 +80,7 @@ private:
   std::optional<reconciler> reconciler_;
   std::optional<api_router> router_;
   std::optional<cluster_rescue> rescue_;
+  std::optional<cluster_upgrade> upgrade_;
   std::optional<copy_exchange> copies_;
   std::optional<server_dismissal> dismissal_; // once the manager runs
   std::optional<catalog_requests> requests_;
@@ -123,6 +125,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       });
   router_.emplace(context_, meta_, *calls_, *setup_.front);
   rescue_.emplace(context_, meta_, *calls_, *setup_.front, *setup_.local);
+  upgrade_.emplace(context_, meta_, *calls_);
   copies_.emplace(context_, *calls_, *setup_.local);
   requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_, *setup_.migration);
   domain_report_.emplace(setup_, context_.port);
@@ -154,6 +157,7 @@ void meta_actor::on_exit() {
   if (router_) router_->refuse_all();
   requests_.reset();
   rescue_.reset();
+  upgrade_.reset();
   copies_.reset();
   dismissal_.reset();
   reconciler_.reset();
@@ -240,20 +244,11 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
 }
 
 void meta_actor::obey(const operator_order& order) {
-  constexpr std::chrono::seconds patience{3};
-  if (order.what == operator_order::verb::rescue) {
-    // A cluster without a meta leader needs the other rescue first.
-    const bool is_led = meta_ && meta_->member().leader() != raft::node_id{};
-    const std::string text = is_led ? copies_->rescue(order.stream) : "";
-    return text.empty() ? rescue_->run(order) : order.done(text);
-  }
-  if (!meta_ || meta_->member().leader() == raft::node_id{})
-    return order.done(error{errc::unavailable, "the server knows no meta leader"});
-  calls_->call(meta_->member().leader(), level_call{}, home().now() + patience,
-               [done = order.done](const call_reply& reply) {
-                 if (reply.outcome == call_outcome::done) return done(reply.response);
-                 done(error{errc::io_failed, "the meta leader has not answered; try again"});
-               });
+  if (order.what != operator_order::verb::rescue) return upgrade_->run(order);
+  // A cluster without a meta leader needs the other rescue first.
+  const bool is_led = meta_ && meta_->member().leader() != raft::node_id{};
+  const std::string text = is_led ? copies_->rescue(order.stream) : "";
+  return text.empty() ? rescue_->run(order) : order.done(text);
 }
 
 // The domain.
@@ -265,6 +260,8 @@ void meta_actor::survey() {
   context_.tools.network->set_facts(own_);
   context_.tools.log->tick();
   if (meta_) meta_->set_view(view_of());
+  if (meta_) setup_.set_members(meta_->member().members());
+  upgrade_->on_view();
   if (dismissal_) dismissal_->call_removed();
   if (meta_ && reconciler_->has_applied_catalog()) copies_->survey(domain_);
   if (!is_opening_) follow(founding_->step(founding_of(), home().now()));
@@ -280,6 +277,7 @@ raft::node_facts meta_actor::own_facts() const {
   raft::node_facts own = setup_.configured();
   const stream_catalog& local = *setup_.local;
   own.domain = domain_;
+  own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : first_level;
   own.memory_room = local.usage->memory.limit;
   own.disk_room = local.usage->disk.limit;
   own.has_streams =
@@ -297,7 +295,8 @@ founding_input meta_actor::founding_of() const {
   for (const raft::peer_state& peer : context_.port.peers()) {
     if (!peer.is_up) continue;
     const raft::node_facts& facts = peer.facts;
-    const beating_node node{peer.id, facts.name, facts.domain, facts.has_streams, facts.is_outpost};
+    const beating_node node{peer.id,           facts.name,       facts.domain,
+                            facts.has_streams, facts.is_outpost, facts.domain_level};
     if (!is_beyond_leaf(facts)) {
       // The hub of another server of this cluster is heard too.
       if (facts.cluster == own_.cluster || std::ranges::count(links_->raft_peers, facts.name) != 0)
@@ -314,17 +313,21 @@ founding_input meta_actor::founding_of() const {
 domain_view meta_actor::view_of() {
   domain_view view;
   view.now = home().now();
+  view.level = own_.domain_level;
   view.wall = observe::wall_nanoseconds();
   const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up,
-                       std::uint32_t level) {
+                       level_number level, std::string_view release) {
     view.nodes.push_back({id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room,
-                          facts.disk_room, level, facts.is_outpost && is_beyond_leaf(facts)});
+                          facts.disk_room, level, facts.is_outpost && is_beyond_leaf(facts),
+                          std::string(release), facts.domain_level});
     context_.tools.set_name(id, facts.name);
   };
-  add(context_.port.self(), own_, true, raft::protocol_level);
+  add(context_.port.self(), own_, true, own_release().level, own_release().version);
   for (const raft::peer_state& peer : context_.port.peers()) {
-    if (peer.facts.domain == domain_) add(peer.id, peer.facts, peer.is_up, peer.level);
-    else if (peer.is_up && peer.facts.domain == raft::domain_id{} && !is_beyond_leaf(peer.facts))
+    if (peer.facts.domain == domain_)
+      add(peer.id, peer.facts, peer.is_up, peer.level, peer.release);
+    else if (peer.is_up && peer.facts.domain == raft::domain_id{} && !is_beyond_leaf(peer.facts)
+             && peer.level >= view.level)
       view.joining.push_back(peer.id);
   }
   view.size_of = [board = context_.tools.board](std::uint64_t id) {
@@ -342,6 +345,8 @@ void meta_actor::follow(founding_step step) {
     log::error("JetStream: these servers have streams of another JetStream cluster: {}. The two "
                "do not merge; separate them, or start the servers of one with empty stores",
                step.conflict);
+  if (step.later_level > standing_.later_level)
+    log::error("JetStream cannot serve: {}", later_level_text(step.later_level));
   if (step.stays_apart && !standing_.stays_apart)
     log::warn("JetStream not extended: this side has a JetStream of its own, or a server without "
               "the system account's remote. Give it a domain of its own, or set `extension_hint`");
@@ -373,7 +378,9 @@ void meta_actor::open(raft::domain_id domain, bool founds) {
     failure_.clear();
     survey();
   };
-  context_.order(open_domain{domain, founds, context_.back_to<result<stored_meta>>(alive_, then)});
+  const level_number level = level_to_begin(domain, founds, context_.port.peers());
+  context_.order(
+      open_domain{domain, founds, level, context_.back_to<result<stored_meta>>(alive_, then)});
 }
 
 /// Draws the requests of servers without JetStream away from a silent node, whose routes may stay
@@ -402,7 +409,7 @@ void meta_actor::report() {
   out.has_domain = domain_ != raft::domain_id{};
   out.awaited = standing_.awaited;
   out.conflict = standing_.conflict;
-  out.failure = failure_;
+  out.failure = standing_.later_level != 0 ? later_level_text(standing_.later_level) : failure_;
   out.group.name = setup_.configured().cluster;
   if (meta_) {
     const raft::group_member& member = meta_->member();
@@ -415,6 +422,7 @@ void meta_actor::report() {
     out.is_current = member.is_current();
     out.has_applied_catalog = reconciler_->has_applied_catalog();
     out.pending = member.last().index - std::min(member.last().index, meta_->applied());
+    out.releases = releases_of(meta_->catalog(), meta_->view());
     domain_report_->on_meta_group(member, out);
   }
   setup_.board->write(std::move(out));

@@ -65,6 +65,8 @@ struct meta_setup {
   std::shared_ptr<meta_board> board;
   std::shared_ptr<migration_node> migration;
   std::function<link_census_ptr()> census;
+  /// Tells the census the members of the meta group.
+  std::function<void(const raft::membership&)> set_members;
   /// Name, cluster and tags as they are configured now.
   std::function<raft::node_facts()> configured;
   raft::domain_id domain{}; // of the store

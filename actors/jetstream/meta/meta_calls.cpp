@@ -1,6 +1,6 @@
 #include "actors/jetstream/meta/meta_calls.hpp"
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 
 namespace troupe::jetstream {
@@ -40,7 +40,9 @@ void fields(auto& io, call_reply& x) {
 }
 void fields(auto& io, call_message& x) { io(x.id, x.body); }
 
-std::string encode_call(const call_message& message) { return encode_fields(message); }
+std::string encode_call(const call_message& message, level_number level) {
+  return encode_fields(message, level);
+}
 
 std::optional<call_message> decode_call(std::string_view bytes) {
   auto message = decode_fields<call_message>(bytes);

@@ -125,9 +125,9 @@ struct node_report {
 };
 
 enum class call_outcome : std::uint8_t {
-  done,
-  again,   // nothing has happened: the node does not lead, or waits for other nodes
-  unknown, // the node has ceased to lead, or has not answered
+  done = 0,
+  again = 1,   // nothing has happened: the node does not lead, or waits for other nodes
+  unknown = 2, // the node has ceased to lead, or has not answered
 };
 
 struct call_reply {
@@ -151,7 +151,7 @@ struct call_message {
   call_body body;
 };
 
-std::string encode_call(const call_message& message);
+std::string encode_call(const call_message& message, level_number level);
 std::optional<call_message> decode_call(std::string_view bytes);
 
 } // namespace troupe::jetstream

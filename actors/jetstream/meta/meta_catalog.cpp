@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/replica/field_codec.hpp"
-#include "protocol/raft/envelope.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
@@ -47,8 +46,9 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
 }
 
 result<void> meta_catalog::put(stream_assignment stream) {
-  const auto config = read_stream_config(stream.config);
-  if (!config) return config.error();
+  auto config = read_stream_config(stream.config);
+  stream.unsupported = config ? "" : unsupported_text(config.error().context);
+  if (!config) config = outline_stream_config(stream.name, stream.config);
   if (stream.peers.empty() || config->name != stream.name)
     return error{errc::malformed, "a stream has no peers, or two names"};
   catalog_account& in = accounts_[stream.account];
@@ -79,9 +79,7 @@ bool meta_catalog::drop_gone_nodes(stream_tombstone& tombstone) const {
 }
 
 result<void> meta_catalog::set_domain(const domain_state& next) {
-  if (next.level > raft::protocol_level)
-    return error{errc::unavailable, "the cluster has protocol level " + std::to_string(next.level)
-                                        + ", which this release does not speak; upgrade it"};
+  if (!speaks_level(next.level)) return error{errc::unavailable, later_level_text(next.level)};
   domain_ = next;
   for (auto at = tombstones_.begin(); at != tombstones_.end();)
     at = drop_gone_nodes(at->second) ? std::next(at) : tombstones_.erase(at);
@@ -157,7 +155,7 @@ std::string meta_catalog::encode() const {
       lists.streams.push_back(*stream);
   for (const auto& [id, tombstone] : tombstones_)
     lists.tombstones.push_back(tombstone);
-  field_writer out;
+  auto out = field_writer::marked(domain_.level);
   out(lists, domain_);
   for (const stream_assignment& stream : lists.streams)
     out(stream.moves);
@@ -167,7 +165,7 @@ std::string meta_catalog::encode() const {
 result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
   catalog_lists lists;
   domain_state state;
-  field_reader in(bytes);
+  auto in = field_reader::marked(bytes);
   in(lists);
   if (!in.is_done()) {
     in(state);
@@ -186,8 +184,8 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
   return out;
 }
 
-std::string encode_command(const catalog_command& command) {
-  field_writer out;
+std::string encode_command(const catalog_command& command, level_number level) {
+  auto out = field_writer::marked(level);
   out(command);
   if (const auto* stream = std::get_if<stream_assignment>(&command)) out(stream->moves);
   return out.take();
@@ -195,7 +193,7 @@ std::string encode_command(const catalog_command& command) {
 
 std::optional<catalog_command> decode_command(std::string_view bytes) {
   catalog_command command;
-  field_reader in(bytes);
+  auto in = field_reader::marked(bytes);
   in(command);
   if (auto* stream = std::get_if<stream_assignment>(&command); stream != nullptr && !in.is_done())
     in(stream->moves);
@@ -203,7 +201,9 @@ std::optional<catalog_command> decode_command(std::string_view bytes) {
   return command;
 }
 
-std::string encode_snapshot(const catalog_snapshot& snapshot) { return encode_fields(snapshot); }
+std::string encode_snapshot(const catalog_snapshot& snapshot, level_number level) {
+  return encode_fields(snapshot, level);
+}
 
 std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes) {
   auto snapshot = decode_fields<catalog_snapshot>(bytes);

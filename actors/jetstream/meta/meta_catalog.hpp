@@ -17,6 +17,7 @@
 
 #include "actors/jetstream/manager/stream_registry.hpp"
 #include "protocol/raft/ids.hpp"
+#include "protocol/release.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::jetstream {
@@ -34,10 +35,10 @@ inline bool has_node(std::span<const raft::node_id> nodes, raft::node_id node) {
 }
 
 enum class node_role : std::uint8_t {
-  member,
-  draining, // removed by an operator; it votes until it has handed its streams over
-  removed,
-  lost, // left out by a rescue of the meta group, so its log may contradict the group's
+  member = 0,
+  draining = 1, // removed by an operator; it votes until it has handed its streams over
+  removed = 2,
+  lost = 3, // left out by a rescue of the meta group, so its log may contradict the group's
 };
 
 struct node_departure {
@@ -46,12 +47,12 @@ struct node_departure {
 };
 
 struct domain_state {
-  std::uint32_t level = 1;   // of the protocol: writers use nothing above it
-  std::uint16_t rescues = 0; // of the meta group
+  level_number level = first_level; // of the protocol: writers use nothing above it
+  std::uint16_t rescues = 0;        // of the meta group
   std::vector<node_departure> departures;
 };
 
-enum class change_kind : std::uint8_t { scaling, move };
+enum class change_kind : std::uint8_t { scaling = 0, move = 1 };
 
 struct peer_change {
   change_kind kind = change_kind::scaling;
@@ -82,6 +83,8 @@ struct stream_assignment {
   /// of the meta group the version leaps, since replicas may know those of lost entries.
   raft::log_index assigned{}, version{};
   stream_moves moves{};
+  /// Why this release cannot read `config`; the registry then has its outline. `apply` sets it.
+  std::string unsupported{};
 
   bool is_changing() const { return !moves.change.wanted.empty(); }
   /// The peers that it has once no change is under way.
@@ -127,7 +130,7 @@ struct catalog_account {
 
 class meta_catalog {
 public:
-  /// Errors: a stream has no peers, or a configuration that this release cannot read.
+  /// Errors: a stream has no peers, or this release does not speak the domain's level.
   result<void> apply(raft::log_index at, const catalog_command& command);
 
   const std::map<raft::node_id, catalog_node>& nodes() const { return nodes_; }
@@ -148,6 +151,7 @@ public:
     return role_of(node) == node_role::removed && load_of(node).streams > 0;
   }
 
+  /// At the level of its domain.
   std::string encode() const;
   /// Safe on any bytes.
   static result<meta_catalog> decode(std::string_view bytes);
@@ -168,7 +172,7 @@ private:
   domain_state domain_;
 };
 
-std::string encode_command(const catalog_command& command);
+std::string encode_command(const catalog_command& command, level_number level);
 std::optional<catalog_command> decode_command(std::string_view bytes);
 
 /// The catalog as of an entry: the content of its file, and of its transfer.
@@ -179,7 +183,7 @@ struct catalog_snapshot {
   std::string catalog;
 };
 
-std::string encode_snapshot(const catalog_snapshot& snapshot);
+std::string encode_snapshot(const catalog_snapshot& snapshot, level_number level);
 std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes);
 
 /// Without `moves`, which follow where they are needed.

@@ -6,9 +6,11 @@
 #include <tuple>
 #include <utility>
 
+#include "actors/jetstream/members/level_core.hpp"
 #include "protocol/invariant.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/level_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -50,7 +52,7 @@ std::int64_t saturated_sum(std::int64_t sum, std::int64_t bytes, std::int64_t ti
 } // namespace
 
 void meta_core::propose(const catalog_command& command) {
-  const result<void> applied = catalog_.apply(propose_(command), command);
+  const result<void> applied = catalog_.apply(propose_(command, catalog_.domain().level), command);
   invariant(static_cast<bool>(applied));
 }
 
@@ -60,6 +62,9 @@ void meta_core::on_view(domain_view view) {
   for (const raft::node_id node : awaited())
     waited_[node] += view.now - view_.now;
   view_ = std::move(view);
+  set_level(view_.level); // a founder's store has it before the catalog
+  for (heard_node& heard : view_.nodes)
+    heard.is_up = heard.is_up && heard.level >= catalog_.domain().level;
   for (const heard_node& heard : view_.nodes) {
     if (!heard.is_up) continue;
     const auto known = catalog_.nodes().find(heard.id);
@@ -71,10 +76,9 @@ void meta_core::on_view(domain_view view) {
   }
   adopt();
   members_.on_view();
-  set_level(levels_.step(catalog_, view_));
 }
 
-void meta_core::set_level(std::uint32_t level) {
+void meta_core::set_level(level_number level) {
   if (level <= catalog_.domain().level) return;
   domain_state next = catalog_.domain();
   next.level = level;
@@ -82,7 +86,7 @@ void meta_core::set_level(std::uint32_t level) {
 }
 
 std::string meta_core::raise_level() {
-  set_level(level_core::offered(catalog_, view_));
+  set_level(common_level(catalog_, view_));
   return "The cluster has protocol level " + std::to_string(catalog_.domain().level)
          + ". A higher one needs all servers up, with a release that speaks it.\n";
 }
@@ -163,8 +167,16 @@ std::optional<api_error> meta_core::check_held(const change_call& call) const {
 
 // Streams.
 
+std::optional<api_error> meta_core::check_unsupported(const change_call& call) const {
+  const assignment_ptr stream = catalog_.find(call.account, call.stream);
+  if (!stream || stream->unsupported.empty() || call.what == api_call::stream_delete)
+    return std::nullopt;
+  return make_api_error(api_errc::stream_offline_reason, stream->unsupported);
+}
+
 call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
   if (const auto why = check_held(call)) return refusal_of(call, *why);
+  if (const auto why = check_unsupported(call)) return refusal_of(call, *why);
   if (call.what == api_call::stream_create) return create(call, now, new_id);
   if (call.what == api_call::stream_restore) return check_restore(call);
   if (changes_members(call.what)) {
@@ -214,6 +226,7 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
   if (auto why = read_request(call.body, unknown_fields::ignored, asked))
     return refusal_of(call, *why);
   stream_config& config = asked.config;
+  if (auto why = check_level(config, catalog_.domain().level)) return refusal_of(call, *why);
   bool exists = false;
   if (auto why = catalog_.account(call.account)
                      .registry.check_create(call.stream, config, asked.pedantic,
@@ -240,6 +253,7 @@ call_reply meta_core::check_restore(const change_call& call) const {
   if (auto why = read_request(call.body, unknown_fields::ignored, asked))
     return refusal_of(call, *why);
   stream_config& config = asked.config;
+  if (auto why = check_level(config, catalog_.domain().level)) return refusal_of(call, *why);
   if (auto why = catalog_.account(call.account)
                      .registry.check_restore(call.stream, config, rules_for(call, config)))
     return refusal_of(call, *why);
@@ -256,6 +270,7 @@ call_reply meta_core::update(const change_call& call) {
   if (auto why = read_request(call.body, unknown_fields::ignored, asked))
     return refusal_of(call, *why);
   stream_config& config = asked.config;
+  if (auto why = check_level(config, catalog_.domain().level)) return refusal_of(call, *why);
   const stream_registry& registry = catalog_.account(call.account).registry;
   if (auto why =
           registry.check_update(call.stream, config, asked.pedantic, rules_for(call, config)))

@@ -12,7 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/members/level_core.hpp"
 #include "actors/jetstream/members/member_core.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/meta/placement.hpp"
@@ -21,8 +20,8 @@ namespace troupe::jetstream {
 
 class meta_core {
 public:
-  /// Appends the command to the group's log, and returns its index.
-  using proposer = std::function<raft::log_index(const catalog_command&)>;
+  /// Appends the command to the group's log at that level, and returns its index.
+  using proposer = std::function<raft::log_index(const catalog_command&, level_number)>;
 
   meta_core(meta_catalog committed, proposer propose, std::uint64_t seed = 0)
       : catalog_(std::move(committed)), propose_(std::move(propose)),
@@ -53,9 +52,11 @@ private:
   void adopt();
   /// The refusal of a new stream whose name an imported one is going to need.
   std::optional<api_error> check_held(const change_call& call) const;
+  /// The refusal of any change but the deletion of a stream that this release cannot read.
+  std::optional<api_error> check_unsupported(const change_call& call) const;
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
   call_reply check_restore(const change_call& call) const;
-  void set_level(std::uint32_t level);
+  void set_level(level_number level);
   call_reply update(const change_call& call);
   call_reply remove(const change_call& call);
   stream_registry::rules rules_for(const change_call& call, const stream_config& config) const;
@@ -65,7 +66,6 @@ private:
   proposer propose_;
   domain_view view_;
   member_core members_;
-  level_core levels_;
   std::map<raft::node_id, offer_call> offers_;
   std::map<raft::node_id, std::vector<stream_version>> held_; // as of their last offers
   std::map<raft::node_id, std::chrono::nanoseconds> waited_;  // for their offers

@@ -97,6 +97,8 @@ void meta_replica::apply_commands() {
       if (const auto* removal = std::get_if<stream_removal>(&*command))
         changes_.streams.emplace(removal->account, removal->name);
       save_at_ = std::min(save_at_, context_.now() + save_catalog_after);
+      // The node writes at a new level once its store has it.
+      if (catalog_.domain().level > context_.port.level()) save_at_ = context_.now();
     }
     member_.pop_command();
   }
@@ -115,8 +117,8 @@ void meta_replica::check_leadership() {
     leader_term_ = member_.term();
     leader_.emplace(
         catalog_,
-        [this](const catalog_command& command) {
-          return member_.propose(encode_command(command)).index;
+        [this](const catalog_command& command, level_number level) {
+          return member_.propose(encode_command(command, level)).index;
         },
         random_seed());
     if (auto order = std::exchange(seizure_, std::nullopt)) {
@@ -274,7 +276,7 @@ void meta_replica::exchange_catalog() {
   }
   if (member_.is_leader() && member_.applied().index >= loaded_)
     for (const raft::node_id to : asking)
-      member_.send_note(to, encode_snapshot(snapshot()));
+      member_.send_note(to, encode_snapshot(snapshot(), catalog_.domain().level));
   if (member_.needs_transfer() && !member_.is_receiving()) member_.begin_receiving();
   if (!member_.is_receiving() || member_.leader() == raft::node_id{} || is_saving_
       || context_.now() < ask_at_)
@@ -290,6 +292,7 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
   // A leader that has not applied all yet: this node's streams may be newer than its catalog.
   if (snapshot.at.index < loaded_ || snapshot.at.index < member_.applied().index) return;
   is_saving_ = true;
+  const level_number level = theirs->domain().level;
   const auto then =
       [this, at = snapshot.at, members = snapshot.members,
        next = std::make_shared<meta_catalog>(std::move(*theirs))](const result<void>& how) {
@@ -303,7 +306,7 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
         member_.install(at, members, {});
         log::info("JetStream has copied the catalog from the meta leader");
       };
-  context_.order(save_catalog{snapshot, context_.back_to<result<void>>(alive_, then)});
+  context_.order(save_catalog{snapshot, level, context_.back_to<result<void>>(alive_, then)});
 }
 
 void meta_replica::save_if_due() {
@@ -321,7 +324,8 @@ void meta_replica::save_if_due() {
     loaded_ = at.index;
     if (!member_.is_receiving()) member_.checkpoint(at, {});
   };
-  context_.order(save_catalog{snapshot(), context_.back_to<result<void>>(alive_, then)});
+  context_.order(save_catalog{snapshot(), catalog_.domain().level,
+                              context_.back_to<result<void>>(alive_, then)});
 }
 
 } // namespace troupe::jetstream

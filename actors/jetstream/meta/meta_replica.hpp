@@ -45,6 +45,7 @@ public:
 
   const raft::group_member& member() const { return member_; }
   const meta_catalog& catalog() const { return catalog_; }
+  const domain_view& view() const { return view_; }
   /// The catalog has all entries up to here.
   raft::log_index applied() const;
   /// Since its start the catalog has been current, so it is no older than the node's streams.

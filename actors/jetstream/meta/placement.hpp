@@ -21,8 +21,10 @@ struct heard_node {
   std::vector<std::string> tags;
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
-  std::uint32_t level = 1;                       // the highest of the protocol that it speaks
+  level_number level = first_level;              // the highest of the protocol that it speaks
   bool is_observer = false;                      // beyond a leaf connection: it does not vote
+  std::string release{};
+  level_number domain_level = first_level; // at which it writes
 };
 
 /// The domain as this node sees it now.
@@ -35,6 +37,7 @@ struct domain_view {
   std::int64_t max_ha_assets = 0; // of each node; 0: any number
   /// The bytes of the stream with that id, as last reported.
   std::function<std::uint64_t(std::uint64_t)> size_of = [](std::uint64_t) { return 0U; };
+  level_number level = first_level; // of this node's store
 };
 
 struct placement_request {

@@ -183,7 +183,7 @@ private:
       report_.behind = copy_->behind();
     }
     is_told_ = is_told_ || (!report_.failure.empty() && !reply.empty());
-    port_.answer(account_, reply, encode_fields(report_));
+    port_.answer(account_, reply, encode_fields(report_, port_.level()));
   }
 
   // copied_origin

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
@@ -41,14 +41,14 @@ struct moving_stream {
 };
 
 enum class desk_step : std::uint8_t {
-  renew,
-  prepare, // load the account
-  watch,   // note the acks
-  hold,    // queue the traffic
-  fence,   // see that nats-server has taken all that has left
-  check,   // the hold is unbroken
-  release, // to this cluster's streams
-  end,     // to whoever takes it
+  renew = 0,
+  prepare = 1, // load the account
+  watch = 2,   // note the acks
+  hold = 3,    // queue the traffic
+  fence = 4,   // see that nats-server has taken all that has left
+  check = 5,   // the hold is unbroken
+  release = 6, // to this cluster's streams
+  end = 7,     // to whoever takes it
 };
 
 struct desk_order {
@@ -83,7 +83,7 @@ struct moved_consumer {
   std::vector<sequence_span> acked;
 };
 
-enum class copy_step : std::uint8_t { report, finish, serve, cancel };
+enum class copy_step : std::uint8_t { report = 0, finish = 1, serve = 2, cancel = 3 };
 
 struct copy_order {
   copy_step step = copy_step::report;

@@ -88,7 +88,8 @@ private:
       return error{errc::unavailable, "this server has no route to a nats-server with JetStream"};
     const link_census_ptr census = run_.node.shared().census();
     for (const auto& [id, border] : census->borders)
-      if (auto ok = survey_foreign(id, border == api_border::migrating); !ok) return ok;
+      if (border != api_border::own_gates)
+        if (auto ok = survey_foreign(id, border == api_border::migrating); !ok) return ok;
     for (const observe::jetstream_peer& peer : census->jetstream_peers)
       if (peer.is == observe::jetstream_peer::relation::replicates) survey_own(peer.server_id);
     survey_own(run_.port.identity().server_id);

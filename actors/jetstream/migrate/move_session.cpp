@@ -28,11 +28,15 @@ move_session::~move_session() {
   for (const cluster_member& node : nodes_)
     run_.port.send(request_to(node.id, {move_, desk_step::end, {}, {}}));
   for (const std::string& copy : copies_)
-    run_.port.send({account_, copy, {}, encode_fields(copy_order{copy_step::cancel})});
+    run_.port.send(
+        {account_, copy, {}, encode_fields(copy_order{copy_step::cancel}, run_.port.level())});
 }
 
 bus_request move_session::request_to(raft::node_id node, const desk_order& order) const {
-  return {run_.port.identity().system_account, desk_subject(node), {}, encode_fields(order)};
+  return {run_.port.identity().system_account,
+          desk_subject(node),
+          {},
+          encode_fields(order, run_.port.level())};
 }
 
 void move_session::renew() {
@@ -41,7 +45,7 @@ void move_session::renew() {
   for (const cluster_member& node : nodes_)
     run_.port.send(request_to(node.id, {move_, desk_step::renew, {}, {}}));
   for (const std::string& copy : copies_)
-    run_.port.send({account_, copy, {}, encode_fields(copy_order{})});
+    run_.port.send({account_, copy, {}, encode_fields(copy_order{}, run_.port.level())});
 }
 
 const routing::account_ptr& move_session::account() {
@@ -101,7 +105,8 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
 
 result<copy_report> move_session::order_copy(const std::string& subject, const copy_order& order,
                                              nanos patience) {
-  const auto answer = run_.port.ask({account(), subject, {}, encode_fields(order)}, patience);
+  const auto answer =
+      run_.port.ask({account(), subject, {}, encode_fields(order, run_.port.level())}, patience);
   auto report = answer ? decode_fields<copy_report>(*answer) : std::nullopt;
   if (!report) return error{errc::io_failed, "the server that copies it does not answer"};
   if (!report->failure.empty()) return error{errc::unavailable, report->failure};

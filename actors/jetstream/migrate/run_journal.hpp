@@ -9,7 +9,7 @@
 #include <mutex>
 #include <string>
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 
 namespace troupe::jetstream {
 
@@ -19,7 +19,13 @@ struct migration_options {
 };
 
 struct run_event {
-  enum class kind : std::uint8_t { moved, would_move, warning, failed, summary } what{};
+  enum class kind : std::uint8_t {
+    moved = 0,
+    would_move = 1,
+    warning = 2,
+    failed = 3,
+    summary = 4
+  } what{};
   std::string account, stream, text;
   std::chrono::nanoseconds pause{};
 };

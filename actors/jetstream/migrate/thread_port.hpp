@@ -38,6 +38,7 @@ public:
       : front_(std::move(front)), listener_(std::move(listener)), stopping_(stopping) {}
 
   const api_identity& identity() const { return front_->identity(); }
+  level_number level() const { return identity().level.get(); }
   bool is_stopping() const { return stopping_; }
   /// Called before each wait, and every 50 ms during one. It must not wait.
   void while_waiting(std::function<void()> tick) { tick_ = std::move(tick); }

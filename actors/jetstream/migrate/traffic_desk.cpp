@@ -42,7 +42,9 @@ void traffic_desk::open(routing::internal_client& listener) {
         take(std::make_shared<const desk_order>(std::move(*order)),
              [this, in = m.account, reply = m.reply](const desk_answer& answer) {
                if (listener_ != nullptr && !reply.empty())
-                 listener_->publish(*in, {reply, {}, {}, encode_fields(answer)});
+                 listener_->publish(
+                     *in,
+                     {reply, {}, {}, encode_fields(answer, parts_.front->identity().level.get())});
              });
       });
 }

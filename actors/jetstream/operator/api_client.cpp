@@ -6,8 +6,8 @@
 #include <thread>
 #include <utility>
 
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/observe/units.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/headers.hpp"
 
 namespace troupe::jetstream {

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 
 namespace troupe::jetstream {
 namespace {

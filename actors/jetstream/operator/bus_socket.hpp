@@ -14,11 +14,11 @@ namespace troupe::jetstream {
 
 struct bus_frame {
   enum class kind : std::uint8_t {
-    accounts, // asks for those with streams; `done` has their names in `body`
-    enter,    // the account `body`, with a subscription to `subject`
-    message,  // in either direction
-    done,     // answers all but a message; `subject` has the reason of a refusal
-    listen,   // subscribes to `subject`, which replaces that of the last `listen`
+    accounts = 0, // asks for those with streams; `done` has their names in `body`
+    enter = 1,    // the account `body`, with a subscription to `subject`
+    message = 2,  // in either direction
+    done = 3,     // answers all but a message; `subject` has the reason of a refusal
+    listen = 4,   // subscribes to `subject`, which replaces that of the last `listen`
   };
   kind what{};
   std::string subject{}, reply{}, headers{}, body{};

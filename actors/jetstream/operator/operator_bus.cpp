@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "actors/jetstream/operator/bus_socket.hpp"
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/observe/logger.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/system_error.hpp"
 
 namespace troupe::jetstream {

@@ -32,8 +32,8 @@ public:
   bool has_requests() const { return !requests_.empty(); }
   /// Returns a message that has to be read first. The store notes the damage that it meets.
   std::optional<stream_seq> answer(const patch_source& from, held_notes::nanos now);
-  held_notes::addressed_notes take_ready(raft::log_index committed) {
-    return answers_.take_ready(committed);
+  held_notes::addressed_notes take_ready(raft::log_index committed, level_number level) {
+    return answers_.take_ready(committed, level);
   }
   held_notes::nanos held_since() const { return answers_.held_since(); }
 

@@ -148,7 +148,7 @@ patch_peers replica_repair::peers() const {
 }
 
 void replica_repair::ask(const std::optional<addressed_request>& request, nanos again_at) {
-  if (request) member_.send_note(request->first, encode_note(request->second));
+  if (request) member_.send_note(request->first, encode_note(request->second, member_.level()));
   s_.alarm.not_after(again_at);
 }
 

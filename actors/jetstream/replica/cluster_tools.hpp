@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "protocol/raft/names.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::raft {
 class log_writer;
@@ -25,6 +26,7 @@ class cluster_tools {
 public:
   raft::node_id self{};
   std::string system_account;
+  shared_level level; // as in store.meta; the manager sets it
   std::shared_ptr<raft::log_writer> log;
   std::shared_ptr<raft::raft_network> network;
   std::shared_ptr<cluster_board> board;

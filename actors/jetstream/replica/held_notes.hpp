@@ -19,16 +19,16 @@ public:
   using nanos = std::chrono::nanoseconds;
   using addressed_notes = std::vector<std::pair<raft::node_id, std::string>>;
 
-  void hold(raft::node_id to, const replica_note& note, raft::log_index after, nanos now) {
+  void hold(raft::node_id to, replica_note note, raft::log_index after, nanos now) {
     held_note& held = notes_.try_emplace(to, held_note{after, now, {}}).first->second;
     held.after = after;
-    held.bytes = encode_note(note);
+    held.note = std::move(note);
   }
 
-  addressed_notes take_ready(raft::log_index committed) {
+  addressed_notes take_ready(raft::log_index committed, level_number level) {
     addressed_notes out;
-    for (auto& [to, held] : notes_)
-      if (held.after <= committed) out.emplace_back(to, std::move(held.bytes));
+    for (const auto& [to, held] : notes_)
+      if (held.after <= committed) out.emplace_back(to, encode_note(held.note, level));
     std::erase_if(notes_, [committed](const auto& one) { return one.second.after <= committed; });
     return out;
   }
@@ -45,7 +45,7 @@ private:
   struct held_note {
     raft::log_index after{};
     nanos since{};
-    std::string bytes;
+    replica_note note;
   };
 
   std::map<raft::node_id, held_note> notes_;

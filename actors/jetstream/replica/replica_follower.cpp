@@ -32,8 +32,9 @@ replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole
   if (p_.member.needs_transfer()) return;
   const raft::log_position newest = newest_mark(marks);
   if (newest.index > p_.member.last().index) {
-    p_.member.stand_in(
-        newest, encode_checkpoint({marks, newest.index, storage::digest_of(p_.core.store())}));
+    p_.member.stand_in(newest,
+                       encode_checkpoint({marks, newest.index, storage::digest_of(p_.core.store())},
+                                         p_.member.level()));
   } else {
     p_.member.note_committed(newest);
   }
@@ -129,7 +130,7 @@ result<void> replica_follower::apply_transfer() {
                             [flag = is_reading_] { *flag = false; });
   } else {
     if (const auto request = transfer_->take_request(p_.core.store(), p_.turns.home().now()))
-      p_.member.send_note(transfer_->leader(), encode_note(*request));
+      p_.member.send_note(transfer_->leader(), encode_note(*request, p_.member.level()));
     p_.alarm.not_after(transfer_->next_due());
   }
   return {};
@@ -171,13 +172,15 @@ bool replica_follower::on_written(const commit_unit& unit) {
   if (!state->ends_transfer) {
     if (!p_.member.is_receiving()
         && (state->at != checkpointed_ || state->has_erasure || owes_checkpoint_))
-      p_.member.checkpoint(state->at,
-                           encode_checkpoint({state->marks, compares_after_, state->digest}),
-                           state->has_erasure);
+      p_.member.checkpoint(
+          state->at,
+          encode_checkpoint({state->marks, compares_after_, state->digest}, p_.member.level()),
+          state->has_erasure);
     if (std::exchange(owes_checkpoint_, false)) p_.member.promise_checkpoint();
   } else if (transfer_ && transfer_->is_installed()) {
     compares_after_ = transfer_->log_end();
-    const std::string stored = encode_checkpoint({state->marks, compares_after_, state->digest});
+    const std::string stored =
+        encode_checkpoint({state->marks, compares_after_, state->digest}, p_.member.level());
     if (p_.member.install(state->at, transfer_->head().members, stored)) {
       hole_ = storage::hole_kind::none;
       owes_checkpoint_ = false;

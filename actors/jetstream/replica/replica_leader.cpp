@@ -61,8 +61,10 @@ void replica_leader::load_config(const std::vector<storage::stored_consumer>& st
   const std::string_view text = entry->config;
   std::from_chars(text.data(), text.data() + text.size(), version_);
   auto config = read_stream_config(text.substr(text.find('\n') + 1));
-  if (!config) throw std::runtime_error("unsupported configuration: " + config.error().context);
-  s_.core.follow(std::move(*config));
+  if (config) return s_.core.follow(std::move(*config));
+  // A later version from the catalog replaces it in `update_config`.
+  if (s_.setup.place.version <= version_)
+    throw std::runtime_error(unsupported_text(config.error().context));
 }
 
 void replica_leader::update_config() {
@@ -147,7 +149,7 @@ void replica_leader::tell_pulls() {
     return replies;
   };
   if (auto note = g_.pulls.take_note(s_.turns.home().now(), waiting)) {
-    const std::string bytes = encode_note(std::move(*note));
+    const std::string bytes = encode_note(std::move(*note), g_.member.level());
     for (const raft::node_id peer : g_.member.members().voters)
       if (peer != g_.member.self()) g_.member.send_note(peer, bytes);
   }

@@ -2,8 +2,14 @@
 
 #include <algorithm>
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/line_word.hpp"
+
+namespace troupe::storage::format {
+
+void fields(auto& io, store_digest& x) { io(x.first, x.last, x.messages, x.bytes, x.last_time); }
+
+} // namespace troupe::storage::format
 
 namespace troupe::jetstream {
 
@@ -35,14 +41,13 @@ void fields(auto& io, open_fast_batch& x) { io(x.id, x.state); }
 void fields(auto& io, relay_note& x) { io(x.term, x.number, x.is_last, x.messages, x.batches); }
 void fields(auto& io, commit_request& x) { io(x.number); }
 void fields(auto& io, commit_note& x) { io(x.number, x.committed, x.upper); }
-void fields(auto& io, storage::format::store_digest& x) {
-  io(x.first, x.last, x.messages, x.bytes, x.last_time);
-}
 void fields(auto& io, replica_checkpoint& x) {
   io(x.marks.messages, x.marks.consumers, x.compares_after);
 }
 
-std::string encode_note(const replica_note& note) { return encode_fields(note); }
+std::string encode_note(const replica_note& note, level_number level) {
+  return encode_fields(note, level);
+}
 
 std::optional<replica_note> decode_note(std::string_view bytes) {
   auto note = decode_fields<replica_note>(bytes);
@@ -57,13 +62,16 @@ std::optional<replica_note> decode_note(std::string_view bytes) {
   return note;
 }
 
-std::string encode_checkpoint(const replica_checkpoint& state) {
-  return encode_fields(state) + (state.digest ? encode_fields(*state.digest) : std::string());
+std::string encode_checkpoint(const replica_checkpoint& state, level_number level) {
+  auto out = field_writer::marked(level);
+  out(state);
+  if (state.digest) out(*state.digest);
+  return out.take();
 }
 
 replica_checkpoint decode_checkpoint(std::string_view bytes) {
   replica_checkpoint state;
-  field_reader in(bytes);
+  auto in = field_reader::marked(bytes);
   in(state);
   if (!in.is_done()) in(state.digest.emplace());
   return in.is_done() ? state : replica_checkpoint{};

@@ -14,6 +14,7 @@
 #include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "protocol/raft/ids.hpp"
+#include "protocol/release.hpp"
 #include "storage/log/log_records.hpp"
 #include "storage/replica/mending.hpp"
 #include "storage/replica/patch.hpp"
@@ -113,7 +114,7 @@ using replica_note =
     std::variant<pulls_note, head_request, head_note, slice_request, slice_note, ids_request,
                  ids_note, patch_request, patch_note, relay_note, commit_request, commit_note>;
 
-std::string encode_note(const replica_note& note);
+std::string encode_note(const replica_note& note, level_number level);
 std::optional<replica_note> decode_note(std::string_view bytes);
 
 struct replica_checkpoint {
@@ -126,7 +127,7 @@ struct replica_checkpoint {
   stream_seq last() const { return digest ? digest->last : stream_seq{}; }
 };
 
-std::string encode_checkpoint(const replica_checkpoint& state);
+std::string encode_checkpoint(const replica_checkpoint& state, level_number level);
 /// Zeros for the empty state of a new group.
 replica_checkpoint decode_checkpoint(std::string_view bytes);
 /// The least that the files must have. Zeros in a transfer, which changes them without a

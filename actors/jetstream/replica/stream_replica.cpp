@@ -174,9 +174,9 @@ void stream_replica::end_turn() {
   if (leader_ && leader_->still_leads()) leader_->release();
   if (!leader_ || leader_->still_leads()) {
     if (member_.is_leader())
-      for (const auto& [to, note] : sender_.take_ready(member_.committed()))
+      for (const auto& [to, note] : sender_.take_ready(member_.committed(), member_.level()))
         member_.send_note(to, note);
-    for (const auto& [to, note] : patches_.take_ready(member_.committed()))
+    for (const auto& [to, note] : patches_.take_ready(member_.committed(), member_.level()))
       member_.send_note(to, note);
   }
   check_leader();
@@ -206,8 +206,8 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
     // A new leader does not know yet how much is committed, but it has all of that.
     const raft::log_index upper =
         member_.is_established() ? member_.committed() : member_.last().index;
-    member_.send_note(from,
-                      encode_note(commit_note{asked->number, member_.last_committed(), upper}));
+    member_.send_note(from, encode_note(commit_note{asked->number, member_.last_committed(), upper},
+                                        member_.level()));
   } else if (const auto* commit = std::get_if<commit_note>(&note)) {
     member_.note_committed(commit->committed);
     reads_.on_note(*commit);
@@ -227,7 +227,7 @@ void stream_replica::on_note_for_files(raft::node_id from, replica_note note) {
   if (const auto* asked = std::get_if<ids_request>(&note)) {
     if (asked->term != member_.term()) return;
     if (auto page = answer_recall(*asked, s_.core))
-      member_.send_note(from, encode_note(std::move(*page)));
+      member_.send_note(from, encode_note(std::move(*page), member_.level()));
   } else if (const auto* ids = std::get_if<ids_note>(&note)) {
     recall_.on_note(from, *ids, s_.core);
   } else {
@@ -246,7 +246,7 @@ void stream_replica::serve_gets() {
   if (has_been_current_ && !member_.is_leader() && !needs_leader)
     if (const auto request = reads_.advance(
             {s_.service.newest_get(), member_.leader(), member_.applied().index}, now()))
-      member_.send_note(member_.leader(), encode_note(*request));
+      member_.send_note(member_.leader(), encode_note(*request, member_.level()));
   const bool leaves_them =
       has_leader && !member_.is_leader() && !relay_.is_busy()
       && (needs_leader || reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
@@ -264,7 +264,7 @@ void stream_replica::recall_ids() {
   const raft::node_id peer = source_of_ids(member_);
   if (peer == member_.self()) return;
   if (const auto request = recall_.take_request(peer, member_.term(), now()))
-    member_.send_note(peer, encode_note(*request));
+    member_.send_note(peer, encode_note(*request, member_.level()));
   else if (recall_.is_done())
     log::warn("{}: {} does not send the ids of removed messages; for one duplicate window this "
               "replica may store such a message again",

@@ -36,8 +36,8 @@ public:
   bool has_requests() const { return !requests_.empty(); }
   /// The value is a message that has to be read first. Errors: a message cannot be read at all.
   result<std::optional<stream_seq>> answer(const transfer_source& from, nanos now);
-  held_notes::addressed_notes take_ready(raft::log_index committed) {
-    return answers_.take_ready(committed);
+  held_notes::addressed_notes take_ready(raft::log_index committed, level_number level) {
+    return answers_.take_ready(committed, level);
   }
   /// Of the oldest answer that is held; nanos::max() if there is none.
   nanos held_since() const { return answers_.held_since(); }

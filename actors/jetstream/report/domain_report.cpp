@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/replica/field_codec.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/advisory.hpp"
 
 namespace troupe::jetstream {
@@ -66,7 +66,7 @@ void domain_report::exchange_figures() {
   for (const auto& [peer, start] : up) {
     const std::vector<stream_figures> due = outbox_.take(peer);
     if (due.empty()) continue;
-    const std::string bytes = encode_fields(due);
+    const std::string bytes = encode_fields(due, port_.level());
     const std::string_view part = bytes;
     port_.send(peer, raft::lane_number{}, figures_group, {&part, 1});
   }

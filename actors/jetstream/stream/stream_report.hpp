@@ -35,9 +35,15 @@ public:
       if (!at->second.config().direct
           && (!only_busy_ || !at->second.is_idle() || at->second.has_ignored_options()))
         out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
-    if (at == all.end()) return true;
-    next_ = at->first;
-    return false;
+    if (at != all.end()) {
+      next_ = at->first;
+      return false;
+    }
+    for (const auto& [name, one] : consumers.offline()) {
+      if (out_->offline_consumers.size() == consumers_at_once) break;
+      out_->offline_consumers.emplace(name, one.reason);
+    }
+    return true;
   }
   void add_one(consumer_set& consumers, std::string_view name) {
     consumer_core* const one = consumers.find(name);

@@ -273,7 +273,7 @@ void account_channel::take_parcel(std::string_view bytes) {
 void account_channel::take_answers(std::string_view bytes) {
   std::vector<std::pair<message_parts, buffer_ref>> messages;
   store_answer next;
-  for (field_reader in(bytes); !in.rest().empty();) {
+  for (field_reader in(bytes, link_.level()); !in.rest().empty();) {
     in(next);
     if (!in.is_ok()) return;
     if (const auto* delivery = std::get_if<delivery_answer>(&next)) {

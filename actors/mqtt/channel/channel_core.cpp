@@ -28,6 +28,7 @@ void channel_core::say_goodbye() {
 void channel_core::greet(nanos now) {
   phase_ = phase::greeting;
   ++greeting_;
+  level_ = first_level;
   answers_ = heard_bytes_ = told_bytes_ = 0;
   joiner_.clear();
   sent_at_ = now - repeat_after;
@@ -95,6 +96,7 @@ channel_core::news channel_core::on_welcome(const parcel& in, nanos now) {
   phase_ = phase::open;
   is_known_ = true;
   life_ = in.head.life;
+  level_ = in.head.version;
   part_bytes_ = part_bytes_of_both(own_part_bytes_, body->part_bytes);
   sent_ = sent_bytes_ = 0;
   sent_through_ = 0;
@@ -107,7 +109,8 @@ channel_core::news channel_core::on_welcome(const parcel& in, nanos now) {
 
 void channel_core::flush(nanos now) {
   if (phase_ == phase::greeting && now >= next_due())
-    send(parcel_kind::hello, 0, encode_fields(hello_body{own_part_bytes_, is_known_}), now);
+    send(parcel_kind::hello, open_.level() - first_level,
+         encode_fields(hello_body{own_part_bytes_, is_known_}), now);
   if (phase_ != phase::open) return;
   const auto has_room = [this] {
     return sent_bytes_ < window_bytes && sent_through_ - confirmed_ < window_operations;
@@ -115,7 +118,7 @@ void channel_core::flush(nanos now) {
   if (sent_ == batches_.size() && has_room()) seal();
   for (; sent_ < batches_.size() && has_room(); ++sent_) {
     const batch& next = batches_[sent_];
-    send(parcel_kind::operations, next.first, next.bytes, now);
+    send_batch(next, now);
     sent_bytes_ += next.bytes.size();
     sent_through_ = next.last;
     if (sent_ + 1 == batches_.size() && has_room()) seal();
@@ -129,11 +132,21 @@ channel_core::nanos channel_core::next_due() const {
   return sent_at_ + (is_waiting_ || phase_ == phase::greeting ? repeat_after : heartbeat_every);
 }
 
+void channel_core::send_batch(const batch& which, nanos now) {
+  if (level_ == open_.level()) return send(parcel_kind::operations, which.first, which.bytes, now);
+  field_writer lowered(level_);
+  operation op;
+  for (field_reader in(which.bytes, open_.level()); !in.rest().empty(); lowered(op))
+    in(op);
+  send(parcel_kind::operations, which.first, lowered.view(), now);
+}
+
 void channel_core::send(parcel_kind kind, uint64_t number, std::string_view body, nanos now) {
   sent_at_ = now;
   told_bytes_ = heard_bytes_;
   if (!std::exchange(is_waiting_, true)) waiting_since_ = now;
-  const parcel_head head{.kind = kind,
+  const parcel_head head{.version = level_,
+                         .kind = kind,
                          .channel = id_,
                          .greeting = greeting_,
                          .life = life_,

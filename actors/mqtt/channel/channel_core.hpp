@@ -61,6 +61,8 @@ public:
   uint64_t confirmed() const { return confirmed_; }
   bool has_unconfirmed() const { return confirmed_ < last_; }
   size_t backlog_bytes() const { return kept_bytes_ + open_.view().size(); }
+  /// As the welcome has chosen it.
+  level_number level() const { return level_; }
   uint64_t life() const { return life_; }
   uint32_t part_bytes() const { return part_bytes_; }
 
@@ -79,13 +81,15 @@ private:
   void greet(nanos now);
   news on_welcome(const parcel& in, nanos now);
   void seal();
+  void send_batch(const batch& which, nanos now);
   void send(parcel_kind kind, uint64_t number, std::string_view body, nanos now);
 
   channel_id id_;
   std::function<void(std::string_view)> send_;
   phase phase_ = phase::off;
   uint64_t greeting_ = 0, life_ = 0;
-  field_writer open_;
+  level_number level_ = first_level;
+  field_writer open_{own_release().level}; // the next store may have another level
   std::deque<batch> batches_;
   size_t sent_ = 0; // of `batches_`
   size_t kept_bytes_ = 0, sent_bytes_ = 0;

@@ -96,7 +96,7 @@ void keeper_core::answer(const received& in, const keeper_turn& turn) {
 
 void keeper_core::ask_peer(std::string from, const keeper_turn& turn) {
   gives_up_at_ = turn.now + std::chrono::milliseconds(750);
-  const page_request request{channel_version, ++asked_, part_bytes_within(turn.max_payload), ">",
+  const page_request request{first_level, ++asked_, part_bytes_within(turn.max_payload), ">",
                              std::move(from)};
   if (!port_.publish({any_keeper_subject, {}, encode_fields(request)}, inbox_)) serve();
 }
@@ -107,7 +107,7 @@ void keeper_core::take_page(std::string_view bytes, const keeper_turn& turn) {
   if (serves_ || !in || in->head.number != asked_
       || joiner_.add(*in, joined) != parcel_joiner::outcome::whole)
     return;
-  field_reader page(in->body);
+  field_reader page = in->reader();
   std::string next;
   page(next);
   for (retained_item item; !page.rest().empty();) {

@@ -8,7 +8,7 @@ namespace troupe::mqtt {
 
 std::optional<page_request> read_page_request(std::string_view bytes, std::string_view reply) {
   auto asked = decode_fields<page_request>(bytes);
-  if (!asked || asked->version != channel_version || !channel_in(reply)
+  if (!asked || asked->version < first_level || !channel_in(reply)
       || !is_sound(stored_filter{asked->filter}))
     return std::nullopt;
   return asked;

@@ -11,7 +11,7 @@
 namespace troupe::mqtt {
 
 struct page_request {
-  uint8_t version = channel_version;
+  level_number version = first_level; // the highest that the page may have
   uint64_t number = 0;
   uint32_t part_bytes = 0;
   std::string filter{};

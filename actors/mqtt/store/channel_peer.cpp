@@ -7,18 +7,20 @@ namespace troupe::mqtt {
 channel_peer::channel_peer(store_port& port, channel_id id, uint64_t life)
     : record{id}, port_(port), subject_(subject_of(id)), life_(life) {}
 
-bool channel_peer::welcome(uint64_t greeting, uint32_t part_bytes) {
+bool channel_peer::welcome(uint64_t greeting, uint32_t part_bytes, level_number level) {
   const bool is_new = greeting > greeting_;
   if (is_new) {
     drop_greeting();
     greeting_ = greeting;
     part_bytes_ = part_bytes;
+    batch_ = field_writer(level);
     batches_ = sent_bytes_ = heard_ = 0;
     is_greeted_ = true;
     has_spoken_ = false;
   }
   if (greeting == greeting_ && is_greeted_ && !has_spoken_)
-    send(parcel_kind::welcome, 0, encode_fields(welcome_body{part_bytes_, record.done}));
+    send(parcel_kind::welcome, 0,
+         encode_fields(welcome_body{part_bytes_, record.done}, batch_.level()));
   return is_new;
 }
 
@@ -83,9 +85,14 @@ void channel_peer::rest() {
 }
 
 void channel_peer::send(parcel_kind kind, uint64_t number, std::string_view body) {
-  cut_into_parcels(
-      {.kind = kind, .channel = id(), .greeting = greeting_, .life = life_, .number = number}, body,
-      part_bytes_, [this](std::string_view bytes) { port_.send(subject_, {}, bytes); });
+  cut_into_parcels({.version = batch_.level(),
+                    .kind = kind,
+                    .channel = id(),
+                    .greeting = greeting_,
+                    .life = life_,
+                    .number = number},
+                   body, part_bytes_,
+                   [this](std::string_view bytes) { port_.send(subject_, {}, bytes); });
 }
 
 } // namespace troupe::mqtt

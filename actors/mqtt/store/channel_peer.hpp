@@ -44,7 +44,7 @@ public:
   bool is_greeted() const { return is_greeted_; }
   uint64_t greeting() const { return greeting_; }
   /// Answers a hello. False: it repeats one that was answered.
-  bool welcome(uint64_t greeting, uint32_t part_bytes);
+  bool welcome(uint64_t greeting, uint32_t part_bytes, level_number level);
   /// Sends nothing more before the next hello.
   void drop_greeting();
   /// Takes the figures of a parcel with operations.

@@ -8,13 +8,23 @@
 
 namespace troupe::mqtt {
 
-std::optional<parcel> read_parcel(std::string_view bytes) {
+std::optional<parcel> read_any_parcel(std::string_view bytes) {
   parcel out;
   field_reader in(bytes);
   in(out.head);
-  if (!in.is_ok() || out.head.version != channel_version) return std::nullopt;
+  if (!in.is_ok()) return std::nullopt;
   out.body = in.rest();
   return out;
+}
+
+std::optional<parcel> read_parcel(std::string_view bytes) {
+  const std::optional<parcel> in = read_any_parcel(bytes);
+  return in && speaks_level(in->head.version) ? in : std::nullopt;
+}
+
+level_number level_for(const parcel_head& hello) {
+  const uint64_t further = std::min<uint64_t>(hello.number, own_release().level - first_level);
+  return first_level + static_cast<level_number>(further);
 }
 
 std::string subject_of(channel_id id) {

@@ -10,21 +10,21 @@
 
 namespace troupe::mqtt {
 
-inline constexpr uint8_t channel_version = 1;
-
 enum class parcel_kind : uint8_t {
-  hello,
-  operations,
-  goodbye,
-  welcome,
-  answers,
-  greet_again, // the store has missed a parcel, or is a new leader
-  unknown,     // the store has given the channel up
-  page,        // of retained messages
+  hello = 0,
+  operations = 1,
+  goodbye = 2,
+  welcome = 3,
+  answers = 4,
+  greet_again = 5, // the store has missed a parcel, or is a new leader
+  unknown = 6,     // the store has given the channel up
+  page = 7,        // of retained messages
 };
 
+/// The same at all levels. A channel may cross domains, so it has a level of its own: the hello has
+/// level 1, its `number` says how many further ones the channel speaks, and the welcome chooses.
 struct parcel_head {
-  uint8_t version = channel_version;
+  level_number version = first_level; // of the body
   parcel_kind kind = parcel_kind::hello;
   channel_id channel{};
   uint64_t greeting = 0; // counts the channel's
@@ -46,10 +46,17 @@ void fields(auto& io, parcel_head& x) {
 struct parcel {
   parcel_head head;
   std::string_view body;
+
+  field_reader reader() const { return field_reader(body, head.version); }
 };
 
-/// Nothing: it is malformed, or of another version.
+/// Nothing: it is malformed, or of a later level.
 std::optional<parcel> read_parcel(std::string_view bytes);
+/// Also of a later level: a new leader has to ask that channel for another greeting.
+std::optional<parcel> read_any_parcel(std::string_view bytes);
+
+/// The highest that both this release and the sender of the hello speak.
+level_number level_for(const parcel_head& hello);
 
 /// `$MQTT.node.<id>`: the subject of a channel's answers, and the front of its reply subjects.
 std::string subject_of(channel_id id);

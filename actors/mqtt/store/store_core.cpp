@@ -58,12 +58,13 @@ void store_core::take_inputs(step_budget& budget) {
     if (next.kind == input_kind::copy) {
       take_copy(next);
     } else if (next.kind == input_kind::parcel) {
-      if (const auto in = read_parcel(next.bytes)) take_parcel(*in, budget);
+      if (const auto in = read_any_parcel(next.bytes)) take_parcel(*in, budget);
     } else if (const auto asked = decode_fields<inquiry>(next.bytes);
-               asked && asked->version == inquiry_version) {
+               asked && speaks_level(asked->version)) {
       budget.spend(s_.sessions.size() / 16);
       s_.port.send(next.reply, {},
-                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(max_payload_))));
+                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(max_payload_)),
+                                 asked->version));
     }
   }
 }
@@ -124,7 +125,8 @@ void store_core::take_hello(const parcel& in) {
     peer.confirm(head.confirmed);
   }
   peer.welcome(head.greeting,
-               part_bytes_of_both(part_bytes_within(max_payload_), hello->part_bytes));
+               part_bytes_of_both(part_bytes_within(max_payload_), hello->part_bytes),
+               level_for(head));
 }
 
 void store_core::take_operations(channel_peer& peer, parcel in, step_budget& budget) {
@@ -145,7 +147,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   const uint64_t changes = s_.changes;
   const auto known = std::ssize(done.refused);
   operation op;
-  for (field_reader ops(in.body); !ops.rest().empty(); budget.spend()) {
+  for (field_reader ops = in.reader(); !ops.rest().empty(); budget.spend()) {
     ops(op);
     if (!ops.is_ok() || done.refused.size() >= most_refusals) return give_up(peer);
     const reason code = table_.apply(peer, op, in.head.sent_ms);

@@ -24,11 +24,9 @@ namespace troupe::mqtt {
 class session_table;
 class store_state;
 
-inline constexpr uint8_t inquiry_version = 1;
-
 struct inquiry {
-  uint8_t version = inquiry_version;
-  std::string client_id{}; // empty: all
+  level_number version = first_level; // of the answer
+  std::string client_id{};            // empty: all
   uint32_t limit = 0;
   bool removes = false; // that session
 };

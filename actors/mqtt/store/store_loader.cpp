@@ -6,6 +6,7 @@
 
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/subject/subject.hpp"
+#include "storage/bytes.hpp"
 
 namespace troupe::mqtt {
 

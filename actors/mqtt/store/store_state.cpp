@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/bytes.hpp"
+
 namespace troupe::mqtt {
 
 stored_session* store_state::find(reader_number number) {

@@ -1,7 +1,7 @@
 // What channels and a session store say to each other. docs/architecture-mqtt.md has the rules.
 //
 // Pure. Views point into the bytes that were read. All of it may come from a peer, so a reader
-// checks each text before it stands in a protocol line. A new member needs a new version.
+// checks each text before it stands in a protocol line. A new member needs a new level.
 #pragma once
 
 #include <cstdint>
@@ -11,15 +11,10 @@
 #include <variant>
 #include <vector>
 
-#include "actors/jetstream/replica/field_codec.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/mqtt/decoder.hpp"
 
 namespace troupe::mqtt {
-
-using jetstream::decode_fields;
-using jetstream::encode_fields;
-using jetstream::field_reader;
-using jetstream::field_writer;
 
 enum class channel_id : uint64_t {};
 /// A connection within its channel; never 0, and never used again.
@@ -58,7 +53,7 @@ struct stored_will {
 void fields(auto& io, stored_will& x) { io(x.subject, x.headers, x.body, x.delay_s, x.expiry_s); }
 
 /// Which messages a connection takes for now.
-enum class feed_level : uint8_t { all, own_only, nothing };
+enum class feed_level : uint8_t { all = 0, own_only = 1, nothing = 2 };
 
 struct feed_terms {
   uint16_t messages = 1; // in flight
@@ -93,9 +88,9 @@ struct release_op {
 void fields(auto& io, release_op& x) { io(x.member, x.id); }
 
 enum class attach_kind : uint8_t {
-  resumes,    // takes the session that is there
-  starts_new, // ends it
-  comes_late, // of a connection that has begun without one: yields to any
+  resumes = 0,    // takes the session that is there
+  starts_new = 1, // ends it
+  comes_late = 2, // of a connection that has begun without one: yields to any
 };
 
 /// Answered by `attach_answer`. A channel may repeat it.

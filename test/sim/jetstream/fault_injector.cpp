@@ -33,6 +33,11 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
 
 void fault_injector::strike() { strike(world_.below(world_.servers.size())); }
 
+void fault_injector::restart(size_t node) {
+  const rare_path kind = world_.below(2) == 0 ? rare_path::kill : rare_path::clean_restart;
+  if (world_.servers[node]) begin(kind, node, world_.up_to(200ms));
+}
+
 void fault_injector::on_transfer(size_t node) {
   if (has_ended_ || kinds_.empty() || transfer_faults_left_ == 0 || world_.below(2) == 0) return;
   --transfer_faults_left_;

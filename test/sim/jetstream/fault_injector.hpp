@@ -18,6 +18,8 @@ public:
 
   /// Begins a fault, or none.
   void strike();
+  /// Cleanly or by a kill, unless it is down.
+  void restart(size_t node);
   /// A transfer or a repair has begun on this node. A few of them meet a fault.
   void on_transfer(size_t node);
   /// Lets the simulation run until all faults are over. No further one begins.

@@ -13,6 +13,7 @@
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/member_operator.hpp"
 #include "test/sim/jetstream/regions.hpp"
+#include "test/sim/jetstream/release_operator.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/jetstream/workload.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -116,7 +117,7 @@ private:
 };
 
 void play_faults(cluster_simulation& world, workload& clients, member_operator& members,
-                 fault_injector& faults, const jetstream_shape& shape) {
+                 release_operator& releases, fault_injector& faults, const jetstream_shape& shape) {
   kept_streams kept;
   clients.set_up();
   // A cluster takes longer to form, and to create the streams.
@@ -137,6 +138,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
     kept.check(world, clients, faults, shape);
     clients.burst();
     members.burst();
+    releases.burst();
     // A change of members outlasts one burst of clients.
     if (shape.changes != member_changes::none) {
       world.run_until(world.time + world.up_to(100ms));
@@ -146,8 +148,10 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
       world.after(world.up_to(20ms), [&faults] { faults.strike(); });
     world.run_until(world.time + 20ms + world.up_to(world.below(2) == 0 ? 100ms : 3s));
   }
+  releases.finish_rollout();
   faults.end();
   members.restore();
+  releases.finish_upgrade();
   kept.check(world, clients, faults, shape);
 }
 
@@ -204,12 +208,13 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   member_operator members(world, shape);
   const jetstream_shape survivable = shape_for_faults(shape);
   fault_injector faults(world, survivable);
+  release_operator releases(world, faults, shape);
   faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
   watch_logs(world, faults, shape.changes == member_changes::server_removal);
   for (size_t node = 0; node < shape.nodes; ++node)
     world.start(node);
 
-  play_faults(world, clients, members, faults, shape);
+  play_faults(world, clients, members, releases, faults, shape);
   if (world.fault.empty()) play_calm(world, clients, faults.calm_from(), shape);
   if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)

@@ -26,6 +26,7 @@ struct jetstream_shape {
   size_t regions = 1;
   bool has_leaf_region = false;    // the last one extends the first by leaf connections instead
   bool has_options = false;        // `troupe.*`: linearizable gets, and the stream `jobs`
+  bool changes_releases = false;   // see `release_operator`
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error
   /// Called before the servers start: to show that the checkers notice a broken rule.

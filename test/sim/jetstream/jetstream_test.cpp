@@ -23,6 +23,9 @@ const jetstream_shape three_in_memory{
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
   if (!shape.faults.empty()) return shape.faults;
+  if (shape.changes_releases)
+    return {way_back, refused_upgrade,  raised_level, founded_at_next_level,
+            transfer, catalog_transfer, power_cut};
   if (shape.has_options) return {dead_letter, overtaken_key, direct_get, kill, power_cut};
   if (shape.changes == member_changes::regions)
     return {other_region, region_cut_off, deleted_replica};
@@ -135,6 +138,12 @@ TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][rep
 TEST_CASE("simulated JetStream: dead letters, order by key and linearizable gets",
           "[jetstream][options][search]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .has_options = true},
+               TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: servers change their release and the level rises",
+          "[jetstream][releases][search]") {
+  search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .changes_releases = true},
                TROUPE_SIM_SEEDS / 2);
 }
 

@@ -48,14 +48,18 @@ def restore(client: Asker, config: Any, archive: bytes, piece: int = 30000) -> A
     return client.publish(answer["deliver_subject"])
 
 
-def s2(plain: bytes) -> bytes:
-    """Up to 64 KiB as one uncompressed frame."""
+def crc32c(plain: bytes) -> int:
     crc = 0xffffffff
     for byte in plain:
         crc ^= byte
         for _ in range(8):
             crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
-    crc ^= 0xffffffff
+    return crc ^ 0xffffffff
+
+
+def s2(plain: bytes) -> bytes:
+    """Up to 64 KiB as one uncompressed frame."""
+    crc = crc32c(plain)
     masked = ((crc >> 15 | crc << 17) + 0xa282ead8) & 0xffffffff
     return b"\xff\x06\x00\x00S2sTwO" + struct.pack("<II", (len(plain) + 4) << 8 | 1, masked) + plain
 

@@ -1,13 +1,15 @@
 // Writes and reads a struct by one list of its fields, so that the two directions cannot differ:
 //
-//   void fields(auto& io, point& p) { io(p.x, p.y, p.label); }
+//   void fields(auto& io, point& p) {
+//     io(p.x, p.y);
+//     io.since(2, p.label); // below level 2 it is not written, and keeps its default
+//   }
 //
 // Numbers and enums take 7 bits to a byte, texts and lists have their size in front, a variant the
 // index of its type. Pure. Reading is safe on any bytes; its memory is linear in their number.
 // A view that is read points into those bytes.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -20,27 +22,39 @@
 #include <variant>
 #include <vector>
 
-#include "protocol/raft/ids.hpp"
-#include "storage/bytes.hpp"
+#include "protocol/codec/byte_reader.hpp"
+#include "protocol/release.hpp"
 
-namespace troupe::jetstream {
+namespace troupe {
 
 template <class T>
 concept number_field = std::integral<T> || std::is_enum_v<T>;
 
-void fields(auto& io, raft::log_position& x) { io(x.index, x.term); }
-void fields(auto& io, raft::membership& x) { io(x.voters, x.learners); }
-
-inline bool is_sorted(const raft::membership& members) {
-  return std::ranges::is_sorted(members.voters) && std::ranges::is_sorted(members.learners);
-}
+/// A value above level 1 begins with these bytes and one for its level. Together they are a number
+/// beyond 64 bits: no value of level 1 begins so, and release 0.1.0 refuses it.
+inline constexpr std::string_view level_mark = "\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 
 class field_writer {
 public:
+  field_writer() = default;
+  /// The level has to reach the reader in another way.
+  explicit field_writer(level_number level) : level_(level) {}
+  /// The bytes tell their level.
+  static field_writer marked(level_number level) {
+    field_writer out(level);
+    if (level > first_level) out.out_.append(level_mark).push_back(static_cast<char>(level));
+    return out;
+  }
+
   template <class... T>
   void operator()(const T&... values) {
     (put(values), ...);
   }
+  template <class... T>
+  void since(level_number level, const T&... values) {
+    if (level_ >= level) (put(values), ...);
+  }
+  level_number level() const { return level_; }
   std::string take() { return std::move(out_); }
   std::string_view view() const { return out_; }
   void clear() { out_.clear(); }
@@ -50,11 +64,11 @@ public:
 private:
   template <number_field T>
   void put(const T& n) {
-    storage::format::put_number(out_, static_cast<std::uint64_t>(n));
+    codec::put_number(out_, static_cast<std::uint64_t>(n));
   }
   void put(const std::chrono::nanoseconds& span) { put(span.count()); }
-  void put(const std::string& text) { storage::format::put_sized(out_, text); }
-  void put(const std::string_view& text) { storage::format::put_sized(out_, text); }
+  void put(const std::string& text) { codec::put_sized(out_, text); }
+  void put(const std::string_view& text) { codec::put_sized(out_, text); }
   template <class T>
   void put(const std::optional<T>& maybe) {
     put(maybe.has_value());
@@ -69,7 +83,7 @@ private:
   template <class... T>
   void put(const std::variant<T...>& choice) {
     put(choice.index());
-    std::visit([this](const auto& one) { put(one); }, choice);
+    std::visit([this](const auto& one) { this->put(one); }, choice);
   }
   template <class T>
   void put(const T& record) {
@@ -78,16 +92,33 @@ private:
   }
 
   std::string out_;
+  level_number level_ = first_level;
 };
 
 class field_reader {
 public:
-  explicit field_reader(std::string_view bytes) : in_(bytes) {}
+  /// Fails at a level that this release does not speak.
+  explicit field_reader(std::string_view bytes, level_number level = first_level)
+      : in_(bytes), level_(level) {
+    if (!speaks_level(level)) in_.fail();
+  }
+  /// For the bytes of `field_writer::marked`.
+  static field_reader marked(std::string_view bytes) {
+    const bool has_mark = bytes.size() > level_mark.size() && bytes.starts_with(level_mark);
+    const level_number level = has_mark ? static_cast<std::uint8_t>(bytes[level_mark.size()]) : 0;
+    if (level <= first_level) return field_reader(bytes);
+    return field_reader(bytes.substr(level_mark.size() + 1), level);
+  }
 
   template <class... T>
   void operator()(T&... values) {
     (get(values), ...);
   }
+  template <class... T>
+  void since(level_number level, T&... values) {
+    if (level_ >= level) (get(values), ...);
+  }
+  level_number level() const { return level_; }
   bool is_ok() const { return in_.ok(); }
   std::string_view rest() const { return in_.rest(); }
   bool is_done() const { return in_.ok() && in_.rest().empty(); }
@@ -130,12 +161,14 @@ private:
     fields(*this, record);
   }
 
-  storage::format::byte_reader in_;
+  codec::byte_reader in_;
+  level_number level_;
 };
 
+/// Level 1 is for readers of any release.
 template <class T>
-std::string encode_fields(const T& value) {
-  field_writer out;
+std::string encode_fields(const T& value, level_number level = first_level) {
+  auto out = field_writer::marked(level);
   out(value);
   return out.take();
 }
@@ -143,10 +176,10 @@ std::string encode_fields(const T& value) {
 template <class T>
 std::optional<T> decode_fields(std::string_view bytes) {
   T value{};
-  field_reader in(bytes);
+  auto in = field_reader::marked(bytes);
   in(value);
   if (!in.is_done()) return std::nullopt;
   return value;
 }
 
-} // namespace troupe::jetstream
+} // namespace troupe

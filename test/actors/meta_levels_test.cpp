@@ -1,0 +1,132 @@
+// Two releases in one domain: the level, its features, and streams that only the later one reads.
+#include "actors/jetstream/members/level_core.hpp"
+#include "test/actors/meta_fixture.hpp"
+#include "test/next_release.hpp"
+
+using namespace std::chrono_literals;
+using namespace troupe;
+using namespace troupe::jetstream;
+using namespace troupe::jetstream::meta_test;
+using troupe::test::next_level;
+using troupe::test::next_release;
+
+namespace {
+
+/// Three nodes that have the next release, at the first level.
+struct rolled_cluster : meta_leader {
+  rolled_cluster() : meta_leader(3) {
+    for (std::size_t node = 0; node < 3; ++node)
+      install(node, next_release);
+  }
+  void install(std::size_t node, const release_info& release) {
+    view.nodes.at(node).level = release.level;
+    view.nodes.at(node).release = release.version;
+    core.on_view(view);
+  }
+  std::string obstacle() const { return releases_of(catalog, view).upgrade.value().obstacle; }
+
+  troupe::test::running_release as{next_release};
+};
+
+bool says(const std::string& text, std::string_view part) { return text.find(part) != text.npos; }
+
+} // namespace
+
+TEST_CASE("levels: no time raises the level, and the command ends once all members use it") {
+  rolled_cluster f;
+  f.view.now += 1000h;
+  f.core.on_view(f.view);
+  CHECK(f.catalog.domain().level == first_level);
+  CHECK(f.obstacle().empty());
+  const auto run = upgrade_run::begin(f.catalog, f.view);
+  REQUIRE(run);
+  f.core.raise_level();
+  CHECK(f.catalog.domain().level == next_level);
+  CHECK_FALSE(releases_of(f.catalog, f.view).upgrade);
+  f.view.nodes[0].domain_level = f.view.nodes[1].domain_level = next_level;
+  CHECK_FALSE(run->step(f.catalog, f.view));
+  f.view.now += upgrade_run::timeout;
+  CHECK(says(run->step(f.catalog, f.view).value().error().context, R"(: "n3".)"));
+  f.view.nodes[2].domain_level = next_level;
+  CHECK(says(*run->step(f.catalog, f.view).value(), "  - the metadata key `next`\n"));
+}
+
+TEST_CASE("levels: a member that is older, down or unheard keeps the level") {
+  rolled_cluster f;
+  std::string expected = R"("n3" is down)";
+  SECTION("older") {
+    f.install(2, {"0.1.0"});
+    expected = R"("n3" runs 0.1.0)";
+  }
+  SECTION("down") { f.view.nodes[2].is_up = false; }
+  SECTION("unheard") { f.view.nodes.pop_back(); }
+  f.core.on_view(f.view);
+  CHECK(f.obstacle() == expected);
+  CHECK(says(upgrade_run::begin(f.catalog, f.view).error().context, expected));
+  f.core.raise_level();
+  CHECK(f.catalog.domain().level == first_level);
+}
+
+TEST_CASE("levels: releases of one level are ordered by their numbers") {
+  rolled_cluster f;
+  f.install(0, {"0.10.0"});
+  f.install(1, {"0.9.0"});
+  f.install(2, {"0.10.0"});
+  CHECK(f.obstacle() == R"("n2" runs 0.9.0)");
+}
+
+TEST_CASE("levels: the catalog takes the founder's level, and admits no older node") {
+  rolled_cluster f;
+  f.view.level = next_level;
+  f.view.nodes.push_back(node_up(4));
+  f.core.on_view(f.view);
+  CHECK(f.catalog.domain().level == next_level);
+  CHECK(f.core.voters() == nodes({1, 2, 3}));
+  CHECK(f.core.is_complete());
+  const std::string bytes = f.catalog.encode();
+  CHECK(meta_catalog::decode(bytes));
+  const troupe::test::running_release earlier(built_release);
+  CHECK_FALSE(meta_catalog::decode(bytes));
+  CHECK_FALSE(meta_catalog{}.apply(f.last, f.catalog.domain()));
+}
+
+TEST_CASE("levels: a feature is refused below its level, with the remedy") {
+  rolled_cluster f;
+  const std::string option = R"(,"metadata":{"next":"1"})";
+  REQUIRE(f.create("S") == 0);
+  CHECK(f.create("T", option) == 10052);
+  CHECK(f.update("S", option) == 10052);
+  CHECK(says(f.reply.response, "troupe cluster upgrade"));
+  f.core.raise_level();
+  CHECK(f.create("T", option) == 0);
+  CHECK(f.update("S", option) == 0);
+}
+
+TEST_CASE(
+    "levels: a stream of a later release keeps its bytes, subjects and space until it is deleted") {
+  meta_leader f(3);
+  const std::string option = GENERATE(R"(,"tiers":[1])", R"(,"retention":"ring")",
+                                      R"(,"placement":{"rack":1})", R"(,"max_msgs":"many")");
+  const stream_assignment later =
+      assignment(10, "S", nodes({1}), option + R"(,"subjects":["s"],"max_bytes":7)");
+  f.commit(later);
+  const auto stored = meta_catalog::decode(f.catalog.encode());
+  REQUIRE(stored);
+  CHECK(stored->find("A", "S")->config == later.config);
+  CHECK(stored->load_of(raft::node_id{1}).reserved_storage == 7);
+
+  meta_core leader(*stored,
+                   [&](const catalog_command& one, level_number) { return f.commit(one); });
+  leader.on_view(f.view);
+  const auto answer = [&](api_call what, const std::string& name, const std::string& more = {}) {
+    return leader.change({what, "A", name, config_text(name, more), {}, {}, {}, "east"}, 0, 11)
+        .response;
+  };
+  using enum api_call;
+  for (const api_call what : {stream_create, stream_update, stream_cancel_move})
+    CHECK(says(answer(what, "S"), "unsupported configuration"));
+  CHECK(says(answer(stream_create, "T", R"(,"subjects":["s"])"), "10065"));
+  CHECK(answer(stream_delete, "S").empty());
+  CHECK(f.catalog.load_of(raft::node_id{1}).reserved_storage == 0);
+  CHECK(answer(stream_create, "T", R"(,"subjects":["s"])").empty());
+}
