@@ -50,6 +50,7 @@ class Node:
     link_advertised: dict[str, int] = field(default_factory=dict)
     jetstream: bool = False
     domain: str = ""
+    extra_config: str = ""
 
     @property
     def address(self) -> Address:
@@ -255,7 +256,7 @@ logfile_size_limit: 20MB
 lame_duck_grace_period: "1s"
 lame_duck_duration: "30s"
 accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
-""" + self._jetstream(node) + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node))
+""" + self._jetstream(node) + (self._remotes() if node.cluster == EDGE else self._routes(node) + self._links(node)) + node.extra_config
 
     def _jetstream(self, node: Node) -> str:
         sync = ", sync_interval: always" if self.sync_always else ""

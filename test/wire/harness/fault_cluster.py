@@ -29,9 +29,8 @@ class FaultCluster(LocalNodes):
         nodes = plan([binary], count, 0)
         for node in nodes:
             node.jetstream, node.advertised = True, free_port() if proxied else node.route_port
+            node.extra_config = more
         self.cluster = create(tempfile.mkdtemp(prefix="troupe-replicas-"), nodes, own_session=False)
-        config = self.cluster.config
-        self.cluster.config = lambda node: config(node) + more  # type: ignore[method-assign]
         self.addresses = {node.name: node.address for node in nodes}
         self.proxies = Proxies(lambda: {node.process.pid: node.name for node in nodes if node.process})
         self.proxied = proxied
