@@ -1,5 +1,7 @@
 """deploy/rolling-upgrade: one node after the other, a stop at the first that is not well, and the way back."""
 
+import http.server
+import json
 import os
 import re
 import shlex
@@ -72,6 +74,33 @@ class OneNode(UpgradeCase):
         done = self.run_tool("rolling-upgrade", failing, code=1)
         self.assertIn("the command restart of a ended with 3:\nno", done.stderr)
         self.assertIn("to go back: ", done.stderr)
+
+
+class StatusPage(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.send_response_only(200 if self.path == "/statusz" else 404)
+        self.end_headers()
+        self.wfile.write(json.dumps(self.server.status).encode())
+
+
+class PendingUpgrade(UpgradeCase):
+    def test_the_last_lines_name_it(self) -> None:
+        node = self.start(server_binary(), 1).nodes[0]
+        monitor = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), StatusPage))
+        threading.Thread(target=monitor.serve_forever, daemon=True).start()
+        self.addCleanup(monitor.shutdown)
+        nodes = self.write("nodes.toml", f'[node.a]\nurl = "{node.address}"\nmonitor = "http://127.0.0.1:{monitor.server_port}"\nrestart = "true"')
+
+        def notice(**fields: object) -> list[str]:
+            monitor.status = {"jetstream": {"cluster": {"level": 1, "members": [{"name": "a"}, {"name": "b"}], **fields}}}
+            return [line.strip() for line in self.run_tool("rolling-upgrade", nodes).stderr.partition("an upgrade is pending:")[2].splitlines()]
+
+        head, command = "the cluster of a, b is at protocol level 1", "to finish it, run `troupe cluster upgrade PID` on one of these servers"
+        self.assertEqual(notice(), [])
+        self.assertEqual(notice(upgrade={"level": 2, "enables": ["this", "that"]}),
+                         [head, "level 2 enables: this; that", command, "after that no node can go back to a release without level 2"])
+        self.assertEqual(notice(upgrade={"level": 1, "enables": [], "obstacle": '"b\x1b" runs 0.1.0'}),
+                         [head, r'it cannot be finished while "b\x1b" runs 0.1.0', command])
 
 
 class SecondJetStream(ToolCase):

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol
+from typing import Any, Protocol
 
 from . import pages, quorum
 from .address import FAILURES, Address, connect
@@ -227,6 +227,29 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, eve
         if wrong:
             raise Problem(f"stopped at {name}: {'; '.join(wrong[:5])}\nto go back: {nodes.way_back(done)}")
         note(f"{event.name} in {seconds(event.ended - event.began)}")
+
+
+def pending_upgrades(monitors: dict[str, str | None]) -> list[str]:
+    """One notice for each JetStream cluster whose /statusz shows a pending upgrade."""
+    notices: dict[tuple[str, ...], str] = {}
+    for monitor in monitors.values():
+        cluster = (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("cluster", {})
+        if pending := cluster.get("upgrade"):
+            members = tuple(sorted(member["name"] for member in cluster["members"]))
+            notices.setdefault(members, upgrade_notice(members, cluster["level"], pending))
+    return list(notices.values())
+
+
+def upgrade_notice(members: tuple[str, ...], level: int, pending: dict[str, Any]) -> str:
+    lines = [f"an upgrade is pending: the cluster of {', '.join(members)} is at protocol level {level}"]
+    if pending.get("enables"):
+        lines.append(f"level {pending['level']} enables: {'; '.join(pending['enables'])}")
+    if pending.get("obstacle"):
+        lines.append(f"it cannot be finished while {pending['obstacle']}")
+    lines.append("to finish it, run `troupe cluster upgrade PID` on one of these servers")
+    if pending["level"] > level:
+        lines.append(f"after that no node can go back to a release without level {pending['level']}")
+    return plain("\n  ".join(lines))
 
 
 def version(address: Address) -> str:
