@@ -198,11 +198,20 @@ export const routes = [
 export const nodes = [
   { title: "Server", value: (n) => n.server_name || "Sum", to: (n) => n.server_name !== "" && ("peers" in n ? ["overview", {}] : ["link", { name: n.server_name }]) },
   { title: "Status", value: (n) => n.server_name && n.status, hot: (n) => n.status !== "ok" && n.status !== "up" },
+  { title: "Release", value: (n) => n.release },
   { title: "Problems", minor: true, value: (n) => Object.keys(n.problem_counts ?? {}).join(", ").replaceAll("_", " "), wrap: true },
   { title: "Connections", value: (n) => n.connections, format: whole },
   { title: "Subs", minor: true, value: (n) => n.subscriptions, format: whole }, ...traffic,
   { title: "CPU", value: (n) => n.cpu, format: percent },
   { title: "Memory", value: (n) => n.mem, format: bytes },
+];
+
+/** @type {Column<import("./api.js").Member>[]} */
+export const members = [
+  { title: "Server", value: (m) => m.name },
+  { title: "Status", value: (m) => (m.up ? "up" : "down"), hot: (m) => !m.up },
+  { title: "Release", value: (m) => m.release ?? "unknown" },
+  { title: "Highest level", value: (m) => m.level ?? "unknown" },
 ];
 
 /** @type {Column<import("./tree.js").Branch>[]} */

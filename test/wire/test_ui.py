@@ -215,6 +215,37 @@ class Dashboard(UiCase):
             page.wait("document.querySelectorAll('#table tbody tr').length === 1", "the folded tree")
             self.assertEqual(page.events, [])
 
+    def test_releases_and_a_pending_upgrade(self) -> None:
+        """One binary cannot make a mixed cluster, so the page gets those fields on top of a real /statusz."""
+        server = self.start("-n", "n1", "-js", "-sd", "{dir}", monitor=True)
+        status = server.json("/statusz")
+        members = [{"name": "n1", "release": status["version"], "level": 2, "up": True},
+                   {"name": "n3", "release": "0.0.3", "level": 1, "up": False}, {"name": HOSTILE, "up": False}]
+        peers = [{"server_name": "n2", "status": "ok", "release": "0.0.2"}, {"server_name": "n3", "status": "down"}]
+        with browser.Browser() as page:
+            def show(**fields: object) -> None:
+                group = {"servers": 3, "servers_down": 2, "level": 1, "members": members, **fields}
+                page.value("window.overlay = " + json.dumps({"cluster": "c", "peers": peers, "jetstream": {**status["jetstream"], "cluster": group}}))
+
+            page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
+            page.value("const real = fetch; window.fetch = async (url, options) => url.startsWith('statusz')"
+                       " ? Response.json({...await (await real(url, options)).json(), ...window.overlay}) : real(url, options)")
+            page.emulate(1280, 1200)
+            show(upgrade={"level": 1, "enables": [], "obstacle": f"{HOSTILE} is down"})
+            page.shows("#nodes", status["version"], "n2\tok\t0.0.2", "n3\tdown\t0.0.3", "Protocol level 1.")
+            page.shows("#upgrade", "stays at 1", f"{HOSTILE} is down", "n3\tdown\t0.0.3\t1", f"{HOSTILE}\tdown\tunknown\tunknown")
+            self.assertNotRegex(page.value("document.getElementById('upgrade').innerText"), "troupe cluster|Enables|go back")
+            page.save("upgrade-blocked")
+            page.emulate(390, 1500)
+            show(upgrade={"level": 2, "enables": ["a feature", HOSTILE]})
+            page.shows("#upgrade", "from 1 to 2", f"a feature; {HOSTILE}", "troupe cluster upgrade", "go back")
+            self.assertLessEqual(page.value("document.documentElement.scrollWidth"), 390)
+            page.save("upgrade-phone")
+            show(level=2)
+            page.shows("#nodes", "Protocol level 2.")
+            self.assertTrue(page.value("!document.getElementById('upgrade')"))
+            self.assertEqual(page.events, [])
+
     def test_streams_name_the_peer_with_jetstream(self) -> None:
         cluster = 'cluster {{ name: c, listen: "127.0.0.1:-1", routes: [{}] }}'
         plain = self.start(config=cluster.format(""), monitor=True)
