@@ -98,10 +98,12 @@ class WorkQueueTrial(Trial):
     def config(self) -> dict[str, Any]:
         return {"subjects": [f"{self.load.prefix}.w.*"], "retention": "workqueue"}
 
+    def consumer_config(self) -> dict[str, Any]:
+        return {"durable_name": CONSUMER, "ack_policy": "explicit", "ack_wait": ACK_WAIT_SECONDS * 10**9}
+
     def create(self, session: Session, replicas: int) -> None:
         super().create(session, replicas)
-        config = {"durable_name": CONSUMER, "ack_policy": "explicit", "ack_wait": ACK_WAIT_SECONDS * 10**9}
-        session.ask(f"CONSUMER.DURABLE.CREATE.{self.consumer}", {"stream_name": self.name, "config": config})
+        session.ask(f"CONSUMER.DURABLE.CREATE.{self.consumer}", {"stream_name": self.name, "config": self.consumer_config()})
 
     def read(self, session: Session, server: str) -> None:
         """Works off all that this replica holds to be undone."""

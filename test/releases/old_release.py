@@ -1,0 +1,36 @@
+"""Builds the earlier release from the git history, once for all clones. As a program it prints the binary's path."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+TREE = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(TREE / "test" / "wire"))
+
+from harness import toolbox  # noqa: E402
+
+RELEASE, COMMIT = "0.1.0", "221aea66"
+SKIPPED = 77
+
+
+def build(folder: str) -> None:
+    git = ["git", "-C", str(TREE)]
+    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", COMMIT + "^{commit}"], capture_output=True).returncode:
+        print(f"skipped: no git history with release {RELEASE} ({COMMIT}); a full clone has it")
+        sys.exit(SKIPPED)
+    with tempfile.TemporaryDirectory(dir=folder) as source:
+        subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output([*git, "archive", COMMIT]), check=True)
+        subprocess.run([f"{source}/deploy/run", "--version"], stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+        shutil.move(f"{source}/build/release/troupe", folder)
+
+
+def binary() -> str:
+    """Ends the process as a skipped test if neither the cache nor the history has the release."""
+    return os.path.join(toolbox.installed(toolbox.cache(f"release-{COMMIT}"), build), "troupe")
+
+
+if __name__ == "__main__":
+    print(binary())
