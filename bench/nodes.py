@@ -1,18 +1,20 @@
 """A local cluster, and two clients that measure what the load of others costs them. Used by storm and interest."""
 
+import contextlib
 import json
 import multiprocessing
 import pathlib
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from multiprocessing.connection import Connection
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
 from harness import RawClient, Server, free_port, wait_until  # noqa: E402
 
-__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "print_head", "print_row", "stream_load"]
+__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "fresh", "print_head", "print_row", "stream_load"]
 
 PATIENCE = 120
 
@@ -96,6 +98,16 @@ class Bystanders:
         spans = self.pipe.recv()
         self.process.join()
         return spans[len(spans) // 2] * 1e3, spans[len(spans) * 99 // 100] * 1e3, spans[-1] * 1e3
+
+
+@contextlib.contextmanager
+def fresh(binary: str, monitor: bool = False) -> Iterator[Server]:
+    """A single server with JetStream, on its defaults."""
+    server = Server("-js", "-sd", "{dir}/store", binary=binary, monitor=monitor)
+    try:
+        yield server
+    finally:
+        server.kill()
 
 
 def cpu_seconds(pid: int) -> float:

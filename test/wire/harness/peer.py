@@ -16,23 +16,24 @@ _MODULE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "
 
 
 @functools.lru_cache(maxsize=None)
-def go_program(name: str, package: str, module: str = _MODULE) -> str | None:
+def go_program(name: str, package: str, module: str = _MODULE, optimized: bool = False) -> str | None:
     """Built once for all tests. None without Go, or where it cannot be fetched."""
     def build(folder: str) -> None:
         subprocess.run(["go", "build", "-mod=readonly", "-o", os.path.join(folder, name), package], cwd=module,
-                       env=toolbox.go_environment(), stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
+                       env=toolbox.go_environment(optimized), stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
 
     if not shutil.which("go"):
         return None
+    kind = f"{name}-optimized" if optimized else name
     try:
-        return os.path.join(toolbox.installed(toolbox.cache(name, os.path.join(module, "go.sum")), build), name)
+        return os.path.join(toolbox.installed(toolbox.cache(kind, os.path.join(module, "go.sum")), build), name)
     except subprocess.CalledProcessError as e:
         print(f"{name} could not be built: {e.stderr[-500:]}", file=sys.stderr)
         return None
 
 
-def nats_tool() -> str | None:
-    return os.environ.get("NATS_CLI") or shutil.which("nats") or go_program("nats", "github.com/nats-io/natscli/nats")
+def nats_tool(optimized: bool = False) -> str | None:
+    return os.environ.get("NATS_CLI") or shutil.which("nats") or go_program("nats", "github.com/nats-io/natscli/nats", optimized=optimized)
 
 
 def exporter(name: str) -> str | None:

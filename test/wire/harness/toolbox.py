@@ -35,9 +35,10 @@ def installed(path: str, install: Callable[[str], None]) -> str:
     return path
 
 
-def go_environment() -> dict[str, str]:
-    """For Go programs that are peers and judges: built quickly and alike, so that they share their packages. Not for figures."""
-    flags = "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' -ldflags=-s"
+def go_environment(optimized: bool = False) -> dict[str, str]:
+    """For Go programs that are peers and judges: built quickly and alike, so that they share their packages. Figures need `optimized`."""
+    compiler = "-dwarf=false" if optimized else "-N -l -dwarf=false"
+    flags = f"-buildvcs=false '-gcflags=all={compiler}' -ldflags=-s"
     return {**os.environ, "GOFLAGS": flags, "GOTOOLCHAIN": "local", "CGO_ENABLED": "0", "GOGC": "400"}
 
 
