@@ -25,21 +25,21 @@ troupe_list(TROUPE_QUICK soak verdict)
 
 # Only --all: long searches, and further variants of features that CI covers.
 troupe_list(TROUPE_THOROUGH wire
-  account_trees import_cluster import_compares replicas_forming
+  account_trees import_cluster import_compares replicas_forming replicas_servers migrate storms leaf_mixed
   replicated.stream_rules replicated.stream_differential replicated.consumers_alike replicated.consumers_large
   replicated.mirrors replicated.feature_flags replicated.reload_jetstream replicated.jetstream_accounts
   replicated.jetstream_api replicated.consumers_push)
 troupe_list(TROUPE_THOROUGH service package scenes)
-troupe_list(TROUPE_THOROUGH clients tools scenes browser)
-troupe_list(TROUPE_THOROUGH deploy disks helm jepsen operations super_cluster)
+troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas)
+troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 
 # CI under the address sanitizer: hostile input, links, stores, replicas, stops.
 troupe_list(TROUPE_CI_address wire
   parser headers line_words monitor_requests proxy_protocol websocket
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
-  jetstream consumers mirrors backup disk_faults store_kill replicas private_subjects mqtt_session_ends mqtt_store
-  stop failures)
+  jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
+  mqtt_store stop failures)
 
 # CI under the thread sanitizer: links, replicas, backups, MQTT takeovers.
 troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers)

@@ -28,7 +28,7 @@ foreach(name IN LISTS replicated)
   troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
-# One migration for plain deploy/test.
+# One migration, for the modes without wire.migrate.
 add_test(NAME wire.migrate_once
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate -k both_sides_are_equal)
 set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
