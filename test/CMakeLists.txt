@@ -1,7 +1,7 @@
 # One executable per folder of unit tests, one ctest entry per TEST_CASE; then the tests that
 # drive a running node, the repository's rules and the fuzz corpora.
 #
-# Labels: unit, wire, clients, deploy, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
+# Labels: unit, wire, clients, deploy, releases, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
 # `deploy/test --ci` leaves out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
 # A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.

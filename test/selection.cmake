@@ -12,7 +12,7 @@ troupe_list(TROUPE_QUICK wire
   connect info ops headers parser queue limits pacing rate_limits message_trace lifecycle stop failures
   cli config_files logging reload reload_accounts
   accounts permissions operator jwt_exchange callout mapped_users tls_map ocsp websocket proxies
-  monitor metrics paging system profile
+  monitor metrics paging system profile ui
   cluster cluster_compression cluster_queues gateway_routing leaf_routing topologies
   jetstream jetstream_api jetstream_accounts stream_publishing consumers mirrors jobs
   store_files store_kill store_import disk_faults backup backup_command
@@ -38,6 +38,7 @@ troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 troupe_list(TROUPE_CI_address wire
   parser headers line_words monitor_requests proxy_protocol websocket
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
+  attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
   mqtt_store stop failures)
 

@@ -36,8 +36,8 @@ void* malloc(size_t bytes) noexcept {
 
 void* calloc(size_t count, size_t bytes) noexcept {
   void* memory = __libc_calloc(count, bytes);
-  if (memory == nullptr) [[unlikely]]
-    troupe::on_allocation_failure(count * bytes);
+  if (size_t all = 0; memory == nullptr && !__builtin_mul_overflow(count, bytes, &all)) [[unlikely]]
+    troupe::on_allocation_failure(all);
   if (heap_is_sampled()) [[unlikely]]
     note_allocation(memory, count * bytes);
   return memory;

@@ -16,7 +16,7 @@ source "$root/deploy/lib/packages.sh"
 # Objects are shared between build folders and clones.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 
-# One job per core, as far as the memory of the machine or container has 1.5 GiB for each compiler.
+# One job per core, as far as the memory of the machine or container has 1.9 GiB for each compiler.
 default_jobs() {
   local bytes limit file fitting cores
   bytes=$(($(getconf _PHYS_PAGES) * $(getconf PAGE_SIZE)))
@@ -24,7 +24,7 @@ default_jobs() {
     limit=$(cat "$file" 2>/dev/null) || continue
     if [[ $limit =~ ^[0-9]+$ ]] && ((limit < bytes)); then bytes=$limit; fi
   done
-  fitting=$((bytes / (1536 << 20))) cores=$(nproc)
+  fitting=$((bytes / (1945 << 20))) cores=$(nproc)
   echo $((fitting < 1 ? 1 : fitting < cores ? fitting : cores))
 }
 

@@ -18,7 +18,7 @@ SKIPPED = 77
 
 def build(folder: str) -> None:
     git = ["git", "-C", str(TREE)]
-    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", COMMIT + "^{commit}"], capture_output=True).returncode:
+    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", COMMIT + "^{commit}"]).returncode:
         print(f"skipped: no git history with release {RELEASE} ({COMMIT}); a full clone has it")
         sys.exit(SKIPPED)
     with tempfile.TemporaryDirectory(dir=folder) as source:

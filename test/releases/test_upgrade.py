@@ -41,9 +41,10 @@ class Upgrade(ReleaseCase):
 
     def test_there_and_back(self) -> None:
         steps = [(name, NEW) for name in NODES] + [(name, OLD) for name in reversed(NODES)]
-        for name, binary in steps:
+        for (name, binary), count in zip(steps, (2, 1, 0, 1, 2, 3), strict=True):
             self.replace(name, binary)
             older = [node.name for node in self.cluster.nodes if runs(node, OLD)]
+            self.assertEqual(len(older), count)
             if older and older != NODES:
                 self.assert_level_is_held_by(older)
         self.audit()

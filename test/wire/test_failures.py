@@ -215,7 +215,8 @@ class Start(unittest.TestCase):
         if code == 0:
             self.assertIn(b"Server is ready", said)
             return True
-        if b"error while loading shared libraries" not in said:
+        before_main = (b"error while loading shared libraries", b"TLS data structures for initial thread", b"out of memory")
+        if not (code == 127 and any(text in said for text in before_main)):
             self.assertEqual(code, 1, said)
             # Without a descriptor of its own the receiver of signals is made anew until its budget is spent.
             self.assertRegex(said, rb"(?i)\[FTL\]|nats-server: ")

@@ -107,7 +107,7 @@ class Stop(WireCase):
 
     @unittest.skipUnless(not_yet.is_troupe(server_binary()), "the Go server may miss a signal during a reload")
     def test_while_everything_is_under_way(self):
-        took = []
+        took, waited = [], []
         for turn in range(self.ROUNDS):
             server = Server(config=CONFIG % 50, monitor=True)
             self.addCleanup(server.kill)
@@ -116,15 +116,18 @@ class Stop(WireCase):
             try:
                 bustle.ended.wait(random.random() / 2)
                 began = cpu_of_ended_children() + server.cpu_seconds()
+                signalled = time.monotonic()
                 server.signal(signal.SIGINT if turn % 2 else signal.SIGTERM)
                 self.assertEqual(server.wait_exit(), 0, server.log())
                 took.append(cpu_of_ended_children() - began)
+                waited.append(time.monotonic() - signalled)
             finally:
                 bustle.end()
             self.assertEqual(bustle.failures, [])
             self.assertNotRegex(server.log(), r"\[FTL\]|did not answer|failure|may not have|may still")
         print(f"stops took {min(took):.2f} to {max(took):.2f} s of CPU", flush=True)
         self.assertLess(max(took), 2 * max(1, DEADLINE / 10))
+        self.assertLess(min(waited), 2 * max(1, DEADLINE / 10), "each stop waits for a timeout")
 
 
 @unittest.skipUnless(not_yet.is_troupe(server_binary()), "the Go server waits")
