@@ -118,8 +118,8 @@ void workload::read_jobs_back(jetstream_client& client) {
   insist(client, "the end of the jobs", [&] {
     for (int pulls = 0; pulls < 8; ++pulls)
       client.work_on(jobs, 4);
-    return client.read_all(jobs.queue) && jobs.queue.remaining.empty()
-           && client.is_consumed(jobs.queue);
+    return client.is_consumed(jobs.queue) && client.read_all(jobs.queue)
+           && jobs.queue.remaining.empty();
   });
   insist(client, "a read of the dead letters", [&] { return client.read_all(jobs.dead); });
 }
