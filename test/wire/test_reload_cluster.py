@@ -222,8 +222,9 @@ class Compression(ReloadOptionCase, ClusterCase):
     block = "compression"
 
     def test_rtt_thresholds(self) -> None:
-        with self.running(block("compression: s2_auto")) as t:
-            self.joined(t.server, self.node([t.server], cluster="compression: s2_auto"))
+        never = 'compression { mode: s2_auto, rtt_thresholds: ["1h", "2h"] }'
+        with self.running(block(never)) as t:
+            self.joined(t.server, self.node([t.server], cluster=never))
 
             def modes() -> set[str]:
                 return {route["compression"] for route in t.server.json("/routez")["routes"]}
