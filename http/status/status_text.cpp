@@ -72,13 +72,13 @@ std::string headline_text(json_element s) {
 }
 
 std::string level_text(json_element js) {
-  if (number_at(js, "/cluster/level") == 0) return {};
-  const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/cluster/level"));
-  if (number_at(js, "/cluster/upgrade/level") == 0) return level + '\n';
-  const std::string obstacle = printable_at(js, "/cluster/upgrade/obstacle");
+  if (number_at(js, "/releases/level") == 0) return {};
+  const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/releases/level"));
+  if (number_at(js, "/releases/upgrade/level") == 0) return level + '\n';
+  const std::string obstacle = printable_at(js, "/releases/upgrade/obstacle");
   if (!obstacle.empty()) return level + "; an upgrade is under way: " + obstacle + '\n';
   return fmt::format("{}; `troupe cluster upgrade` raises it to {}\n", level,
-                     whole_at(js, "/cluster/upgrade/level"));
+                     whole_at(js, "/releases/upgrade/level"));
 }
 
 std::string jetstream_text(json_element js) {

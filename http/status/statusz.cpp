@@ -118,7 +118,11 @@ void write_status_meta(json_writer& w, const observe::meta_snapshot& meta) {
   w.member("servers", meta.voters);
   const auto is_down = [](const replica_info& peer) { return peer.offline && !peer.pending; };
   w.member("servers_down", std::ranges::count_if(meta.group.replicas, is_down));
-  if (meta.releases.level != 0) write_status_releases(w, meta.releases);
+  w.end_object();
+  if (meta.releases.level == 0) return;
+  w.key("releases");
+  w.begin_object();
+  write_status_releases(w, meta.releases);
   w.end_object();
 }
 

@@ -12,8 +12,8 @@ import { ratesOf, withTraffic } from "./rates.js";
  *   problem_counts: Record<string, number>}} Figures
  * @typedef {Partial<Figures> & {server_name: string, status: string, release?: string, routes?: string[]}} Peer
  * @typedef {{name: string, release?: string, level?: number, up: boolean}} Member
- * @typedef {{meta_leader?: string, servers: number, servers_down: number, level?: number, members?: Member[],
- *   upgrade?: {level: number, enables: string[], obstacle?: string}}} MetaGroup
+ * @typedef {{level: number, members: Member[],
+ *   upgrade?: {level: number, enables: string[], obstacle?: string}}} Releases
  * @typedef {Figures & {server_id: string, server_name: string, status: string, cluster?: string, version: string,
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
@@ -21,7 +21,7 @@ import { ratesOf, withTraffic } from "./rates.js";
  *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
- *   cluster?: MetaGroup}}} Status
+ *   cluster?: {meta_leader?: string, servers: number, servers_down: number}, releases?: Releases}}} Status
  * @typedef {Traffic & {kind: string, peer: string, account?: string, server_id?: string, address: string, state: string,
  *   connections: number, uptime?: string, rtt?: string, losses: number, last_error?: string, pending_bytes: number}} Link
  * @typedef {Traffic & {rid: number, remote_name: string, ip: string, port: number, did_solicit: boolean, account?: string,

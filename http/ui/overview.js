@@ -9,7 +9,7 @@ import { allProblems } from "./problems.js";
 import { sum } from "./rates.js";
 import { table } from "./table.js";
 
-/** @import {MetaGroup, Status} from "./api.js" */
+/** @import {Releases, Status} from "./api.js" */
 
 /** @param {Status} status */
 function welcome(status) {
@@ -62,12 +62,12 @@ function charts(place) {
 const syncs = (js) => js && (js.sync_interval === "always" ? "before each PubAck" : `every ${js.sync_interval}, after the PubAck`)
   + (js.sync_time ? `; a sync takes ${duration(js.sync_time)}` : "");
 
-/** @param {MetaGroup | undefined} group */
-const metaGroup = (group) => group && group.servers > 0 && note(`JetStream: ${group.servers - group.servers_down} of ${group.servers} servers are up; `
+/** @param {NonNullable<Status["jetstream"]>["cluster"]} group @param {Releases | undefined} releases */
+const metaGroup = (group, releases) => group && group.servers > 0 && note(`JetStream: ${group.servers - group.servers_down} of ${group.servers} servers are up; `
   + (group.meta_leader ? `the meta leader is ${group.meta_leader}.` : "there is no meta leader.")
-  + (group.level ? ` Protocol level ${group.level}.` : ""));
+  + (releases ? ` Protocol level ${releases.level}.` : ""));
 
-/** Lists all members, since those behind a gateway are not in the cluster's table. @param {MetaGroup | undefined} group */
+/** Lists all members, since those behind a gateway are not in the cluster's table. @param {Releases | undefined} group */
 function pendingUpgrade(group) {
   if (!group?.upgrade) return "";
   const { level, enables, obstacle } = group.upgrade;
@@ -76,12 +76,12 @@ function pendingUpgrade(group) {
     facts([["Protocol level", rises ? `from ${group.level} to ${level}` : `stays at ${level}`], ["Enables", enables.join("; ")],
       ["Blocked while", obstacle], ["To finish it", !obstacle && copyable("troupe cluster upgrade")],
       ["Afterwards", rises && `no server can go back to a release without level ${level}`]]),
-    table(columns.members, group.members ?? []));
+    table(columns.members, group.members));
 }
 
 /** The meta group remembers the release of a member that is down. @param {Status} status */
 const withReleases = (status) => [{ ...status, release: status.version }, ...status.peers.map((peer) =>
-  ({ ...peer, release: peer.release ?? status.jetstream?.cluster?.members?.find((m) => m.name === peer.server_name)?.release }))];
+  ({ ...peer, release: peer.release ?? status.jetstream?.releases?.members.find((m) => m.name === peer.server_name)?.release }))];
 
 /** @param {import("./api.js").Peer[]} servers */
 function withSums(servers) {
@@ -97,8 +97,8 @@ const summary = ({ view, status, params }) => [
   status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
   tiles(status),
   status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, withSums(withReleases(status))),
-    status.peers.length > 0 && note("A message between two servers counts on both."), metaGroup(status.jetstream?.cluster)) : "",
-  pendingUpgrade(status.jetstream?.cluster),
+    status.peers.length > 0 && note("A message between two servers counts on both."), metaGroup(status.jetstream?.cluster, status.jetstream?.releases)) : "",
+  pendingUpgrade(status.jetstream?.releases),
   charts({ view, params, status }),
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],

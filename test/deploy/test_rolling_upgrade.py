@@ -92,7 +92,7 @@ class PendingUpgrade(UpgradeCase):
         nodes = self.write("nodes.toml", f'[node.a]\nurl = "{node.address}"\nmonitor = "http://127.0.0.1:{monitor.server_port}"\nrestart = "true"')
 
         def notice(**fields: object) -> list[str]:
-            monitor.status = {"jetstream": {"cluster": {"level": 1, "members": [{"name": "a"}, {"name": "b"}], **fields}}}
+            monitor.status = {"jetstream": {"releases": {"level": 1, "members": [{"name": "a"}, {"name": "b"}], **fields}}}
             return [line.strip() for line in self.run_tool("rolling-upgrade", nodes).stderr.partition("an upgrade is pending:")[2].splitlines()]
 
         head, command = "the cluster of a, b is at protocol level 1", "to finish it, run `troupe cluster upgrade PID` on one of these servers"

@@ -28,14 +28,14 @@ class Upgrade(ReleaseCase):
         """Until /statusz of n1, which runs this build, shows them."""
         def is_shown() -> bool:
             status = self.page("n1", "statusz")
-            shown = {member["name"]: member.get("release") for member in status["jetstream"]["cluster"]["members"] if member["up"]}
+            shown = {member["name"]: member.get("release") for member in status["jetstream"]["releases"]["members"] if member["up"]}
             return shown == {name: RELEASE if name in older else status["version"] for name in NODES}
 
         wait_until(is_shown, f"release {RELEASE} on just {older}", PATIENCE)
 
     def assert_level_is_held_by(self, older: list[str]) -> None:
         self.wait_releases(older)
-        obstacle = self.page("n1", "statusz")["jetstream"]["cluster"]["upgrade"]["obstacle"]
+        obstacle = self.page("n1", "statusz")["jetstream"]["releases"]["upgrade"]["obstacle"]
         for text in (obstacle, self.cluster_upgrade("n1", code=1)):
             self.assertCountEqual(re.findall(rf'"(\w+)" runs {re.escape(RELEASE)}', text), older, text)
 
@@ -61,7 +61,7 @@ class Upgrade(ReleaseCase):
         self.assertEqual(done.returncode, 0)
         self.assertEqual(done.stdout.count(" 0 failed; read from n1, n2, n3"), 2)
         self.wait_releases(older=[])
-        self.assertEqual("troupe cluster upgrade" in done.stdout, "upgrade" in self.page("n1", "statusz")["jetstream"]["cluster"])
+        self.assertEqual("troupe cluster upgrade" in done.stdout, "upgrade" in self.page("n1", "statusz")["jetstream"]["releases"])
         self.assertIn("protocol level 1", self.cluster_upgrade("n1", code=0))
         self.add_stream(at="n1")
         self.wait_recovered()

@@ -27,7 +27,7 @@ def install(cluster, binary, *nodes):
 
 
 def shown(node):
-    return node.server.json("/statusz")["jetstream"]["cluster"]
+    return node.server.json("/statusz")["jetstream"]["releases"]
 
 
 def upgrade(node):

@@ -224,8 +224,8 @@ class Dashboard(UiCase):
         peers = [{"server_name": "n2", "status": "ok", "release": "0.0.2"}, {"server_name": "n3", "status": "down"}]
         with browser.Browser() as page:
             def show(**fields: object) -> None:
-                group = {"servers": 3, "servers_down": 2, "level": 1, "members": members, **fields}
-                page.value("window.overlay = " + json.dumps({"cluster": "c", "peers": peers, "jetstream": {**status["jetstream"], "cluster": group}}))
+                group = {"cluster": {"servers": 3, "servers_down": 2}, "releases": {"level": 1, "members": members, **fields}}
+                page.value("window.overlay = " + json.dumps({"cluster": "c", "peers": peers, "jetstream": {**status["jetstream"], **group}}))
 
             page.open(f"http://127.0.0.1:{server.monitor_port}/ui")
             page.value("const real = fetch; window.fetch = async (url, options) => url.startsWith('statusz')"

@@ -233,7 +233,7 @@ def pending_upgrades(monitors: dict[str, str | None]) -> list[str]:
     """One notice for each JetStream cluster whose /statusz shows a pending upgrade."""
     notices: dict[tuple[str, ...], str] = {}
     for monitor in monitors.values():
-        cluster = (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("cluster", {})
+        cluster = (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("releases", {})
         if pending := cluster.get("upgrade"):
             members = tuple(sorted(member["name"] for member in cluster["members"]))
             notices.setdefault(members, upgrade_notice(members, cluster["level"], pending))
