@@ -98,6 +98,16 @@ TEST_CASE("handover: a disk is slow if it trails the commits again and again") {
   CHECK_FALSE(is_slow_after({1500ms, 0ms, 1500ms, 10ms, 1500ms}));
 }
 
+TEST_CASE("handover: a disk that was full is not slow afterwards") {
+  disk_pace pace;
+  pace.on_turn(raft::log_index{2}, raft::log_index{1}, 1s);
+  pace.on_full_turn();
+  pace.on_turn(raft::log_index{9}, raft::log_index{1}, 9s);
+  CHECK_FALSE(pace.is_slow(9s));
+  pace.on_turn(raft::log_index{9}, raft::log_index{1}, 11s);
+  CHECK(pace.is_slow(11s));
+}
+
 TEST_CASE("handover: the lead goes to a fitter voter only") {
   using enum raft::reluctance;
   std::vector peers{voter_with(2, full_disk), voter_with(3, slow_disk)};

@@ -23,6 +23,8 @@ public:
 
   /// In each turn. `durable`: in this node's log, and at most `committed`.
   void on_turn(raft::log_index committed, raft::log_index durable, nanos now);
+  /// In its place while the log is full: the wait for room says nothing about the speed.
+  void on_full_turn() { awaited_ = {}; }
   bool is_slow(nanos now) const { return now < slow_until_; }
 
 private:

@@ -143,10 +143,12 @@ void meta_replica::check_leadership() {
 void meta_replica::consider_handover() {
   using enum raft::reluctance;
   const nanos now = context_.now();
-  pace_.on_turn(member_.committed(), member_.writable(), now);
+  const bool is_full = context_.tools.log->health().is_full;
+  if (is_full) pace_.on_full_turn();
+  else pace_.on_turn(member_.committed(), member_.writable(), now);
   raft::reluctance own = pace_.is_slow(now) ? slow_disk : none;
   if (context_.tools.is_leaving()) own = leaving;
-  if (context_.tools.log->health().is_full) own = full_disk;
+  if (is_full) own = full_disk;
   member_.set_reluctance(own);
   if (!leader_ || successor_ || own == none || now < hand_over_at_) return;
   successor_ = fittest_peer(member_.peers(), own, 0);

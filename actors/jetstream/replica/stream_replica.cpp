@@ -136,7 +136,8 @@ void stream_replica::begin_turn() {
   member_.advance();
   if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
   if (s_.setup.store.kind == storage::medium::disk) is_log_full_ = tools_.log->health().is_full;
-  pace_.on_turn(member_.committed(), member_.writable(), now());
+  if (is_log_full_) pace_.on_full_turn();
+  else pace_.on_turn(member_.committed(), member_.writable(), now());
   check_files();
   check_leader();
   read_notes();
