@@ -46,7 +46,10 @@ async function fetchForEver(consumer) {
 async function write() {
   for (let n = 1; !stopping; n++) {
     await insist(() => js.publish("node", String(n), { msgID: String(n) }));
-    await insist(() => keys.put(`k${n}`, String(n)));
+    await insist(() => {
+      console.log("put", n);
+      return keys.put(`k${n}`, String(n));
+    });
     if (n % OBJECT_EVERY === 0) await insist(() => objects.putBlob({ name: `o${n}` }, content(n)));
     console.log("written", (written = n));
     await sleep(20);
@@ -55,9 +58,10 @@ async function write() {
 
 async function work(m, last) {
   const [key, n] = [m.subject.slice("jobs.".length), Number(m.string())];
-  const before = (await insist(() => last.get(key))).string();
+  const found = await insist(() => last.get(key));
+  const before = Number(found.string());
   if (n % 10 === 0) return n % 20 ? m.term() : m.nak();
-  await insist(() => last.put(key, String(n)));
+  if (before < n) await insist(() => last.update(key, String(n), found.revision)).catch((e) => assert.match(e.message, /wrong last sequence/));
   console.log("job", key, before, n);
   return m.ack();
 }

@@ -69,11 +69,15 @@ class Scene:
             if entry := await watcher.updates(3600):
                 say("watch", entry.value.decode())
 
+    async def put(self, n: int) -> None:
+        say("put", n)
+        await self.keys.put(f"k{n}", b"%d" % n)
+
     async def write(self) -> None:
         while not self.stopping:
             n = self.written + 1
             await insist(self.js.publish, "python", b"%d" % n, headers={"Nats-Msg-Id": str(n)})
-            await insist(self.keys.put, f"k{n}", b"%d" % n)
+            await insist(self.put, n)
             if n % OBJECT_EVERY == 0:
                 await insist(self.objects.put, f"o{n}", content(n))
             self.written = n
@@ -100,12 +104,14 @@ async def work(js: JetStreamContext, replicas: int, tasks: asyncio.TaskGroup) ->
             with contextlib.suppress(TimeoutError, nats.js.errors.ServiceUnavailableError):
                 for m in await pulls.fetch(3, 0.5):
                     key, n = m.subject.removeprefix("jobs."), int(m.data)
-                    before = (await insist(last.get, key)).value.decode()
+                    found = await insist(last.get, key)
                     if n % 10 == 0:
                         await (m.term() if n % 20 else m.nak())
                         continue
-                    await insist(last.put, key, m.data)
-                    say("job", key, before, n)
+                    if int(found.value) < n:
+                        with contextlib.suppress(nats.js.errors.KeyWrongLastSequenceError):
+                            await insist(last.update, key, m.data, found.revision)
+                    say("job", key, int(found.value), n)
                     await m.ack()
 
     for _ in range(3):

@@ -4,6 +4,7 @@ Their drivers run under ../scenes/driven.py, with two commands:
 
     start REPLICAS   creates a stream, a bucket and an object store, named after the library. Writes the numbers from 1 on to all
                      three, and prints `written N` after their PubAcks. Each reader prints its name and each number that it gets.
+                     A put has no id and may be repeated after a timeout, so each attempt prints `put N`.
     stop             ends the writing, and reads back each key and object
 """
 

@@ -2,6 +2,7 @@
 
     work REPLICAS   creates the queue `jobs_<library>` and starts workers. Job n has the subject `jobs.<library>.<key>`. A worker puts n into
                     the bucket `last`, and prints `job KEY BEFORE N`. It terminates 10, 30 ..., and refuses 20, 40 ... with NAKs.
+                    The put names its revision: a worker may outlast its ack wait, and must not undo a later job.
     flood COUNT     publishes to `flood`, and flushes
 """
 

@@ -2,6 +2,7 @@
 
 import subprocess
 import unittest
+from collections import Counter
 
 import test_failover
 from driven import Driven
@@ -33,7 +34,8 @@ class Migration(MigrationCase):
         for client in self.clients:
             self.nothing_is_lost(client)
             for reader in test_failover.READERS[client.library]:
-                self.assertEqual(len(client.said(reader)), len(client.said("written")), f"{client.library} {reader} got a number twice")
+                sent = Counter(client.said("put" if reader == "watch" else "written"))
+                self.assertEqual(Counter(client.said(reader)) - sent, {}, f"{client.library} {reader} got a number twice")
 
     def test_the_way_back(self) -> None:
         nodes, backup = self.begin(), self.folder() + "/S"

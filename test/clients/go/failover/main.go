@@ -129,7 +129,10 @@ func (s *scene) write() {
 		insist(func(ctx context.Context) (any, error) {
 			return s.js.Publish(ctx, "go", []byte(n), jetstream.WithMsgID(n))
 		})
-		insist(func(ctx context.Context) (any, error) { return s.keys.PutString(ctx, "k"+n, n) })
+		insist(func(ctx context.Context) (any, error) {
+			fmt.Println("put", n)
+			return s.keys.PutString(ctx, "k"+n, n)
+		})
 		if count%objectEvery == 0 {
 			insist(func(ctx context.Context) (any, error) { return s.objects.PutBytes(ctx, "o"+n, content(n)) })
 		}
