@@ -119,10 +119,16 @@ class OneServer(ConsumerCase):
         self.await_messages(2)
 
     def test_a_stored_consumer_with_held_messages(self) -> None:
-        """The archive is never written again. Of a1 a2 b1 a3 b2, the first of each key is delivered."""
+        self.open_held("held-1")
+
+    def test_a_stored_consumer_with_held_messages_and_their_mark(self) -> None:
+        self.open_held("held-1-marked")
+
+    def open_held(self, archive: str) -> None:
+        """The archives are never written again. Of a1 a2 b1 a3 b2, the first of each key is delivered."""
         self.node.stop()
         self.store = self.folder()
-        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / "golden/stores/held-1.tar.gz", "-C", self.store], check=True)
+        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / f"golden/stores/{archive}.tar.gz", "-C", self.store], check=True)
         self.boot()
         self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})
         self.a.api("STREAM.MSG.DELETE.S", {"seq": 1})
