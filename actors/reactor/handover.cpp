@@ -10,6 +10,7 @@
 
 #include <caf/actor_control_block.hpp>
 #include <caf/blocking_actor.hpp>
+#include <caf/detail/sync_request_bouncer.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/memory_managed.hpp>
 #include <caf/ref_counted.hpp>
@@ -103,7 +104,13 @@ intrusive::task_result blocking_actor::mailbox_visitor::operator()(mailbox_eleme
   return libcaf(this, x);
 }
 
-// An actor that ends throws away what it had not taken out.
+// An actor that ends refuses the requests that it had not taken out, and throws all away.
+
+void detail::sync_request_bouncer::operator()(const mailbox_element& x) const {
+  taken_over(&x);
+  (*this)(x.sender, x.mid);
+}
+
 void memory_managed::request_deletion(bool) const noexcept {
   taken_over(this);
   delete this;
