@@ -102,7 +102,8 @@ class Answers(ReplicaCase):
             self.at(nodes[0]).c.send(pub("s.a", bytes(size)) * 2)
             self.assertEqual(self.at(nodes[0]).publish("s.a", bytes(size))["seq"], 3)
             for node in nodes:
-                self.assertEqual(code(self.at(node).api("STREAM.INFO.S", "{}".center(size))), None)
+                # A sanitized server may need more than a request's 3 s for these bytes.
+                self.assertEqual(self.at(node).insist("$JS.API.STREAM.INFO.S", "{}".center(size))["state"]["messages"], 3)
             for node in nodes:
                 self.lead(node).consumer(node.name)
                 self.assertEqual([len(d.body) for d in self.reader(nodes[0]).drain(f"S.{node}")], [size] * 3)

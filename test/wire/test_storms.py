@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import signal
 import ssl
 import threading
@@ -50,7 +51,8 @@ class Storm(TlsCase):
     def test_all_come_in(self) -> None:
         self.inside: list[RawClient] = []
         self.over = threading.Event()
-        threads = [threading.Thread(target=self.come_back, args=(1,)) for _ in range(self.clients)]
+        patience = 5 if os.environ.get("WIRE_SANITIZED") else 1  # in step with the cost of a handshake
+        threads = [threading.Thread(target=self.come_back, args=(patience,)) for _ in range(self.clients)]
         for thread in threads:
             thread.start()
         try:
