@@ -192,11 +192,20 @@ void link_shard::send_news(shard_news news, std::span<const routing::shard_handl
     if (whole || !changes->empty()) {
       const auto batch = std::make_shared<const routing::interest_batch>(
           routing::interest_batch{place, std::move(*changes), whole});
-      for (const routing::shard_handle& shard : to)
+      for (const routing::shard_handle& shard : to) {
         caf::anon_send(shard, batch);
+        if (shard == shards_[home().index()]) local_.expect_link_interest(batch);
+      }
     }
     ++place;
   }
+}
+
+/// Call before a link's message goes to the exchange. That is a call and no batch, so its answer
+/// may be published in this turn, and would overtake the interest that came before the message.
+void link_shard::share_interest() {
+  send_news(interest_.take_news(), shards_, false);
+  local_.take_link_interest();
 }
 
 // -- messages from this server --------------------------------------------------------------------
@@ -299,6 +308,7 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
     asked = begin_routed_trace(op, by, account_);
     if (asked.is_dropped) return;
     p.m.trace = asked.trace.get();
+    share_interest();
   }
   if (contributors_.empty() || contributors_.back() != &by) {
     contributors_.push_back(&by);
@@ -347,9 +357,11 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);
   // A shard that has ended has no imports: the node stops, and links close last.
-  if (is_chosen && local_.links() && local_.links()->imports.may_serve(p.m.subject)
-      && local_.serve(p.m, &by, nullptr))
-    expect_reply(p);
+  if (!is_chosen || !local_.links() || !local_.links()->imports.may_serve(p.m.subject)) return;
+  share_interest();
+  if (!local_.serve(p.m, &by, nullptr) || p.routed_reply.empty()) return;
+  expect_reply(p);
+  share_interest();
 }
 
 // -- replies over gateways ------------------------------------------------------------------------

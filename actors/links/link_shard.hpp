@@ -64,6 +64,7 @@ private:
 
   void take_interest(const routing::interest_batch& batch);
   void send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole);
+  void share_interest();
   void follow_account();
   void take_batch(const routing::delivery_batch& batch);
   bool take_diverted(passage& p);

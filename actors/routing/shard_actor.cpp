@@ -73,7 +73,7 @@ shard_actor::behavior_type shard_actor::make_behavior() {
       }
       if (core_.has_interest_changes()) publish_at_turn_end();
     },
-    [this](const interest_batch_ptr& batch) { take_interest(*batch); },
+    [this](const interest_batch_ptr& batch) { on_interest(*batch); },
     [this](const interest_wanted& what) { send_all_interest(what.by); },
     [this](const account_links_ptr& links) { use(links); },
     [this](const delivery_batch_ptr& batch) { take_batch(*batch); },
@@ -317,6 +317,26 @@ void shard_actor::remove_expired() {
 }
 
 // -- between reactors ------------------------------------------------------------------------------
+
+void shard_actor::expect_link_interest(interest_batch_ptr batch) {
+  if (peers_) expected_link_batches_.push_back(std::move(batch));
+}
+
+void shard_actor::take_link_interest() {
+  if (outgoing_.size() <= links_place_) return;  // the link shard's introduction is on its way
+  while (!expected_link_batches_.empty()) {
+    taken_link_batches_.splice(taken_link_batches_.end(), expected_link_batches_, expected_link_batches_.begin());
+    take_interest(*taken_link_batches_.back());
+  }
+}
+
+void shard_actor::on_interest(const interest_batch& batch) {
+  if (!taken_link_batches_.empty() && taken_link_batches_.front().get() == &batch)
+    return taken_link_batches_.pop_front();
+  if (!expected_link_batches_.empty() && expected_link_batches_.front().get() == &batch)
+    expected_link_batches_.pop_front();
+  take_interest(batch);
+}
 
 /// What a peer said and could not be taken over in full is asked for anew: nobody would miss the
 /// messages that half of it leaves out.

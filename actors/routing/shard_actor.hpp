@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -148,6 +149,10 @@ public:
   void at_turn_end() override;
   /// Ahead of that, where a message of another account must not overtake it.
   void send_interest();
+  /// The link shard on this reactor names each batch that it sends to this shard.
+  void expect_link_interest(interest_batch_ptr batch);
+  /// Takes those batches ahead of their messages. Never within a match.
+  void take_link_interest();
 
 protected:
   behavior_type make_behavior() override;
@@ -171,6 +176,7 @@ private:
   void note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops);
   void forward(const message& m, uint64_t plain_targets, producer* from, bool taken);
   delivery_batch& batch_for(reactor_index target);
+  void on_interest(const interest_batch& batch);
   void take_interest(const interest_batch& batch);
   void send_all_interest(reactor_index to);
   void take_batch(delivery_batch& batch);
@@ -207,6 +213,8 @@ private:
   // The links have two places behind the reactors. The second has queue members of last resort, and answers to divert.
   const reactor_index links_place_ = static_cast<reactor_index>(home().pool().size());
   restart_budget interest_budget_;  // how often it may ask for a peer's interest anew
+  // The link shard's batches in the mailbox: first those that were taken ahead, then the others.
+  std::list<interest_batch_ptr> taken_link_batches_, expected_link_batches_;
 };
 
 } // namespace troupe::routing

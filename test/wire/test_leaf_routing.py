@@ -68,6 +68,25 @@ class Routing(LeafCase):
         event = json.loads(Asker.parts(service.read_op())[1])
         self.assertEqual((event["status"], event["requestor"]["acc"]), (200, "B"))
 
+    def test_interest_right_before_a_request_counts_for_its_answer(self) -> None:
+        names, pull = "bcdefghi", '"$JS.API.CONSUMER.MSG.NEXT.>"'  # some share the stream's reactor
+        importers = "\n".join(f"{name} {{ users: [{{user: {name}, password: pw}}], "
+                              f'imports: [{{service: {{account: A, subject: {pull}}}, to: "pull.>"}}] }}' for name in names)
+        hub = self.hub(more=f"""jetstream {{}}\naccounts {{ {importers}
+          A {{ jetstream: enabled, users: [{{user: a, password: pw}}], exports: [{{service: {pull}, response: stream}}] }} }}""")
+        owner = Asker(self, hub, user="a", **{"pass": "pw"})
+        owner.create("S", subjects=["job"], storage="memory")
+        owner.api("CONSUMER.DURABLE.CREATE.S.c", {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit"}})
+        for name in names:
+            owner.publish("job", name)
+            peer = self.leaf_peer(hub).join(user=name, **{"pass": "pw"})
+            peer.send("LS+ fresh\r\nLMSG pull.S.c fresh 1\r\n1\r\n").line_with("LMSG fresh")
+            self.assertEqual(peer.read_line(), f"{name}\r\n".encode())
+
+    def test_interest_right_before_a_traced_message_counts_for_its_event(self) -> None:
+        block, peer = header(Nats_Trace_Dest="fresh"), self.leaf_peer(self.hub()).join()
+        peer.send(f"LS+ fresh\r\nHMSG x {len(block)} {len(block)}\r\n{block}\r\n").line_with("LMSG fresh")
+
     def test_a_peer_without_headers_gets_the_body(self) -> None:
         hub = self.hub()
         peer = self.leaf_peer(hub).join(headers=False).send("LS+ x\r\n")
