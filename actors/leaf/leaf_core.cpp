@@ -120,6 +120,8 @@ void leaf_core::handle(const peer_op& op, nanos now) {
   if (op.kind == peer_op_kind::ok) return;
   if (op.kind == peer_op_kind::pong && is_open()) {
     heartbeat_.on_pong(now);
+    if (open_pings_ > 0) --open_pings_;
+    if (pongs_to_probe_ > 0 && --pongs_to_probe_ == 0) port_.probe_answered(probe_);
     return adapt_compression();
   }
   if ((op.kind == peer_op_kind::subscribe || op.kind == peer_op_kind::unsubscribe) && is_open())
@@ -409,6 +411,14 @@ nanos leaf_core::deadline() const {
   return state_ == state::closed ? nanos::max() : handshake_ends_;
 }
 
+void leaf_core::probe(int32_t number, nanos now) {
+  if (!is_open()) return;
+  probe_ = number;
+  if (open_pings_ == 0) heartbeat_.on_ping_sent(now);
+  pongs_to_probe_ = ++open_pings_;
+  port_.send(ping_line);
+}
+
 void leaf_core::on_deadline(nanos now) {
   if (now < deadline()) return;
   if (!is_open()) {
@@ -421,7 +431,10 @@ void leaf_core::on_deadline(nanos now) {
   if (now >= bounds_.account_expires)
     return end(closed_reason::authentication_expired, err_text::account_expired);
   const links::heartbeat_core::step step = heartbeat_.on_deadline(now);
-  if (step == links::heartbeat_core::step::ping) port_.send(ping_line);
+  if (step == links::heartbeat_core::step::ping) {
+    ++open_pings_;
+    port_.send(ping_line);
+  }
   if (step == links::heartbeat_core::step::stale)
     end(closed_reason::stale_connection, err_text::stale_connection);
 }

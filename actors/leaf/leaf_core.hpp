@@ -103,6 +103,7 @@ public:
   virtual void news(const leaf_info& info) = 0;
   /// `shared_permissions` are new ones.
   virtual void permissions_changed() {}
+  virtual void probe_answered(int32_t /*number*/) {}
   virtual void change_interest(const peer_op& change) = 0;
   virtual void deliver(const peer_op& message) = 0;
   virtual void log_error(std::string_view text) = 0;
@@ -128,6 +129,8 @@ public:
   /// The user of an accepted connection has new permissions, which take nothing away.
   void widen(const std::optional<config::permissions>& user);
   void bound(const leaf_bounds& bounds) { bounds_ = bounds; }
+  /// Sends a PING. The port hears of its PONG, unless another probe comes first.
+  void probe(int32_t number, nanos now);
 
   /// As `route_core::on_bytes`.
   size_t on_bytes(std::string_view in, nanos now);
@@ -204,6 +207,8 @@ private:
   bool stream_changed_ = false; // what follows is not for this call of on_bytes
   compression_mode compression_ = compression_mode::not_supported;
   size_t needed_ = 0;
+  uint32_t open_pings_ = 0, pongs_to_probe_ = 0;
+  int32_t probe_ = 0;
   nanos first_round_trip_{}, penalty_{};
   nanos handshake_ends_ = nanos::max();
 };

@@ -238,6 +238,7 @@ void leaf_protocol::on_output(const links::output_facts& facts) {
     log_error(err_text::max_subscriptions);
     send(err_line(err_text::max_subscriptions));
   }
+  if (facts.probe != 0) core_.probe(facts.probe, now());
   if (facts.has_loop) core_.end_loop(core_.account());
 }
 

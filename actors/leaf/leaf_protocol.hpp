@@ -70,6 +70,7 @@ private:
   void welcomed() override;
   void news(const leaf_info& info) override;
   void permissions_changed() override { connection().restrict(filter()); }
+  void probe_answered(int32_t number) override { connection().take_probe_answer(number); }
   void change_interest(const peer_op& change) override { connection().take_interest(change); }
   void deliver(const peer_op& message) override;
 

@@ -32,6 +32,7 @@ struct output_facts {
   int64_t consumed_input = 0;       // in `link_input::bytes`
   uint32_t fences = 0;              // so many `link_fence` are answered
   uint32_t refused_subscriptions = 0;
+  int32_t probe = 0;          // the number of a PING that is to follow these bytes
   bool is_congested = false;  // the link is not to read until an output says otherwise
   bool has_loop = false;      // the link has brought this server's loop detection subject
   bool has_overflow = false;  // the link is too slow for its backlog

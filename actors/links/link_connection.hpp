@@ -78,6 +78,13 @@ public:
     active_ = home_.now();
     feed_.take(*env_, change, is_in_block ? io_.reading_from() : nullptr);
   }
+  /// The PONG for `output_facts::probe` keeps its place among the messages.
+  void take_probe_answer(int32_t number) {
+    peer_op answer;
+    answer.kind = peer_op_kind::pong;
+    answer.weight = number;
+    feed_.take(*env_, answer, io_.reading_from());
+  }
   /// For events that the other server can cause at will. Reading waits for a supervisor that lags.
   template <class Supervisor, class Event>
   void report(const Supervisor& to, Event event) {

@@ -91,6 +91,10 @@ void link_proxy::take(const link_input& input) {
 }
 
 void link_proxy::take_interest(peer_op change) {
+  if (change.kind == peer_op_kind::pong) {
+    answered_probe_ = change.weight;
+    return;
+  }
   if (facts_.has_loop || !filter_->takes_interest(change)) return;
   if (!directory_.on_interest(*this, change)) {
     facts_.has_loop = true;

@@ -70,6 +70,11 @@ public:
   void notify_publisher(uint64_t number, const pace_notice& notice) override;
   void pause_for_link(reactor_index target) override;
   nanos round_trip() const override;
+  void probe() override {
+    facts_.probe = ++last_probe_;
+    touch();
+  }
+  bool is_probing() const override { return answered_probe_ != last_probe_; }
   bool may_announce(std::string_view filter, std::string_view) const override {
     return filter_->may_announce(filter);
   }
@@ -124,6 +129,7 @@ private:
   std::unique_ptr<timed_pacing> pacing_; // from the first backlog, haste or signal on
   uint64_t full_targets_ = 0;            // reactors whose shards have to catch up first
   uint32_t open_fences_ = 0;
+  int32_t last_probe_ = 0, answered_probe_ = 0;
   bool is_touched_ = false, tracks_replies_ = false;
 };
 

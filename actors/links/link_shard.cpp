@@ -330,9 +330,10 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
 }
 
 void link_shard::take_from_leaf(passage& p, server_link& by) {
-  const offer_scope scope = p.how.sender->kind == link_kind::hub && !by.role().limits_groups
-                                ? offers_.scope_of(p.how.queues, home().now())
-                                : offer_scope::server;
+  const offer_scope scope =
+      p.how.sender->kind == link_kind::hub && !by.role().limits_groups
+          ? offers_.scope_of(*p.how.sender, p.m.subject, p.how.queues, home().now())
+          : offer_scope::server;
   const bool is_chosen = scope != offer_scope::none;
   // It was passed on for a queue member that had left: plain subscribers have had it, mapped or
   // not.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/links/audience.hpp"
 #include "protocol/peer/gateway_reply.hpp"
 #include "protocol/peer/offer_group.hpp"
 
@@ -34,8 +35,11 @@ void offer_core::follow_peers(nanos now) {
   if (group == group_) return;
   std::erase_if(former_, [now](const former_group& one) { return one.until <= now; });
   if (has_hub) former_.push_back({group_, now + handover_time});
-  group_ = std::move(group);
+  const bool was_alone = std::exchange(group_, std::move(group)).empty();
   announce(now);
+  if (!was_alone || subjects_.empty()) return;
+  for (const auto& server : interest_.members())
+    if (server->kind == link_kind::hub && server->link != nullptr) server->link->probe();
 }
 
 /// New claims come first, so the hub is never without one.
@@ -55,14 +59,28 @@ void offer_core::announce(nanos now) {
   });
 }
 
-offer_scope offer_core::scope_of(std::span<const std::string_view> queues, nanos now) const {
+bool offer_core::asks_plainly(const member& hub, std::string_view subject) const {
+  for (const routing::subscription* indexed : interest_.match(subject).plain) {
+    const wanted_filter& filter = interest_.filter_of(*indexed);
+    for (const claim& one : filter.claims)
+      if (hears(hub, *one.by, filter)) return true;
+  }
+  return false;
+}
+
+offer_scope offer_core::scope_of(const member& hub, std::string_view subject,
+                                 std::span<const std::string_view> queues, nanos now) const {
   const auto is_own = [&](std::string_view group) {
     return group == group_ || std::ranges::any_of(former_, [&](const former_group& one) {
              return now < one.until && one.name == group;
            });
   };
   if (std::ranges::any_of(queues, is_own)) return offer_scope::cluster;
-  return is_own({}) ? offer_scope::server : offer_scope::none;
+  if (group_.empty() || (hub.link != nullptr && hub.link->is_probing())) return offer_scope::server;
+  // The hub's peers hear of the group later. But a copy for a mapping or a subscriber also comes
+  // when the hub has picked a peer.
+  const bool was_asked_alone = is_own({}) && queues.empty() && !asks_plainly(hub, subject);
+  return was_asked_alone ? offer_scope::server : offer_scope::none;
 }
 
 } // namespace troupe::links

@@ -38,8 +38,9 @@ public:
   void set_subjects(subject_set services, subject_set mapped, nanos now);
   /// Call after a peer has joined or left.
   void follow_peers(nanos now);
-  /// `queues`: the groups that the message names.
-  offer_scope scope_of(std::span<const std::string_view> queues, nanos now) const;
+  /// `queues`: the groups that the message names. Invalidates the plan of `delivery_core`.
+  offer_scope scope_of(const member& hub, std::string_view subject,
+                       std::span<const std::string_view> queues, nanos now) const;
 
 private:
   struct former_group {
@@ -48,6 +49,7 @@ private:
   };
 
   void announce(nanos now);
+  bool asks_plainly(const member& hub, std::string_view subject) const;
 
   interest_core& interest_;
   const std::string account_, server_hash_;

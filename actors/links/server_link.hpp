@@ -78,6 +78,10 @@ public:
                             const routing::message& source) = 0;
   /// From a reader here, for a publisher behind this link.
   virtual void notify_publisher(uint64_t number, const pace_notice& notice) = 0;
+  /// Of a leaf connection: sends a PING behind the lines so far.
+  virtual void probe() {}
+  /// Until the PONG of the last probe: the message at hand may be older than those lines.
+  virtual bool is_probing() const { return false; }
   /// Queue groups prefer the gateway with the shortest.
   virtual nanos round_trip() const { return {}; }
 

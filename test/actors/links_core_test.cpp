@@ -164,7 +164,7 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
   recording_link &hub = connect(link_kind::hub, "core"), &leaf = connect(link_kind::leaf, "below");
   offers.set_subjects({"charge"}, {}, now);
   CHECK(hub.take() == lines{"LS+ charge"});
-  CHECK(offers.scope_of({}, now) == offer_scope::server);
+  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::server);
 
   recording_link& peer = connect(link_kind::route, "peer");
   offers.follow_peers(now);
@@ -173,11 +173,11 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
   CHECK(hub.take() == lines{"LS+ charge " + group + " 1", "LS- charge"});
   CHECK(leaf.take() == lines{"LS+ charge"});
   CHECK(peer.take().empty());
-  CHECK(offers.scope_of({}, now) == offer_scope::server); // it was on its way
+  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::server); // it was on its way
   now += offer_core::handover_time;
-  CHECK(offers.scope_of({}, now) == offer_scope::none);
-  CHECK(offers.scope_of(foreign, now) == offer_scope::none);
-  CHECK(offers.scope_of(named, now) == offer_scope::cluster);
+  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::none);
+  CHECK(offers.scope_of(*hub.self, "charge", foreign, now) == offer_scope::none);
+  CHECK(offers.scope_of(*hub.self, "charge", named, now) == offer_scope::cluster);
 
   SECTION("its peer names the same group, another site or account does not") {
     const auto group_of = [](const char* account, const char* self, const char* other) {
@@ -206,8 +206,23 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
     interest.leave(*peer.self);
     offers.follow_peers(now);
     CHECK(hub.take() == lines{"LS+ charge", "LS- charge " + group});
-    CHECK(offers.scope_of(named, now) == offer_scope::cluster);
+    CHECK(offers.scope_of(*hub.self, "charge", named, now) == offer_scope::cluster);
   }
+}
+
+TEST_CASE_METHOD(routing_bench, "offers: a server that was alone claims no copy for others") {
+  offer_core offers(interest, "A", "self");
+  const member& hub = *connect(link_kind::hub, "core").self;
+  offers.set_subjects({"charge", "watched"}, {"mapped.>"}, now);
+  interest.set(clients, "watched", {}, 1, now);
+  CHECK(offers.scope_of(hub, "mapped.x", {}, now) == offer_scope::server);
+  tell(connect(link_kind::route, "peer"), "charge");
+  offers.follow_peers(now);
+  const std::vector<std::string_view> workers{"q"};
+  CHECK(offers.scope_of(hub, "charge", {}, now) == offer_scope::server);
+  CHECK(offers.scope_of(hub, "charge", workers, now) == offer_scope::none);
+  CHECK(offers.scope_of(hub, "mapped.x", {}, now) == offer_scope::none);
+  CHECK(offers.scope_of(hub, "watched", {}, now) == offer_scope::none);
 }
 
 TEST_CASE_METHOD(routing_bench, "forecasts: a gateway is expected to want what it creates") {

@@ -60,6 +60,29 @@ class LeafCluster(LeafCase):
                 counts = self.received(sender, asked, servers, plain + group)
                 self.assertEqual((counts[:3], sum(counts[3:])), ([30] * 3, 30))
 
+    def test_a_server_that_has_just_met_a_peer_serves_only_when_it_is_picked(self) -> None:
+        hub = self.hub()
+        (first,), sender = self.site(hub, 1), self.client(hub)
+        service = self.user(first, "shop").send("SUB charge 1\r\n").fence()
+        second = self.spoke(remote(hub, "account: LINK"), more=SHOP + self.cluster("edge", first))
+        self.received(sender, "warm", [first, second], [])
+        self.assertEqual(self.received(sender, "pay", [first, second], [service]), [30])
+
+    def test_a_server_serves_all_that_its_hub_sent_before_it_knew_the_group(self) -> None:
+        listener = self.listener()
+        first = self.spoke(remote(listener.getsockname()[1], "account: LINK"), more=SHOP + self.cluster("edge"))
+        hub = self.accept(listener).greet()
+        hub.line_with("CONNECT")
+        hub.greet(connect_info=True).line_with("LS+ pay")
+        hub.auto_pong = False
+        hub.line_with("PING")  # of the heartbeat: its PONG says nothing about the group
+        service = self.user(first, "shop").send("SUB charge 1\r\n").fence()
+        self.spoke(more=SHOP + self.cluster("edge", first))
+        group = hub.line_with("LS+ pay $SYS").split()[2].decode()
+        hub.line_with("PING")
+        hub.send(f"PONG\r\nLMSG pay 1\r\na\r\nPONG\r\nLMSG pay 1\r\nb\r\nLMSG pay | {group} 1\r\nc\r\n")
+        self.assertEqual([service.read_op().split()[-1] for _ in range(2)], [b"a", b"c"])
+
     def test_a_group_gets_a_mapped_message_once(self) -> None:
         hub = self.hub()
         servers, sender = self.site(hub, 3), self.client(hub)
