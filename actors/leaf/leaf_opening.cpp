@@ -48,8 +48,9 @@ void leaf_opening::plan_limit(nanos time) {
   });
 }
 
-void leaf_opening::plan_text(std::string text) {
-  steps_.emplace_back([this, rest = std::move(text)]() mutable {
+void leaf_opening::plan_text(const char* doing, std::string text) {
+  steps_.emplace_back([this, doing, rest = std::move(text)]() mutable {
+    doing_ = doing;
     io_result sent;
     while (!rest.empty() && sent.status == io_status::ok) {
       const iovec piece{rest.data(), rest.size()};
@@ -91,6 +92,7 @@ void leaf_opening::plan_tls(const tls_context_ptr& tls, const std::vector<std::s
                  ? make_tls_transport(tls, std::move(top_), tls_steps::elsewhere)
                  : make_tls_client_transport(tls, names, std::move(top_), tls_steps::elsewhere);
     const io_result done = top_->handshake();
+    is_in_tls_ = done.status != io_status::ok;
     if (done.status != io_status::would_block) verdict_ = top_->take_peer_verdict();
     return done;
   });
@@ -103,8 +105,9 @@ void leaf_opening::plan_upgrade(const config::leaf_remote_options& remote, const
   const websocket::upgrade_offer offer{url.address, url.path + "/leafnode",
                                        base64_encode({key.data(), key.size()}),
                                        remote.ws_compression, remote.ws_no_masking};
-  plan_text(websocket::upgrade_request(offer));
-  plan_answer("Error soliciting websocket connection", end_of_head,
+  const char* const doing = "Error soliciting websocket connection";
+  plan_text(doing, websocket::upgrade_request(offer));
+  plan_answer(doing, end_of_head,
               [this, offer, max_payload](const std::string& head) -> result<void> {
                 const auto agreed = websocket::judge_upgrade_answer(head, offer);
                 if (!agreed) return agreed.error();
@@ -133,8 +136,10 @@ nanos leaf_opening::plan_dialed(const remote_rules& remote, const leaf_url& url,
   if (remote.proxy) {
     if (remote.proxy_tls) plan_tls(remote.proxy_tls, {host_of(remote.proxy->address)});
     plan_limit(options.proxy.timeout);
-    plan_text(websocket::tunnel_request(url.address, options.proxy.user, options.proxy.pass));
-    plan_answer("Error connecting through the proxy", end_of_head, websocket::judge_tunnel_answer);
+    const char* const doing = "Error connecting through the proxy";
+    plan_text(doing,
+              websocket::tunnel_request(url.address, options.proxy.user, options.proxy.pass));
+    plan_answer(doing, end_of_head, websocket::judge_tunnel_answer);
     time +=
         options.proxy.timeout + (remote.proxy_tls ? remote.proxy_tls->options().timeout : nanos{});
   }
@@ -149,7 +154,7 @@ nanos leaf_opening::plan_dialed(const remote_rules& remote, const leaf_url& url,
 void leaf_opening::plan_greeting(const tls_context_ptr& tls, const std::string& greeting,
                                  bool tls_first) {
   if (tls && tls_first) plan_tls(tls, {});
-  plan_text(greeting);
+  plan_text("Error sending INFO", greeting);
   if (tls && !tls_first) plan_tls(tls, {});
 }
 

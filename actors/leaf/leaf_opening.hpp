@@ -35,6 +35,7 @@ public:
   std::unique_ptr<transport> finish() { return std::move(top_); }
   /// The step under way, for the log.
   const char* doing() const { return doing_; }
+  bool is_in_tls() const { return is_in_tls_; }
 
   io_result handshake() override;
   handshake_step take_step() override { return top_->take_step(); }
@@ -52,7 +53,7 @@ public:
 private:
   /// The steps up to the next limit may take so long together.
   void plan_limit(nanos time);
-  void plan_text(std::string text);
+  void plan_text(const char* doing, std::string text);
   /// `judge` gets the input up to and with `end`; the rest is read again by the next stage.
   void plan_answer(const char* doing, std::string_view end,
                    std::function<result<void>(const std::string&)> judge);
@@ -70,7 +71,7 @@ private:
   peer_verdict_ptr verdict_;
   const char* doing_ = "Error sending INFO";
   nanos step_ends_ = nanos::max();
-  bool waits_for_tls_ = false, writing_ = false;
+  bool waits_for_tls_ = false, writing_ = false, is_in_tls_ = false;
 };
 
 } // namespace troupe::leaf

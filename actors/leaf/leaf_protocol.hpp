@@ -48,6 +48,7 @@ private:
   // link_protocol
   void start() override;
   void on_open() override;
+  bool is_opening_tls() const override { return parts_.stages->is_in_tls(); }
   void on_stage_failure(const std::string& why) override;
   nanos deadline() const override {
     return std::min({core_.deadline(), tls_delay_ends_, opening_deadline()});

@@ -122,8 +122,10 @@ void link_connection::shake_hands() {
   }
   if (done.status != io_status::ok) {
     const std::string why = socket.failure();
-    if (!why.empty()) return fail_handshake(why);
-    return fail_handshake(done.status == io_status::closed ? "EOF" : system_error_text(done.error));
+    if (!why.empty()) return fail_handshake(why, closed_reason::protocol_violation);
+    if (done.status == io_status::closed)
+      return fail_handshake("EOF", closed_reason::client_closed);
+    return fail_handshake(system_error_text(done.error));
   }
   is_opening_ = false;
   // Input that waits in the stage is left to the timer. This may run within `drain_inbound`, while
@@ -136,9 +138,9 @@ void link_connection::step_done() {
   continue_handshake();
 }
 
-void link_connection::fail_handshake(const std::string& why) {
+void link_connection::fail_handshake(const std::string& why, closed_reason reason) {
   protocol_->on_stage_failure(advised(why));
-  finish(closed_reason::tls_handshake_failure);
+  finish(protocol_->is_opening_tls() ? closed_reason::tls_handshake_failure : reason);
 }
 
 proxy_limits link_connection::limits() const {

@@ -52,7 +52,8 @@ public:
   void open(const socket_settings& settings);
   /// Tries the handshake of the stages again, though the socket has no news.
   void continue_handshake();
-  void fail_handshake(const std::string& why);
+  /// `reason` counts for a stage other than TLS.
+  void fail_handshake(const std::string& why, closed_reason reason = closed_reason::read_error);
   /// After a reload.
   void configure(const socket_settings& settings);
   void limit_subscriptions(int64_t most);

@@ -18,6 +18,8 @@ public:
   virtual void start() = 0;
   /// The stages are up.
   virtual void on_open() = 0;
+  /// Whether the stage that is coming up is TLS. Routes and gateways have no other.
+  virtual bool is_opening_tls() const { return true; }
   /// A stage did not come up: for the log. `on_end` follows.
   virtual void on_stage_failure(const std::string& why) = 0;
 

@@ -65,6 +65,17 @@ class LeafHandshakes(LeafCase):
                     waits.append(time.monotonic() - began)
                 self.assertLess(min(waits), 1)
 
+    @troupe_only
+    def test_only_a_failure_of_tls_is_called_one(self) -> None:
+        for options, reason in (("first_info_timeout: 60", "Client Closed"), ('first_info_timeout: "50ms"', "Read Error"),
+                                ("tls { handshake_first: true }", "TLS Handshake Failure")):
+            with self.subTest(reason):
+                hub = self.listener()
+                spoke = self.spoke(remote(hub.getsockname()[1], options))
+                if reason != "Read Error":
+                    self.accept(hub).close()
+                spoke.wait_log(f"Leafnode connection closed: {reason}")
+
     def test_only_the_info_that_negotiates_may_precede_connect(self) -> None:
         plain, usual = self.hub("compression: off"), self.hub()
         info = 'INFO {"compression":"off"}\r\n'
