@@ -14,7 +14,7 @@ namespace {
 void add_connection_faults(observe::health_snapshot& health, const health_request& request,
                            const std::set<std::string>& faults) {
   if (faults.empty()) return;
-  health.status = "unavailable";
+  health.status = request.details ? "error" : "unavailable";
   health.status_code = 503;
   if (!request.details) health.error = *faults.begin();
   else

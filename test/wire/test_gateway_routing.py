@@ -157,6 +157,8 @@ class Pages(GatewayCase):
         status, _, body = edge.http("/healthz?leaf-remotes-connected=1")
         self.assertEqual((edge.http("/healthz")[0], status, json.loads(body)["error"]),
                          (200, 503, f'leafnode remote for account "$G" (urls=["{mute.url()}"]) is not connected'))
+        status, _, body = edge.http("/healthz?leaf-remotes-connected=1&details=1")
+        self.assertEqual((status, json.loads(body)["status"], len(json.loads(body)["errors"])), (503, "error", 1))
 
     def test_the_blocks_of_varz_are_those_of_nats_server(self) -> None:
         if not recent_go_server():
