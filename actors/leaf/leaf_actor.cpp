@@ -97,8 +97,13 @@ void leaf_actor::update_info() {
   info.cluster = cluster_.name;
   if (info.port != 0 && !rules.options.no_advertise) {
     info.leafnode_urls = cluster_.peer_urls;
-    if (std::ranges::count(info.leafnode_urls, info.ip) == 0) info.leafnode_urls.push_back(info.ip);
+    info.leafnode_urls.push_back(info.ip);
     info.ws_connect_urls = parts_.node->cluster()->websocket.all();
+    // Servers behind a balancer share an address, and one more of them is no news.
+    for (std::vector<std::string>* urls : {&info.leafnode_urls, &info.ws_connect_urls}) {
+      std::ranges::sort(*urls);
+      urls->erase(std::unique(urls->begin(), urls->end()), urls->end());
+    }
   }
   if (info == *info_) return;
   info_ = std::make_shared<const leaf_info>(std::move(info));

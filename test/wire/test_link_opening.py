@@ -51,6 +51,13 @@ class Routes(LeafCase):
         wait_until(lambda: seed.json("/routez")["num_routes"] == 0, "the server to leave")
         watcher.fence()
 
+    def test_leaf_nodes_get_no_info_for_an_address_that_they_know(self) -> None:
+        seed = self.hub('advertise: "localhost:1"', self.cluster("core"))
+        watcher = self.leaf_peer(seed).join()
+        for port in (1, 1, 2):
+            self.joined(seed, self.hub(f'advertise: "localhost:{port}"', self.cluster("core", seed)))
+        self.assertCountEqual(json.loads(watcher.line_with("INFO")[5:])["leafnode_urls"], ["localhost:1", "localhost:2"])
+
 
 class LeafHandshakes(LeafCase):
     def test_a_silent_hub_has_its_first_info_timeout_and_no_more(self) -> None:
