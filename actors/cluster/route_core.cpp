@@ -1,5 +1,6 @@
 #include "actors/cluster/route_core.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "protocol/client/go_quote.hpp"
@@ -49,6 +50,9 @@ void route_core::greet(const peer_info& self, nanos now) {
 void route_core::greet(const peer_connect& login, const peer_info& self, nanos now) {
   dialed_ = true;
   begin(state::expects_info, self, now);
+  const nanos interval = std::max(settings_.ping_interval, nanos(1));
+  if (settings_.ping_max >= 0 && settings_.ping_max < settings_.handshake_timeout / interval)
+    first_info_by_ = now + interval * (settings_.ping_max + 1);
   port_.send("CONNECT " + encode_peer_connect(login) + "\r\n");
 }
 
@@ -221,6 +225,7 @@ void route_core::on_info(std::string_view json, nanos now) {
     return end(closed_reason::protocol_violation, to_text(closed_reason::protocol_violation));
   }
   if (state_ == state::open) return port_.news(*info);
+  first_info_by_ = nanos::max();
   if (self_ && change_to_s2(*info, now)) return;
   understands_ = support_of(*info);
   is_troupe_ = info->go.starts_with(troupe_runtime);
@@ -251,7 +256,7 @@ void route_core::end(closed_reason why, std::string_view err) {
 
 nanos route_core::deadline() const {
   if (state_ == state::closed) return nanos::max();
-  return state_ == state::open ? heartbeat_.deadline() : handshake_ends_;
+  return state_ == state::open ? heartbeat_.deadline() : std::min(handshake_ends_, first_info_by_);
 }
 
 void route_core::on_deadline(nanos now) {
@@ -259,6 +264,8 @@ void route_core::on_deadline(nanos now) {
   if (handshake_ends_ <= now) {
     return end(closed_reason::authentication_timeout, err_text::authentication_timeout);
   }
+  if (first_info_by_ <= now)
+    return end(closed_reason::stale_connection, err_text::stale_connection);
   if (state_ != state::open) return;
   switch (heartbeat_.on_deadline(now)) {
   case links::heartbeat_core::step::wait:

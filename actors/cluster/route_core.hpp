@@ -147,6 +147,7 @@ private:
   std::string peer_name_;
   size_t needed_ = 0;
   nanos handshake_ends_ = nanos::max();
+  nanos first_info_by_ = nanos::max(); // of a server that was dialed
 };
 
 } // namespace troupe::cluster

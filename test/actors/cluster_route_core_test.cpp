@@ -215,6 +215,20 @@ TEST_CASE("route core: a handshake has two seconds", "[cluster]") {
   CHECK(a.closed == closed_reason::authentication_timeout);
 }
 
+TEST_CASE("route core: a dialed server without an INFO is stale like any other", "[cluster]") {
+  route_settings quick;
+  quick.ping_interval = 50ms;
+  quick.ping_max = 1;
+  for (const bool answers : {false, true}) {
+    recorded_route a(quick);
+    a.core.greet(peer_connect{}, server_named("A"), a.now);
+    CHECK(a.core.deadline() == 100ms);
+    if (answers) a.hear(info_b);
+    a.core.on_deadline(a.now = 100ms);
+    CHECK(a.closed == (answers ? closed_reason::unknown : closed_reason::stale_connection));
+  }
+}
+
 TEST_CASE("route core: a silent peer is asked twice and then called stale", "[cluster]") {
   recorded_route a;
   a.core.greet(server_named("A"), a.now);

@@ -34,6 +34,12 @@ class Routes(LeafCase):
         wait_until(lambda: [server.json("/routez")["num_routes"] for server in servers] == [8, 8, 8], "four routes for each pair")
         self.joined(*servers)
 
+    def test_a_dialed_server_that_sends_no_info_is_stale(self) -> None:
+        mute = self.listener()
+        self.node([f"nats://127.0.0.1:{mute.getsockname()[1]}"],
+                  cluster='ping_interval: "50ms", ping_max: 1, compression: s2_fast, authorization { timeout: 600 }')
+        self.assertIn(b"Stale Connection", self.accept(mute).wait_closed())
+
     def test_a_message_right_behind_the_first_info_is_delivered(self) -> None:
         server = self.node()
         client = self.client(server).send("SUB foo 1\r\n").fence()
