@@ -5,6 +5,7 @@
 #include <openssl/x509.h>
 
 #include <algorithm>
+#include <cstring>
 #include <ctime>
 #include <new>
 
@@ -18,7 +19,7 @@ namespace {
 
 /// How much a connection takes from its socket at once. Held only while input waits.
 constexpr size_t read_buffer_bytes = 64 * 1024;
-/// Tickets of clients without certificates; those with one are checked anew after five minutes.
+/// Tickets of clients without certificates; those with one are checked anew within five minutes.
 constexpr long ticket_lifetime_s = 2 * 60 * 60;
 constexpr long ticket_lifetime_verified_s = 5 * 60;
 constexpr unsigned char session_context[] = "troupe";
@@ -149,6 +150,35 @@ int verify_with_authorities_of_system(X509_STORE_CTX* check, void* once) {
   return X509_verify_cert(check) == 1;
 }
 
+std::optional<std::time_t> ticket_end_of(SSL_SESSION* session) {
+  void* data = nullptr;
+  size_t size = 0;
+  std::time_t end = 0;
+  if (SSL_SESSION_get0_ticket_appdata(session, &data, &size) != 1 || size != sizeof end) return std::nullopt;
+  std::memcpy(&end, data, size);
+  return end;
+}
+
+/// A resumed session has no chain, so its ticket carries the time up to which the check of the full
+/// handshake holds. The tickets of resumed sessions inherit that time.
+int stamp_ticket(SSL* ssl, void*) {
+  if (SSL_session_reused(ssl) == 1) return 1;
+  std::time_t end = std::time(nullptr) + SSL_CTX_get_timeout(SSL_get_SSL_CTX(ssl));
+  const STACK_OF(X509)* chain = SSL_get0_verified_chain(ssl);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    const auto expires = end_of(sk_X509_value(chain, i));
+    end = std::min<std::time_t>(end, expires ? expires->time_since_epoch().count() : 0);
+  }
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &end, sizeof end);
+}
+
+/// A ticket that is ignored leads to a full handshake.
+SSL_TICKET_RETURN judge_ticket(SSL*, SSL_SESSION* session, const unsigned char*, size_t, SSL_TICKET_STATUS status, void*) {
+  const bool is_ours = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
+  if (!is_ours || ticket_end_of(session).value_or(0) <= std::time(nullptr)) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
 void choose_modes(SSL_CTX* ctx) {
   SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION
                              | SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_IGNORE_UNEXPECTED_EOF);
@@ -160,6 +190,7 @@ void choose_modes(SSL_CTX* ctx) {
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_session_id_context(ctx, session_context, sizeof session_context - 1);
   SSL_CTX_set_num_tickets(ctx, 1);
+  SSL_CTX_set_session_ticket_cb(ctx, stamp_ticket, judge_ticket, nullptr);
 }
 
 } // namespace

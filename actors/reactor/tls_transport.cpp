@@ -431,13 +431,6 @@ private:
       broken_ = true;
       return {io_status::failed, 0, 0};
     }
-    // A ticket outlives the check of the certificate it was given for.
-    X509* cert = SSL_get0_peer_certificate(ssl_);
-    if (session->resumed && cert && X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
-      failure_ = "tls: failed to verify certificate: " + verification_problem(ssl_, X509_V_ERR_CERT_HAS_EXPIRED);
-      broken_ = true;
-      return {io_status::failed, 0, 0};
-    }
     session_ = std::move(session);
     return {};
   }

@@ -10,7 +10,8 @@ import time
 import unittest
 
 from harness import DEADLINE, Closed, connect_line, msg, not_yet, pub, server_binary, wait_until
-from harness.certificates import client_context
+from harness.certificates import Authority, client_context
+from harness.expiry import before_expiry
 from harness.tls_case import CA, CLIENT, STRANGER, TlsCase, tls
 
 IS_TROUPE = not_yet.is_troupe(server_binary())
@@ -213,6 +214,29 @@ class Verify(TlsCase):
         c = self.raw()
         c.read_info()
         self.refused_handshake(c, client_context(CA, CA.issue("serveronly", usage="serverAuth")))
+
+    @unittest.skipUnless(IS_TROUPE, "depends on the release of Go")
+    def test_tickets_end_with_the_chain(self):
+        def visit(end):
+            middle, tickets = Authority("middle").expire_at(end, CA), []
+            chain = middle.issue("client").behind(middle)
+            for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+                context, session = client_context(CA, chain, version), None
+                for resumes in (False, True, True):
+                    sock = self.secure(context=context, session=session).sock
+                    self.assertEqual(sock.session_reused, resumes)
+                    session = sock.session
+                tickets.append((context, session))
+            return end, tickets
+
+        end, tickets = before_expiry(visit)
+        wait_until(lambda: time.time() > end + 1.1, "the expiry")
+        for context, session in tickets:
+            c = self.raw()
+            c.read_info()
+            with self.assertRaisesRegex(ssl.SSLError, "CERTIFICATE_EXPIRED"):
+                c.start_tls(context, session=session)
+                c.sock.recv(1)
 
     def test_resumed_sessions_keep_their_certificate(self):
         context = client_context(CA, CLIENT, version=ssl.TLSVersion.TLSv1_3)

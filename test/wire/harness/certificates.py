@@ -7,6 +7,7 @@ import shutil
 import ssl
 import subprocess
 import tempfile
+import time
 
 
 class Authority:
@@ -31,6 +32,17 @@ class Authority:
 
     def path(self, name):
         return os.path.join(self.dir, name)
+
+    def expire_at(self, end, issuer):
+        """Has `issuer` sign this authority's certificate anew, valid until that second."""
+        index, rules, renewed = self.path("index"), self.path("ca.conf"), self.path("renewed.pem")
+        with open(index, "w", encoding="ascii"), open(rules, "w", encoding="ascii") as f:
+            f.write(f"[ca]\ndefault_ca=x\n[x]\ndatabase={index}\nrand_serial=yes\nnew_certs_dir={self.dir}\ndefault_md=sha256\n"
+                    "policy=p\nx509_extensions=e\n[p]\ncommonName=supplied\n[e]\nbasicConstraints=critical,CA:true\n")
+        _openssl("ca", "-batch", "-notext", "-config", rules, "-cert", issuer.file, "-keyfile", issuer.key, "-ss_cert", self.file,
+                 "-out", renewed, "-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(end)))
+        self.file = renewed
+        return self
 
     def issue(self, name, subject=None, alternatives="DNS:localhost,IP:127.0.0.1", days=30, key="ec", usage=None,
               multivalue=False, extensions=""):
