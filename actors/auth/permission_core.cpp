@@ -152,6 +152,12 @@ bool permission_state::may_publish(std::string_view subject, nanoseconds now) {
   return allowed;
 }
 
+bool permission_state::will_refuse(std::string_view subject) {
+  if (!rules_->restricts_publish() || (replies_ && replies_->by_reply.contains(subject))) return false;
+  const auto known = published_.find(subject);
+  return !(known ? *known : rules_->publishes(subject));
+}
+
 bool permission_state::may_deliver(std::string_view subject, std::string_view queue) {
   if (!queue.empty() && rules_->denies_queues()) return rules_->delivers(subject, queue);
   if (!delivered_) delivered_ = std::make_unique<verdict_cache>();

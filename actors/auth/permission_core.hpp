@@ -109,6 +109,8 @@ public:
 
   /// Counts as one of the responses if that is what makes it allowed.
   bool may_publish(std::string_view subject, nanoseconds now);
+  /// True: `may_publish` will say no. Counts no response.
+  bool will_refuse(std::string_view subject);
   bool may_subscribe(std::string_view subject, std::string_view queue) const {
     return rules_->subscribes(subject, queue);
   }

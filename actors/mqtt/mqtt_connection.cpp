@@ -190,7 +190,7 @@ bool mqtt_connection::deliver(routing::subscription& sub, const routing::message
   if (m.trace) [[unlikely]]
     return deliver_traced(sub, m);
   const auto backlog = [this] { return client_.io.out().pending() + core_.queued_bytes(); };
-  if (!client_.is_open() || client_.pacing.drops(backlog())
+  if (!client_.is_open() || client_.has_departed() || client_.pacing.drops(backlog())
       || !client_.access.admits_delivery(sub, m))
     return false;
   const auto [bytes, is_taken] = core_.deliver(sub, m, home().now());

@@ -64,7 +64,7 @@ private:
   }
   bool hears_last_words() const override { return true; }
   void on_released() override;
-  void set_paced(bool is_paced) override { core_.set_paced(is_paced); }
+  void set_rate_limited(bool is_limited) override { core_.set_rate_limited(is_limited); }
   void before_flush() override;
   void follow_terms() override;
   void bound(const session_bounds& bounds) override { core_.bound(bounds); }
@@ -138,7 +138,7 @@ private:
     client_.report.log_violation(subject, text);
   }
   void log_debug(std::string_view text) override { client_.report.log_debug(text); }
-  void charge(size_t bytes) override { client_.pacing.on_published(bytes); }
+  bool is_due(size_t bytes) override { return client_.pacing.rate()->admit(bytes); }
   void note_loss(loss what, std::string_view subject) override;
   void trace(std::string_view line) override { client_.report.trace(line); }
 

@@ -57,6 +57,13 @@ bool takes_last_words(closed_reason why) {
          && why != slow_consumer_pending_bytes && why != slow_consumer_write_deadline;
 }
 
+/// Of a PUBLISH that is not decoded yet.
+size_t bytes_behind_topic(std::string_view body) {
+  if (body.size() < 2) return 0;
+  const size_t topic = size_t{static_cast<uint8_t>(body[0])} << 8 | static_cast<uint8_t>(body[1]);
+  return body.size() - std::min(body.size(), 2 + topic);
+}
+
 } // namespace
 
 struct mqtt_core::pending_connect {
@@ -103,7 +110,7 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
   is_parsing_ = true;
   const rollback parsed([this] { is_parsing_ = false; });
   frame next;
-  while (used < in.size() && !is_closed_ && !is_paced_ && reads(false)) {
+  while (used < in.size() && !is_closed_ && reads(false)) {
     flaw bad = read_frame(in.substr(used), max_packet_bytes(), next);
     if (!connect_received() && next.type != packet_type::connect)
       bad = violation("the first packet is no CONNECT: this port speaks MQTT");
@@ -112,6 +119,9 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
       break;
     }
     if (!bad) {
+      if (is_rate_limited_ && next.type == packet_type::publish
+          && !context_.port.is_due(bytes_behind_topic(next.body)))
+        break;
       used += next.bytes;
       if (context_.rules.is_traced) [[unlikely]]
         context_.port.trace(traced_packet(next, context_.level));

@@ -47,8 +47,7 @@ public:
   size_t needed() const { return needed_; }
   /// Whether the client is to be read. `is_held`: a slow reader makes it wait.
   bool reads(bool is_held) const;
-  /// By a rate limit: it takes no packet.
-  void set_paced(bool is_paced) { is_paced_ = is_paced; }
+  void set_rate_limited(bool is_limited) { is_rate_limited_ = is_limited; }
 
   /// `sub` is one of its own.
   taken deliver(const routing::subscription& sub, const routing::message& m, nanos now);
@@ -144,7 +143,7 @@ private:
   mqtt::reason closing_code_ = mqtt::reason::success; // for the client; success: by the reason
   bool is_closed_ = false;
   bool is_parsing_ = false;
-  bool is_paced_ = false;
+  bool is_rate_limited_ = false;
   bool is_paused_ = false;        // too many of its packets wait for JetStream
   bool asked_for_expiry_ = false; // of its session
 };

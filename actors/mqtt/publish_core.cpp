@@ -53,7 +53,6 @@ flaw publish_core::on_publish(publish_packet& packet) {
   ++in_msgs_;
   in_bytes_ += packet.payload.size();
   volume_ += space.subject.size() + block.size() + packet.payload.size();
-  context_.port.charge(block.size() + packet.payload.size());
   if (const auto expiry_s = packet.props.empty() ? std::nullopt : expiry_in(packet.props)) {
     add_expiry(space.headers.block, context_.port.unix_ms() + int64_t{*expiry_s} * 1000);
     block = space.headers.block;

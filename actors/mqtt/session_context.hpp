@@ -69,8 +69,8 @@ public:
   virtual bool may_subscribe(std::string_view subject, std::string_view group) = 0;
   /// For `allow_responses`: the client gets a message with this header block.
   virtual void allow_response(std::string_view block) = 0;
-  /// For rate limits: the client has sent a message, which may be published much later.
-  virtual void charge(size_t /*bytes*/) {}
+  /// Under a rate limit, before a PUBLISH of that size is taken. False: it stays in the input.
+  virtual bool is_due(size_t /*bytes*/) { return true; }
   /// Whether any subscriber was there to take it.
   virtual bool publish(const routed_publish& message) = 0;
   /// nullptr: the subject is no valid filter.

@@ -41,6 +41,14 @@ void connection_io::keep_rest(reactor& home, std::string_view rest, size_t neede
   partial_bytes_ = static_cast<uint32_t>(rest.size());
 }
 
+void connection_io::keep_more(std::string_view more) {
+  buffer_ref all = buffer_pool::take_large(partial_bytes_ + more.size());
+  std::memcpy(all->data(), partial_->data(), partial_bytes_);
+  std::memcpy(all->data() + partial_bytes_, more.data(), more.size());
+  partial_ = std::move(all);
+  partial_bytes_ += static_cast<uint32_t>(more.size());
+}
+
 bool connection_io::extend_large(size_t bytes, size_t needed) {
   partial_bytes_ += static_cast<uint32_t>(bytes);
   if (partial_bytes_ >= needed) return true;

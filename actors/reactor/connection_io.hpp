@@ -83,6 +83,7 @@ private:
   template <class Reader>
   void take(reactor& home, Reader& reader, buffer* block, std::string_view bytes);
   void keep_rest(reactor& home, std::string_view rest, size_t needed);
+  void keep_more(std::string_view more);
   /// `bytes` were read into the block of a large operation. True: it is whole.
   bool extend_large(size_t bytes, size_t needed);
   void check_pins(reactor& home);
@@ -124,6 +125,10 @@ connection_io::read_outcome connection_io::read(reactor& home, Reader&& reader, 
   if (large) {
     if (extend_large(got.bytes - behind, needed)) read_kept(home, reader);
     if (behind == 0 || !reader.takes_input()) return {got, wide};
+    if (partial_) [[unlikely]] { // the reader waits before the large operation
+      keep_more({at, behind});
+      return {got, wide};
+    }
   } else {
     partial_.reset();
     partial_bytes_ = 0;

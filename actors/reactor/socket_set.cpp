@@ -87,6 +87,8 @@ uint32_t socket_set::watch(int fd, uint32_t events, io_handler* handler, caf::re
 void socket_set::rewatch(uint32_t index, uint32_t events) {
   slot& s = slots_[index];
   s.events = events;
+  // The own set would go on reporting the errors of a direct socket.
+  if ((events & EPOLLET) != 0 && s.direct_at != none) return leave_direct(index);
   epoll_event ev = event_of(index);
   control(*this, s.direct_at == none ? epoll_fd_ : driver_fd_, EPOLL_CTL_MOD, s.fd, &ev);
 }
@@ -155,7 +157,7 @@ void socket_set::came_alone(uint32_t index) {
 /// It stays in the own set, for nothing but errors, so that its return there cannot fail.
 void socket_set::make_direct(uint32_t index) {
   slot& s = slots_[index];
-  if (s.direct_at != none) return;
+  if (s.direct_at != none || (s.events & EPOLLET) != 0) return;
   epoll_event ev = event_of(index);
   if (::epoll_ctl(driver_fd_, EPOLL_CTL_ADD, s.fd, &ev) != 0) return;
   ev.events = 0;

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstring>
 #include <new>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -311,6 +312,7 @@ public:
 
   io_result write(const iovec* iov, int count) override {
     if (broken_) return {io_status::failed, 0, 0};
+    if (write_error_) return {io_status::failed, 0, *write_error_};
     io_result moved = move_waiting();
     if (moved.status != io_status::ok || count == 0) return moved;
     // Before the handshake is done OpenSSL may be at work on another thread.
@@ -325,7 +327,7 @@ public:
         if (SSL_write_ex(ssl_, plain.data(), plain.size(), &put) != 1) return break_off();
         taken += put;
       }
-      if (hand_down().status == io_status::failed) return failed_below();
+      if (hand_down().status == io_status::failed) return stop_writing();
     }
     return {io_status::ok, taken, 0};
   }
@@ -335,7 +337,7 @@ public:
   void close() override {
     if (closed_) return;
     closed_ = true;
-    if (session_ && !broken_) {
+    if (session_ && !broken_ && !write_error_) {
       SSL_shutdown(ssl_);  // our close_notify; nobody waits for the peer's
       hand_down();
       ERR_clear_error();
@@ -449,7 +451,7 @@ private:
     if (stopped == 0) has_input_ = SSL_has_pending(ssl_) == 1;
     // What ends the stream is told by the next read, after these bytes.
     else if (total > 0 && stopped != SSL_ERROR_WANT_READ) has_input_ = true;
-    if (!encrypted.empty() && hand_down().status == io_status::failed) return failed_below();
+    if (!encrypted.empty() && hand_down().status == io_status::failed) stop_writing();
     if (waiting_.size() > max_waiting_answers) {
       failure_ = "tls: the peer does not read what it asks for";
       broken_ = true;
@@ -473,6 +475,14 @@ private:
     return {io_status::failed, 0, engine_->input.last.error};
   }
 
+  /// The input that came before a reset can still be read.
+  io_result stop_writing() {
+    if (!session_) return failed_below();
+    waiting_ = std::string();
+    write_error_ = engine_->input.last.error;
+    return {io_status::failed, 0, *write_error_};
+  }
+
   /// Gives what is encrypted to the stage below; what it does not take waits.
   io_result hand_down() {
     if (encrypted.empty()) return {};
@@ -493,7 +503,7 @@ private:
     if (!waiting_.empty()) {
       size_t sent = 0;
       io_result r = send_below(waiting_.data(), waiting_.size(), sent);
-      if (r.status == io_status::failed) return failed_below();
+      if (r.status == io_status::failed) return stop_writing();
       if (sent < waiting_.size()) {
         waiting_.erase(0, sent);
         return {io_status::would_block, 0, 0};
@@ -524,6 +534,7 @@ private:
   std::string waiting_;  // encrypted, for the stage below
   std::string failure_;
   std::unique_ptr<tls_session> session_;
+  std::optional<int> write_error_;
   tls_steps steps_;
   bool below_is_up_ = false;
   bool step_due_ = false;  // there is input for a step that nobody has taken

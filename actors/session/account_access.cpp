@@ -119,6 +119,10 @@ bool account_access::may_publish(std::string_view subject) {
   return !permissions_ || permissions_->may_publish(subject, client_.home().now());
 }
 
+bool account_access::will_refuse(std::string_view subject) {
+  return permissions_ && permissions_->will_refuse(subject) && !shard_->map(subject);
+}
+
 bool account_access::may_subscribe(std::string_view subject, std::string_view queue) {
   if (!permissions_) return true;
   if (!permissions_->may_subscribe(subject, queue)) return false;

@@ -58,6 +58,8 @@ public:
   void renew_rules(user_rules_ptr rules);
   void withdraw_denied();
   bool may_publish(std::string_view subject);
+  /// True: no mapping applies, and `may_publish` will say no.
+  bool will_refuse(std::string_view subject);
   bool may_subscribe(std::string_view subject, std::string_view queue);
   /// The client has got a request that names this subject for its answer; may be empty.
   void allow_response(std::string_view reply);

@@ -118,7 +118,6 @@ bool client_connection::publish(const op& o) {
                            .trace = trace_.get()};
   const bool delivered =
     hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
-  client_.pacing.on_published(o.payload.size());
   home().run_early_flushes();
   return delivered;
 }
@@ -139,6 +138,8 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   outbox& box = client_.io.out();
   if (client_.pacing.drops(box.pending()) || !client_.access.admits_delivery(sub, m)) return false;
   ++sub.delivered;
+  if (core_.is_rate_limited()) [[unlikely]]
+    client_.pacing.rate()->on_delivered(m.reply);
 
   const std::string_view subject = m.shown_subject();
   std::string_view payload = m.payload;

@@ -52,7 +52,8 @@ private:
   void begin(nanos now) override { core_.greet(now); }
   size_t on_bytes(std::string_view bytes, nanos now) override { return core_.on_bytes(bytes, now); }
   size_t needed() const override { return core_.needed(); }
-  void set_paced(bool is_paced) override { core_.set_paced(is_paced); }
+  void set_rate_limited(bool is_limited) override { core_.set_rate_limited(is_limited); }
+  void on_departed() override { core_.on_departed(); }
   nanos deadline() const override { return core_.deadline(); }
   void on_deadline(nanos now, bool is_excused) override;
   void on_delivered(nanos now) override { core_.delivered(now); }
@@ -88,6 +89,8 @@ private:
   void trace_mapped(std::string_view to) override;
   void trace_refused(std::string_view err) override;
   void end_trace() override;
+  bool is_due(const op& pub) override { return client_.pacing.rate()->admit(pub); }
+  void refund() override { client_.pacing.rate()->on_refused(); }
   bool publish(const op& pub) override;
   routing::subscription* subscribe(std::string_view subject, std::string_view queue,
                                    std::string_view sid) override {

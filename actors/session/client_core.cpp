@@ -54,7 +54,8 @@ size_t client_core::on_bytes(std::string_view in, nanos now) {
   bool active = false;
   op o;
   needed_ = 0;
-  while (!closed_ && !paced_ && !pending_login_ && used < in.size()) {
+  paced_ = false;
+  while (!closed_ && !pending_login_ && used < in.size()) {
     std::string_view rest = in.substr(used);
     if (awaiting_auth() && (rest[0] | 0x20) != 'c') {
       login_without_connect();
@@ -67,6 +68,10 @@ size_t client_core::on_bytes(std::string_view in, nanos now) {
     }
     if (o.kind == op_kind::pub) {
       active = true;
+      if (rate_limited_ && !port_.is_due(o)) [[unlikely]] {
+        paced_ = was_paced_ = true;
+        break;
+      }
       used += o.consumed;
       if (traced_) [[unlikely]] trace_op(o);
       on_pub(o);
@@ -328,6 +333,7 @@ void client_core::on_spaced_pub(const op& o) {
 }
 
 void client_core::refuse_publish(std::string_view err) {
+  if (rate_limited_) port_.refund();
   if (in_trace_) port_.trace_refused(err);
   send_err(err);
 }
@@ -346,6 +352,7 @@ void client_core::answer_no_responders(std::string_view subject, std::string_vie
 // -- SUB, UNSUB ------------------------------------------------------------------------------------
 
 void client_core::on_sub(const op& o) {
+  if (departed_) return;
   if (is_reserved_filter(o.subject, o.queue) || (restricted_ && !port_.may_subscribe(o.subject, o.queue))) {
     port_.log_violation(o.subject, "Subscription Violation - " + described(o));
     return send_err(err_text::subscription_denied(o.subject, o.queue));
@@ -412,6 +419,11 @@ void client_core::bound(const session_bounds& bounds) {
 
 void client_core::shut() {
   closed_ = true;
+  on_departed();
+}
+
+void client_core::on_departed() {
+  departed_ = true;
   auto all = subs_.take_all();
   if (traced_)
     for (const routing::subscription* sub : all) trace_gone(*sub);
@@ -456,6 +468,8 @@ void client_core::on_deadline(nanos now) {
 void client_core::on_ping_deadline(nanos now) {
   bool need_rtt = rtt_ == nanos::zero() || now - rtt_start_ > rtt_valid_for;
   ping_deadline_ = now + settings_->ping_interval;
+  // A socket that its client has closed answers with a reset, and drops what it has yet to send.
+  if (std::exchange(was_paced_, paced_)) return;
   if (now - last_in_ < settings_->ping_interval && !need_rtt) return;
   if (pings_out_ + 1 > settings_->ping_max) {
     port_.log_debug("Stale Client Connection - Closing");

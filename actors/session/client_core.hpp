@@ -41,6 +41,10 @@ public:
   virtual auth_outcome authenticate(const connect_options& who, bool first) = 0;
   /// The INFO line that follows the first PING.
   virtual std::string connect_info() = 0;
+  /// Asked before each message while `set_rate_limited(true)`. False: it stays in the input.
+  virtual bool is_due(const op& /*pub*/) { return true; }
+  /// That message was due, and is refused.
+  virtual void refund() {}
   /// Routes a message; whether anyone was there to take it.
   virtual bool publish(const op& pub) = 0;
   /// Where a published subject really goes, if not there; empty: nowhere. Asked while `map(true)`.
@@ -147,7 +151,10 @@ public:
     if (no_responders_ && !closed_) answer_no_responders(subject, reply);
   }
   bool headers() const { return headers_; }
-  void set_paced(bool is_paced) { paced_ = is_paced; }
+  void set_rate_limited(bool is_limited) { rate_limited_ = is_limited; }
+  bool is_rate_limited() const { return rate_limited_; }
+  /// The client has left, and its input goes on: it has no subscriptions from now on.
+  void on_departed();
   bool connect_received() const { return connect_received_; }
   /// Whether the client understands an INFO after the first one.
   bool takes_async_info() const { return connect_received_ && async_info_ && first_pong_sent_; }
@@ -231,7 +238,10 @@ private:
   bool first_pong_sent_ = false;
   bool async_info_ = false;
   bool closed_ = false;
-  bool paced_ = false;  // it takes no operation
+  bool rate_limited_ = false;
+  bool paced_ = false;  // the input at hand waits for a rate limit
+  bool was_paced_ = false;  // since a PING was last due
+  bool departed_ = false;
   bool restricted_ = false;
   bool in_system_account_ = false;
   bool mapped_ = false;

@@ -36,8 +36,10 @@ public:
   virtual bool reads(bool is_held) const { return !is_held; }
   /// It is held no more. Called in the middle of a reader's pacing: send nothing here.
   virtual void on_released() {}
-  /// A rate limit: while it is paced, `on_bytes` takes no further operation.
-  virtual void set_paced(bool is_paced) = 0;
+  /// Whether `on_bytes` has to ask `rate_pacing` before each message.
+  virtual void set_rate_limited(bool is_limited) = 0;
+  /// The client has left while its input waits: it gets no more messages. Never within a match.
+  virtual void on_departed() {}
   virtual nanos deadline() const = 0;
   /// `is_excused`: the server has kept the client from answering.
   virtual void on_deadline(nanos now, bool is_excused) = 0;

@@ -68,8 +68,9 @@ void connection_pacing::flush() {
   const bool was_blocked = io.is_blocked();
   if (const io_result sent = io.flush(client_.home()); sent.status != io_status::ok) {
     // After a reset epoll reports the socket until its input has been read to the end.
-    const bool reads_on = (sent.error == EPIPE || sent.error == ECONNRESET)
-                          && (rate_ || client_.protocol().hears_last_words());
+    const bool reads_on =
+        (sent.error == EPIPE || sent.error == ECONNRESET)
+        && (rate_ || client_.has_departed() || client_.protocol().hears_last_words());
     if (client_.is_open() && !reads_on) client_.close(closed_reason::write_error);
     return;
   }

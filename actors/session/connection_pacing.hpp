@@ -70,10 +70,8 @@ public:
   void on_read(size_t bytes);
   bool is_held() const { return as_publisher_.waits(); }
   void choose_rate_limits() { rate_pacing::choose(client_, rate_); }
-  void on_published(size_t bytes) {
-    if (rate_) [[unlikely]]
-      rate_->on_published(bytes);
-  }
+  /// nullptr without a limit.
+  rate_pacing* rate() const { return rate_.get(); }
   bool is_paced() const { return rate_ && rate_->waits(); }
   /// See rate_pacing. True: input that has waited may go on.
   bool allow_last_words();

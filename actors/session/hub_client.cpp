@@ -203,12 +203,14 @@ bool hub_client::reads() const {
 /// While nothing is read, only this tells that a client has given up.
 bool hub_client::watches_for_end() const {
   if (is_opening()) return opening_ && opening_->awaits_turn();
-  return is_open() && login.waits() && !is_half_closed_;
+  return is_open() && !has_departed_ && (pacing.is_paced() || (login.waits() && !is_half_closed_));
 }
 
 void hub_client::update_interest() {
+  // Without EPOLLET a socket that was reset is reported in every turn.
+  const uint32_t unread = has_departed_ ? uint32_t{EPOLLET} : 0U;
   const uint32_t wanted =
-      (reads() ? uint32_t{EPOLLIN} : 0U) | (watches_for_end() ? uint32_t{EPOLLRDHUP} : 0U);
+      (reads() ? uint32_t{EPOLLIN} : unread) | (watches_for_end() ? uint32_t{EPOLLRDHUP} : 0U);
   if (io.set_events(home(), wanted) && io.socket().has_input()) arm_flow_timer();
 }
 
@@ -245,11 +247,11 @@ void hub_client::handle_io(uint32_t events) {
   }
   if (events & EPOLLIN || is_gone) {
     // The event may be older than a hold. A peer that is gone adds no more than its socket has,
-    // which is taken at once.
-    if (is_gone && pacing.allow_last_words()) resume_input();
-    if (is_open() && (reads() || (is_gone && !pacing.is_paced()))) read();
+    // which is taken at once unless a rate limit applies.
+    if (resumes_ && (has_departed_ || pacing.rate() != nullptr)) resume_input(); // before its end
+    if (is_open() && (reads() || (is_gone && !pacing.is_paced() && !has_departed_))) read();
     read_what_waits();
-    if (is_gone && pacing.is_paced()) close(closed_reason::read_error);
+    if (is_gone && pacing.is_paced()) on_departed();
     // Reading may have left answers of a stage's own to be written.
     if (has_stages_) update_interest();
   }
@@ -259,10 +261,19 @@ void hub_client::handle_io(uint32_t events) {
 /// A client that gave up may have closed only its own side, as one that still reads does.
 void hub_client::on_half_closed() {
   if (is_opening()) return opening_->fail_handshake("EOF");
+  if (pacing.is_paced()) return on_departed();
   if (!is_open() || !login.waits()) return;
   if (io.socket().tls()) return close(closed_reason::client_closed);
   is_half_closed_ = true;
   hub_->logins().half_closed(&protocol_.actor());
+  update_interest();
+}
+
+void hub_client::on_departed() {
+  if (!is_open() || has_departed_) return;
+  if (!pacing.rate()->on_departed(home().now())) return close(closed_reason::client_closed);
+  has_departed_ = true;
+  protocol_.on_departed();
   update_interest();
 }
 

@@ -50,6 +50,8 @@ public:
   bool is_open() const { return state_ == state::open; }
   bool is_opening() const { return state_ == state::opening; }
   bool closing() const { return state_ > state::open; }
+  /// The client has left, and the connection stays for input that waits for a rate limit.
+  bool has_departed() const { return has_departed_; }
   listener_kind kind() const { return kind_; }
   client_hub& hub() const { return *hub_; }
   reactor& home() const;
@@ -111,6 +113,7 @@ private:
   bool reads() const;
   bool watches_for_end() const;
   void on_half_closed();
+  void on_departed();
   void handle_io(uint32_t events);
   /// False: the socket had nothing.
   bool read();
@@ -159,6 +162,7 @@ private:
   uint64_t links_full_ = 0;     // the links to other reactors that this producer waits for
   bool has_stages_ : 1 = false; // beyond TCP
   bool has_opened_ : 1 = false;
+  bool has_departed_ : 1 = false;
   bool is_half_closed_ : 1 = false; // the client closed its side during its login
   bool reads_wide_ : 1 = false;     // large payloads come faster than they are read
   bool is_taken_over_ : 1 = false;  // it closes in this turn

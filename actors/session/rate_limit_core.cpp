@@ -7,33 +7,69 @@ namespace troupe {
 namespace {
 
 constexpr std::int64_t ticks_per_ns = 16, ticks_per_second = ticks_per_ns * 1'000'000'000;
-/// It keeps the sums in range.
-constexpr std::int64_t longest_debt = 3600 * ticks_per_second;
+/// They keep the sums in range.
+constexpr std::int64_t highest_cost = 3600 * ticks_per_second, longest_debt = 10'000 * highest_cost;
 
-/// Returns when the debt is paid.
-std::int64_t draw(std::atomic<std::int64_t>& full_at, double amount, std::int64_t rate,
-                  std::int64_t now) {
-  if (rate <= 0) return now;
-  const auto cost = static_cast<std::int64_t>(
-      std::min<double>(amount * ticks_per_second / static_cast<double>(rate), longest_debt));
-  std::int64_t before = full_at.load(std::memory_order_relaxed), after = 0;
+std::int64_t ticks_for(std::size_t amount, std::int64_t rate) {
+  if (rate <= 0) return 0;
+  return static_cast<std::int64_t>(std::min<double>(
+      static_cast<double>(amount) * ticks_per_second / static_cast<double>(rate), highest_cost));
+}
+
+/// Returns when the bucket has the cost, or is full.
+std::int64_t draw(std::atomic<std::int64_t>& full_at, std::int64_t cost, std::int64_t now) {
+  if (cost == 0) return now;
+  std::int64_t before = full_at.load(std::memory_order_relaxed), start = 0;
   do
-    after = std::min(std::max(before, now) + cost, now + longest_debt);
-  while (!full_at.compare_exchange_weak(before, after, std::memory_order_relaxed));
-  return after - ticks_per_second;
+    start = std::clamp(before, now, now + longest_debt);
+  while (!full_at.compare_exchange_weak(before, start + cost, std::memory_order_relaxed));
+  return start + std::min(cost, ticks_per_second) - ticks_per_second;
 }
 
 } // namespace
 
-rate_bucket::nanos rate_bucket::charge(std::size_t bytes, nanos now) {
+rate_bucket::nanos rate_bucket::reserve(std::size_t bytes, nanos now) {
   const std::int64_t ticks = now.count() * ticks_per_ns;
-  return nanos(std::max(draw(msgs_, 1, limit_.msgs, ticks),
-                        draw(bytes_, static_cast<double>(bytes), limit_.bytes, ticks))
+  return nanos(std::max(draw(msgs_, ticks_for(1, limit_.msgs), ticks),
+                        draw(bytes_, ticks_for(bytes, limit_.bytes), ticks))
                / ticks_per_ns);
+}
+
+void rate_bucket::refund(std::size_t bytes) {
+  msgs_ -= ticks_for(1, limit_.msgs);
+  bytes_ -= ticks_for(bytes, limit_.bytes);
 }
 
 bool rate_bucket::is_full(nanos now) const {
   return std::max(msgs_.load(), bytes_.load()) <= now.count() * ticks_per_ns;
+}
+
+void rate_gate::refund(std::size_t buckets) {
+  for (const auto& bucket : std::span(buckets_).first(buckets))
+    if (bucket) bucket->refund(bytes_);
+}
+
+rate_gate::~rate_gate() {
+  refund(reserved_in_);
+  if (has_departed_) first().add_departed(-1);
+}
+
+bool rate_gate::admit(std::size_t bytes, nanos now, nanos early) {
+  bytes_ = bytes;
+  while (due_ <= now + early) {
+    if (reserved_in_ == buckets_.size()) {
+      reserved_in_ = 0;
+      due_ = nanos::min();
+      return true;
+    }
+    if (const auto& bucket = buckets_.at(reserved_in_++)) due_ = bucket->reserve(bytes, now);
+  }
+  return false;
+}
+
+bool rate_gate::on_departed(nanos now) {
+  const int most = due_ <= now + soon ? most_departed_due_soon : most_departed;
+  return std::exchange(has_departed_, true) || first().add_departed(1) <= most;
 }
 
 std::shared_ptr<rate_bucket> rate_buckets::find(const std::string& account,

@@ -1,12 +1,13 @@
 // Rate limits of publishers: token buckets that hold one second.
 //
-// A message is charged after it was published, and its connection then waits until the bucket is
-// out of the debt that it had at that moment. So connections that share a bucket take turns.
+// A message reserves its amount, and waits until the bucket has it. So connections that share a
+// bucket take turns, and a new one stands at the end of the line.
 //
-// Pure; times are those of the steady clock. Any thread.
+// Pure; times are those of the steady clock. Buckets are for any thread.
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -30,14 +31,58 @@ public:
   explicit rate_bucket(config::rate_limit limit) : limit_(limit) {}
 
   const config::rate_limit& limit() const { return limit_; }
-  /// When the next message may follow.
-  nanos charge(std::size_t bytes, nanos now);
+  /// Returns when the message is due. One that exceeds the bucket is due when that is full.
+  nanos reserve(std::size_t bytes, nanos now);
+  /// For a message that will not be published.
+  void refund(std::size_t bytes);
   bool is_full(nanos now) const;
+  /// Counts the connections that wait here although their client has left. Returns their number.
+  int add_departed(int change) { return departed_ += change; }
 
 private:
   const config::rate_limit limit_;
   // When each is full again, in sixteenths of a nanosecond.
   std::atomic<std::int64_t> msgs_{0}, bytes_{0};
+  std::atomic<int> departed_{0};
+};
+
+/// Leads one connection's messages through its user's bucket and then its account's. A message that
+/// waits for the first takes nothing from the account's other users.
+class rate_gate {
+public:
+  using nanos = std::chrono::nanoseconds;
+  /// Of the user and of the account; one may be null.
+  using bucket_pair = std::array<std::shared_ptr<rate_bucket>, 2>;
+  /// Each keeps a socket, and a script makes them faster than they end. A crowd whose messages are
+  /// due within `soon` has the higher bound.
+  static constexpr int most_departed = 128, most_departed_due_soon = 4096;
+  static constexpr nanos soon = std::chrono::seconds(30);
+
+  explicit rate_gate(bucket_pair buckets) : buckets_(std::move(buckets)) {}
+  ~rate_gate();
+  rate_gate(const rate_gate&) = delete;
+  rate_gate& operator=(const rate_gate&) = delete;
+
+  const bucket_pair& buckets() const { return buckets_; }
+  /// After a no, ask again for the same message at `due()`. It may pass up to `early` before that.
+  bool admit(std::size_t bytes, nanos now, nanos early = {});
+  /// The message that was admitted last is not published after all.
+  void refund_last() { refund(buckets_.size()); }
+  bool holds_message() const { return reserved_in_ != 0; }
+  nanos due() const { return due_; }
+  bool waits_for_user() const { return reserved_in_ == 1; }
+  /// The client has left. False: too many such connections wait already.
+  bool on_departed(nanos now);
+
+private:
+  void refund(std::size_t buckets);
+  rate_bucket& first() const { return buckets_[0] ? *buckets_[0] : *buckets_[1]; }
+
+  const bucket_pair buckets_;
+  // Of the message at hand:
+  std::size_t bytes_ = 0, reserved_in_ = 0; // so many of `buckets_`
+  nanos due_ = nanos::min();
+  bool has_departed_ = false;
 };
 
 /// Of a node. A bucket outlives its connections until it is full, so a reconnect clears no

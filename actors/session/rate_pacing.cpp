@@ -13,6 +13,7 @@
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/client/parser.hpp"
 
 namespace troupe {
 namespace {
@@ -79,36 +80,45 @@ void rate_pacing::choose(hub_client& client, std::unique_ptr<rate_pacing>& kept)
         user->tags.empty() ? user->rate : limit_by_tags(user->tags, account.name(), user->name);
     if (limit != config::rate_limit{}) of_user = bucket(limit, bucket_owner(client, *user, limit));
   }
-  std::shared_ptr<rate_bucket> of_account = bucket(
+  const std::shared_ptr<rate_bucket> of_account = bucket(
       options->claims ? limit_by_tags(options->claims->tags, account.name(), {}) : options->rate,
       std::nullopt);
-  if (kept && kept->of_user_ == of_user && kept->of_account_ == of_account) return;
-  if (const auto before = std::exchange(kept, nullptr)) before->resume();
-  if (!of_user && !of_account) return;
-  kept = std::make_unique<rate_pacing>(client);
-  kept->of_user_ = std::move(of_user);
-  kept->of_account_ = std::move(of_account);
+  const rate_gate::bucket_pair buckets{of_user, of_account};
+  if (kept && kept->gate_.buckets() == buckets) return;
+  const auto before = std::exchange(
+      kept, of_user || of_account ? std::make_unique<rate_pacing>(client, buckets) : nullptr);
+  client.protocol().set_rate_limited(kept != nullptr);
+  if (before && kept) kept->acks_ = std::move(before->acks_);
+  if (kept && client.has_departed()) kept->on_departed(client.home().now());
+  if (before) before->resume();
 }
 
-void rate_pacing::on_published(std::size_t bytes) {
+bool rate_pacing::admit(const op& pub) {
+  is_charged_ = false;
+  if (!gate_.holds_message()
+      && (acks_.take(pub.subject, pub.reply, pub.payload)
+          || client_.access.will_refuse(pub.subject)))
+    return true;
+  is_charged_ = admit(pub.payload.size());
+  return is_charged_;
+}
+
+bool rate_pacing::admit(std::size_t bytes) {
+  if (waits()) return false;
   const nanos now = client_.home().now();
-  const nanos by_user = of_user_ ? of_user_->charge(bytes, now) : now;
-  const nanos by_account = of_account_ ? of_account_->charge(bytes, now) : now;
-  const nanos free_at = std::max(by_user, by_account);
-  if (free_at <= now + credit_ || !client_.is_open()) return;
-  until_ = std::max(free_at, now + shortest_rate_pause);
+  if (gate_.admit(bytes, now, credit_)) return true;
+  until_ = std::max(gate_.due(), now + shortest_rate_pause);
   has_waited_ = true;
-  client_.protocol().set_paced(true);
   client_.update_interest();
   client_.arm_flow_timer();
   ++pauses_;
-  if (now >= reports_at_) report(by_user > by_account ? *of_user_ : *of_account_, now);
+  if (now >= reports_at_) report(now);
+  return false;
 }
 
 void rate_pacing::resume() {
   if (!waits()) return;
   until_ = nanos::max();
-  client_.protocol().set_paced(false);
   client_.resume_later();
 }
 
@@ -118,7 +128,7 @@ void rate_pacing::allow_last_words() {
 }
 
 void rate_pacing::report_unread_input() const {
-  if (!waits()) return;
+  if (!gate_.holds_message()) return;
   int in_socket = 0;
   ::ioctl(client_.io.socket().fd(), FIONREAD, &in_socket);
   const double unread = static_cast<double>(client_.io.kept_bytes()) + in_socket;
@@ -133,9 +143,10 @@ void rate_pacing::report_unread_input() const {
   observe::record_incident(std::move(event));
 }
 
-void rate_pacing::report(const rate_bucket& cause, nanos now) {
+void rate_pacing::report(nanos now) {
+  const rate_bucket& cause = *gate_.buckets().at(gate_.waits_for_user() ? 0 : 1);
   observe::incident event = pacing_incident(client_);
-  event.category = &cause == of_user_.get() ? "user" : "account";
+  event.category = gate_.waits_for_user() ? "user" : "account";
   event.reason = "its " + event.category + " may publish " + rates_text(cause.limit());
   event.count = std::exchange(pauses_, 0);
   if (reports_at_ == nanos::min())

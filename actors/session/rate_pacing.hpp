@@ -1,5 +1,5 @@
-// Makes a client wait that has passed the rate limit of its user or its account: the protocol stops
-// behind that message, and the socket is not read.
+// Makes a client wait for the rate limit of its user or its account: the protocol stops before a
+// message that is not due, and the socket is not read.
 //
 // Thread: the connection's reactor. Only a connection with a limit has one.
 #pragma once
@@ -10,11 +10,13 @@
 #include <memory>
 #include <utility>
 
+#include "actors/session/ack_allowance.hpp"
 #include "actors/session/rate_limit_core.hpp"
 
 namespace troupe {
 
 class hub_client;
+struct op;
 
 class rate_pacing {
 public:
@@ -23,28 +25,41 @@ public:
   /// After a login or a reload. `kept` stays if its limits do.
   static void choose(hub_client& client, std::unique_ptr<rate_pacing>& kept);
 
-  explicit rate_pacing(hub_client& client) : client_(client) {}
+  rate_pacing(hub_client& client, rate_gate::bucket_pair buckets)
+      : client_(client), gate_(std::move(buckets)) {}
 
-  void on_published(std::size_t bytes);
+  /// Whether the next message is due. If not, the protocol is offered it again later.
+  bool admit(std::size_t bytes);
+  /// The same for NATS, where acks and messages that permissions refuse do not count.
+  bool admit(const op& pub);
+  /// That message was refused for a reason that `admit` could not see.
+  void on_refused() {
+    if (std::exchange(is_charged_, false)) gate_.refund_last();
+  }
+  void on_delivered(std::string_view reply) { acks_.on_delivered(reply); }
+  /// The client has left. False: its input cannot wait.
+  bool on_departed(nanos now) { return gate_.on_departed(now); }
   bool waits() const { return until_ != nanos::max(); }
   nanos deadline() const { return until_; }
   /// Whether it has waited since the last call.
   bool take_excuse() { return std::exchange(has_waited_, waits()); }
   void resume();
-  /// The client is gone and cannot wait: the rest of its input may take one more second's amount.
+  /// Another connection takes its place: the rest of its input may take one more second's amount.
   void allow_last_words();
   /// The connection ends.
   void report_unread_input() const;
 
 private:
-  void report(const rate_bucket& cause, nanos now);
+  void report(nanos now);
 
   hub_client& client_;
-  std::shared_ptr<rate_bucket> of_user_, of_account_; // may be null
+  rate_gate gate_;
+  ack_allowance acks_;
   nanos until_ = nanos::max(), reports_at_ = nanos::min();
   nanos credit_{0};          // a debt that it need not wait for
   std::uint64_t pauses_ = 0; // since the last report
   bool has_waited_ = false;
+  bool is_charged_ = false; // the last message of NATS
 };
 
 } // namespace troupe

@@ -1,15 +1,19 @@
 """Rate limits of users and accounts."""
 
+import socket
 import tempfile
 import time
 import unittest
 
 from harness import RawClient, Server, WireCase, connect_line, pub, wait_until
 from harness.callout import SUBJECT, Request, response, user_of
+from harness.certificates import client_context
+from harness.jetstream import Asker
 from harness.mqtt import MqttCase, mqtt_config, publish_packet
 from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
 from harness.reload_case import troupe_only
 from harness.status_case import problems
+from harness.tls_case import CA, tls
 
 
 def config(user: str = "", account: str = "") -> str:
@@ -69,19 +73,84 @@ class RateLimits(MqttCase):
         self.read(1)
         self.assertEqual(self.reader.read_to_fence(), [])
 
-    def test_a_client_that_is_gone_has_one_more_second(self) -> None:
-        self.begin(config("bytes: 1000"))
-        c = self.of("slow").send(pub("a", "x" * 1900) + pub("a", "y" * 5000) + pub("a", "lost"))
+    def test_a_new_connection_waits_and_spares_the_account(self) -> None:
+        self.begin(config("bytes: 1", "bytes: 100000"))
+        self.of("slow").send(pub("a", "x" * 3000)).close()
         self.read(1)
-        c.reset()
-        self.assertEqual(self.read(1), [b"y" * 5000])
-        self.node.wait_log("Paced messages may be lost")
-        self.assertEqual(self.reader.read_to_fence(), [])
-        wait_until(lambda: 'User "slow" may have lost messages' in str(problems(self.node, "rate_limited")), "the loss")
+        large = b"y" * 900_000
+        self.of("slow").send(pub("a", large) + pub("a", "behind")).close()
+        wait_until(lambda: problems(self.node, "rate_limited"), "the problem")
+        self.of("free").send(pub("a", "other") * 2).fence()
+        self.assertEqual(self.read(2), [b"other"] * 2)
+        self.node.reload(config())
+        self.assertTrue(self.read(2) == [large, b"behind"])
 
-    def test_retained_messages_count_when_they_are_read(self) -> None:
+    def test_the_input_of_a_client_that_has_left_goes_on_at_its_pace(self) -> None:
+        bodies = [b"%02d" % n * 250 for n in range(26)]
+        for more, leave in (("", RawClient.close), ("", RawClient.reset), (tls() + "allow_non_tls: true\n", RawClient.reset)):
+            with self.subTest(tls=bool(more), leave=leave.__name__):
+                c = self.raw(self.begin(more + config("msgs: 20")))
+                c.read_info()
+                c.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # a reset drops unsent bytes
+                if more:
+                    c.start_tls(client_context(CA))
+                c.send(connect_line(user="slow", **{"pass": "p"})).fence()
+                began = time.monotonic()
+                c.send(b"".join(pub("a", body) for body in bodies[:22]) + b"PING\r\n" + pub("a", bodies[22]))
+                got = self.read(20)
+                leave(c.send(b"".join(pub("a", body) for body in bodies[23:])))  # these stay in the socket
+                self.assertTrue(got + self.read(6) == bodies)
+                self.assertGreater(time.monotonic() - began, 0.29)
+                wait_until(lambda: self.node.json("/varz")["connections"] == 1, "its end")
+
+    def test_no_ping_resets_a_closed_socket_that_still_sends(self) -> None:
+        c = self.raw(self.begin(config("bytes: 1") + 'ping_interval: "1s", ping_max: 100'))
+        c.read_info()
+        c.send(connect_line(user="slow", **{"pass": "p"}) + pub("b", "x" * 3000) * 200 + pub("a", "last")).close()
+        clock = self.enterContext(RawClient(self.node.port, auto_pong=False)).connect(user="free", **{"pass": "p"})
+        clock.expect("PING\r\nPING\r\n")
+        self.node.reload(config())
+        self.assertEqual(self.read(1), [b"last"])
+
+    def test_clients_that_have_left_get_nothing_and_are_bounded(self) -> None:
+        self.begin(config("bytes: 1"))
+        self.of("slow").send(pub("b", "x" * 3000)).fence()
+        for _ in range(130):
+            self.of("slow").send(b"SUB work q 1\r\n" + pub("a", "waits")).close()
+        self.node.wait_log("Paced messages may be lost")
+        wait_until(lambda: 'User "slow" may have lost messages' in str(problems(self.node, "rate_limited")), "the loss")
+        wait_until(lambda: sorted(c["subscriptions"] for c in self.node.json("/connz")["connections"]) == [0] * 129 + [1], "128 of them")
+        self.assertEqual(self.reader.read_to_fence(), [])
+        self.node.reload(config())
+        self.read(128)
+
+    def test_a_refused_message_does_not_count(self) -> None:
+        text = config(account="bytes: 1").replace("A {", "A { mappings: {old: a},")
+        self.begin(text.replace("user: slow,", 'user: slow, permissions: {publish: {deny: ">"}},'))
+        self.assertEqual(len(self.of("slow").send(pub("a", "x" * 3000) + pub("old", "x" * 3000)).read_to_fence()), 2)
+        self.of("free").send(pub("a", "other")).fence()
+
+    def begin_with_jetstream(self) -> None:
         self.begin("jetstream { store_dir: data }\n".replace("data", self.enterContext(tempfile.TemporaryDirectory()))
                    + config("bytes: 1").replace("A {", "A { jetstream: enabled,"))
+
+    def test_only_the_acks_of_deliveries_are_free(self) -> None:
+        self.begin_with_jetstream()
+        owner = Asker(self, self.node, user="free", **{"pass": "p"})
+        worker = self.of("slow").send(b"SUB jobs 1\r\n" + pub("b", "x" * 3000)).fence()
+        owner.create("S", subjects=["job"], storage="memory")
+        owner.api("CONSUMER.DURABLE.CREATE.S.c",
+                  {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit", "deliver_subject": "jobs"}})
+        for _ in range(3):
+            owner.publish("job")
+            ack = pub(worker.read_op().split()[3].decode(), "+ACK")
+            worker.send(ack).fence()
+        self.assertNotIn("Publisher is paced", self.node.log())
+        worker.send(ack)
+        self.node.wait_log("Publisher is paced")
+
+    def test_retained_messages_count_when_they_are_read(self) -> None:
+        self.begin_with_jetstream()
         device = self.device(self.node)
         device.login("d", user="slow", password="p")
         device.send(publish_packet("a", b"x" * 3000, retain=True) * 5)
