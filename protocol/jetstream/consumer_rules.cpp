@@ -102,8 +102,7 @@ refusal set_defaults(consumer_config& c, const stream_config& stream,
   return std::nullopt;
 }
 
-/// Only a durable consumer may stay without clients for ever. The Go server does this after all
-/// comparisons.
+/// Only a durable consumer may stay without clients for ever.
 void set_inactive_threshold(consumer_config& c, bool durable) {
   if (!durable && c.inactive_threshold == 0ns) c.inactive_threshold = default_inactive_threshold;
 }
@@ -238,14 +237,14 @@ refusal check_consumer_update(const consumer_config& old, consumer_config& confi
   // A consumer is paused by a request of its own.
   config.pause_until = old.pause_until;
   set_required_api_level(config);
+  // What was durable counts, not what is going to be.
+  set_inactive_threshold(config, old.is_durable());
   if (action == consumer_action::create && !is_same_consumer(config, old)) {
     return make_api_error(api_errc::consumer_already_exists);
   }
   if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
     if (refusal e = check_partition(config, others)) return e;
   }
-  // What was durable counts, not what is going to be.
-  set_inactive_threshold(config, old.is_durable());
   return check_changes(old, config, has_interest);
 }
 

@@ -8,6 +8,7 @@
 #include "actors/jetstream/consumer/delivery_share.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/consumer_rules.hpp"
 #include "test/actors/fixtures/consumer_bench.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
@@ -363,6 +364,17 @@ TEST_CASE_METHOD(consumer_bench,
   idle.touch_readers(0s);
   idle.touch_readers(500ms);
   CHECK(idle.next_due() == 1s);
+}
+
+TEST_CASE("consumer: the same create succeeds again, whichever defaults were filled in") {
+  consumer_config asked;
+  asked.name = "C";
+  set_required_api_level(asked);
+  consumer_config made = asked;
+  REQUIRE_FALSE(check_new_consumer(made, consumer_action::create, {}, {}, {}));
+  CHECK_FALSE(check_consumer_update(made, asked, consumer_action::create, {}, {}, false));
+  asked.inactive_threshold = 6s;
+  CHECK(check_consumer_update(made, asked, consumer_action::create, {}, {}, false));
 }
 
 TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {

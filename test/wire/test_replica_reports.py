@@ -171,6 +171,15 @@ class Usage(TaggedCase):
 
 
 @troupe_only
+class Consumers(ReplicaCase):
+    def test_a_create_can_be_repeated(self) -> None:
+        self.form()
+        a = self.at(self.stream())
+        self.assertEqual([code(a.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "action": "create", "config": {"name": "C", **more}}))
+                          for more in ({}, {}, {"description": "another"})], [None, None, 10148])
+
+
+@troupe_only
 class Copies(TaggedCase):
     def test_alternates(self) -> None:
         n0, n1, n2 = self.tagged()
