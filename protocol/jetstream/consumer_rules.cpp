@@ -264,4 +264,10 @@ int64_t replicas_of(const consumer_config& config, const stream_config& stream) 
   return stream.num_replicas;
 }
 
+int64_t fitting_replicas(const consumer_config& config, const stream_config& stream) {
+  if (config.num_replicas == 0) return 0;
+  if (stream.retention != retention_policy::limits) return stream.num_replicas;
+  return std::min(config.num_replicas, stream.num_replicas);
+}
+
 } // namespace troupe

@@ -70,5 +70,7 @@ void set_required_api_level(consumer_config& config);
 
 /// How many replicas infos show for the consumer.
 int64_t replicas_of(const consumer_config& config, const stream_config& stream);
+/// The consumer's `num_replicas`, or the stream's if the stream no longer allows that number.
+int64_t fitting_replicas(const consumer_config& config, const stream_config& stream);
 
 } // namespace troupe

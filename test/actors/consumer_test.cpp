@@ -377,6 +377,24 @@ TEST_CASE("consumer: the same create succeeds again, whichever defaults were fil
   CHECK(check_consumer_update(made, asked, consumer_action::create, {}, {}, false));
 }
 
+TEST_CASE_METHOD(consumer_bench, "consumer: its replicas follow what the stream allows") {
+  consumer_config config;
+  config.num_replicas = 3;
+  create(config);
+  const auto after_update = [&](int64_t replicas, retention_policy retention) {
+    stream_config next = stream->config();
+    next.num_replicas = replicas;
+    next.retention = retention;
+    stream->change(next, now);
+    set->fit_to_stream();
+    reopen();
+    return c().config().num_replicas;
+  };
+  CHECK(after_update(5, retention_policy::limits) == 3);
+  CHECK(after_update(2, retention_policy::limits) == 2);
+  CHECK(after_update(5, retention_policy::interest) == 5);
+}
+
 TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {
   stream_config config = stream->config();
   config.sources.emplace_back().name = "O";

@@ -178,6 +178,18 @@ class Consumers(ReplicaCase):
         self.assertEqual([code(a.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "action": "create", "config": {"name": "C", **more}}))
                           for more in ({}, {}, {"description": "another"})], [None, None, 10148])
 
+    def test_the_shown_configuration_is_taken_after_each_update_of_the_stream(self) -> None:
+        self.form()
+        a = self.at(self.stream())
+        a.consumer(num_replicas=1)
+        config = a.api("STREAM.INFO.S")["config"]
+        for change in ({"retention": "interest"}, {"num_replicas": 1}):
+            config |= change
+            self.assertNotIn("error", a.api("STREAM.UPDATE.S", config))
+            shown = a.insist("$JS.API.CONSUMER.INFO.S.C")["config"]
+            self.assertEqual(shown["num_replicas"], config["num_replicas"])
+            self.assertNotIn("error", a.insist("$JS.API.CONSUMER.CREATE.S.C", {"stream_name": "S", "config": shown | {"description": str(change)}}))
+
 
 @troupe_only
 class Copies(TaggedCase):

@@ -133,6 +133,16 @@ void consumer_set::update(consumer_core& consumer, consumer_config config) {
   listener_.on_updated(consumer);
 }
 
+void consumer_set::fit_to_stream() {
+  for (auto& [name, consumer] : consumers_) {
+    const std::int64_t replicas = fitting_replicas(consumer.config(), stream_.config());
+    if (replicas == consumer.config().num_replicas) continue;
+    consumer_config config = consumer.config();
+    config.num_replicas = replicas;
+    consumer.update(std::move(config), now_);
+  }
+}
+
 void consumer_set::reset(consumer_core& consumer, stream_seq from) {
   if (from > consumer.ack_floor() + 1) sweep();
   consumer.reset(from);

@@ -76,6 +76,8 @@ public:
   /// `config` is checked. `first`: where it begins.
   consumer_core& create(const std::string& name, consumer_config config, stream_seq first);
   void update(consumer_core& consumer, consumer_config config);
+  /// After loading, and after an update of the stream: adjusts each `num_replicas`.
+  void fit_to_stream();
   void reset(consumer_core& consumer, stream_seq from);
   /// False if there is none of that name.
   bool remove(std::string_view name);

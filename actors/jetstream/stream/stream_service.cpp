@@ -67,6 +67,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
     if (one.name == source_set::checkpoint_name) sources_->load(one);
     else if (!storage::is_pseudo_consumer(one.name)) consumers_->load(one);
   }
+  consumers_->fit_to_stream();
   for (const auto& [name, one] : consumers_->offline())
     log::error("{}: consumer '{}' is offline: {}", label_of(setup_), name, one.reason);
   // A crash may have interrupted a sweep. Damage may have cost a consumer, whose messages stay.
@@ -115,6 +116,7 @@ void stream_service::change(const stream_config& config) {
   const bool other_retention = config.retention != core_->config().retention;
   core_->change(config, read_time());
   if (other_retention) consumers_->sweep();
+  consumers_->fit_to_stream();
   sources_->configure();
   subscribe();
   turns_.soon();
