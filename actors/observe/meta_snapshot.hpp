@@ -27,6 +27,7 @@ struct meta_snapshot {
   bool is_leader = false, is_current = false;
   bool is_voter = false; // or it has joined through a leaf connection, and is not to vote
   bool has_applied_catalog = false; // its streams were opened as a current catalog has them
+  bool counts_as_current = false;   // for /healthz: also during a short election
   std::shared_ptr<const group_snapshot> member; // nullptr: it has none
   release_snapshot releases;
 };

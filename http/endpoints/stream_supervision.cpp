@@ -15,6 +15,7 @@ using observe::health_error;
 /// Empty if it is healthy. Each text begins as nats-server's does.
 std::string meta_fault(const observe::meta_snapshot& meta) {
   if (!meta.failure.empty()) return "JetStream meta layer is not running: " + meta.failure;
+  if (meta.counts_as_current) return "";
   if (meta.leader_id.empty())
     return "JetStream has not established contact with a meta leader"
            + (meta.awaited.empty() ? "" : ": it waits for " + meta.awaited);

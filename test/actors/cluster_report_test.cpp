@@ -1,6 +1,7 @@
 #include <set>
 
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/report/election_grace.hpp"
 #include "actors/jetstream/report/figure_outbox.hpp"
 #include "actors/jetstream/report/leader_watch.hpp"
 #include "test/catch.hpp"
@@ -93,6 +94,21 @@ TEST_CASE("cluster report: alternates of the stream's cluster come first", "[jet
   all.erase({"A", "FAR"});
   all.put(listed(3, "NEAR", {near_peer}));
   CHECK(all.alternates("A", "S", "").empty());
+}
+
+TEST_CASE("cluster report: a short election is healthy, but not after a restart", "[jetstream]") {
+  using enum election_grace::state;
+  CHECK_FALSE(election_grace(false).step(electing, 0s));
+  election_grace grace(true);
+  CHECK(grace.step(electing, 10s));
+  CHECK(grace.step(electing, 12s));
+  CHECK(grace.next_due() == 13s);
+  CHECK_FALSE(grace.step(electing, 13s));
+  CHECK_FALSE(grace.step(electing, 14s));
+  CHECK(grace.step(current, 15s));
+  CHECK(grace.step(electing, 20s));
+  CHECK_FALSE(grace.step(faulty, 20s));
+  CHECK_FALSE(grace.step(electing, 20s));
 }
 
 TEST_CASE("cluster report: messages of figures are bounded, and leave none out", "[jetstream]") {

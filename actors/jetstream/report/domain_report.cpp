@@ -108,6 +108,7 @@ void domain_report::on_meta_group(const raft::group_member& member, observe::met
         setup_.front->identity().system_account,
         {advisory_subject("DOMAIN.LEADER_ELECTED"), "domain_leader_elected", members});
   }
+  out.counts_as_current = counts_as_current(group, out.is_voter && out.has_applied_catalog, grace_);
   out.member = snapshot_group(member, watch_, leader_since_);
 }
 

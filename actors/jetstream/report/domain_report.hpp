@@ -34,6 +34,7 @@ private:
   raft::raft_port& port_;
   figure_outbox outbox_;
   leader_watch watch_;
+  election_grace grace_{false};
   std::optional<api_time> leader_since_;
   nanos repeat_at_{};
 };

@@ -27,7 +27,7 @@ std::string group_name_of(const stream_setup& stream) {
 
 replica_report::replica_report(const replica_parts& stream, const group_view& group,
                                const std::optional<storage::replica_files>& files)
-    : s_(stream), group_(group), files_(files) {
+    : s_(stream), group_(group), files_(files), grace_(s_.setup.group->is_sound) {
   s_.setup.facts.describe_group = [this] { return describe(); };
   s_.setup.facts.on_consumer_created = [this](const std::string& name) {
     if (has_advisories(s_.service.consumers()->find(name)->config()))
@@ -53,7 +53,7 @@ void replica_report::on_turn(standing now) {
               s_.setup.config.name);
   if (what == leader_watch::event::quorum_lost || what == leader_watch::event::quorum_still_lost)
     advise_lost_quorum();
-  s_.alarm.not_after(watch_.next_due());
+  s_.alarm.not_after(std::min(watch_.next_due(), grace_.next_due()));
   advisories_.send_some(s_, group_);
 }
 
@@ -102,6 +102,7 @@ void replica_report::report_health() {
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
   else if (is_recalling_ids_) trouble = "replica is fetching message ids";
+  if (counts_as_current(group_, !has_hole_ && !is_recalling_ids_, grace_)) trouble = {};
   if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/jetstream/report/election_grace.hpp"
 #include "actors/jetstream/report/group_advisories.hpp"
 #include "actors/jetstream/report/leader_watch.hpp"
 #include "actors/observe/meta_snapshot.hpp"
@@ -55,6 +56,7 @@ private:
   group_view group_;
   const std::optional<storage::replica_files>& files_;
   leader_watch watch_;
+  election_grace grace_;
   group_advisories advisories_;
   std::optional<api_time> leader_since_; // while it serves
   std::string_view trouble_;             // as told to the manager
