@@ -395,6 +395,26 @@ TEST_CASE_METHOD(consumer_bench, "consumer: its replicas follow what the stream 
   CHECK(after_update(5, retention_policy::interest) == 5);
 }
 
+TEST_CASE_METHOD(consumer_bench, "consumer: the log keeps when it was active, until a reset") {
+  keeps_activities = true;
+  reopen();
+  create();
+  for (int n = 0; n < 3; ++n)
+    publish();
+  const int64_t delivered = now;
+  pull("1");
+  after(2s);
+  answer(1, "+ACK");
+  reopen();
+  CHECK(c().info(now).delivered.last_active == api_time::at(delivered));
+  CHECK(c().info(now).ack_floor.last_active == api_time::at(now));
+  c().reset(stream_seq{1});
+  pull("1");
+  reopen();
+  CHECK(c().info(now).delivered.last_active == api_time::at(now));
+  CHECK_FALSE(c().info(now).ack_floor.last_active);
+}
+
 TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {
   stream_config config = stream->config();
   config.sources.emplace_back().name = "O";

@@ -172,6 +172,13 @@ class Usage(TaggedCase):
 
 @troupe_only
 class Consumers(ReplicaCase):
+    def await_everywhere(self, field: str, expected: list[Any]) -> None:
+        """This field of `delivered` and `ack_floor`, in each replica's /jsz."""
+        def shown(node: Node) -> list[Any]:
+            (stream,) = node.server.json("/jsz?consumers=1")["account_details"][0]["stream_detail"]
+            return [one[part].get(field) for one in stream.get("consumer_detail", []) for part in ("delivered", "ack_floor")]
+        wait_until(lambda: all(shown(node) == expected for node in self.cluster.nodes), f"{field} {expected}")
+
     def test_a_create_can_be_repeated(self) -> None:
         self.form()
         a = self.at(self.stream())
@@ -189,6 +196,18 @@ class Consumers(ReplicaCase):
             shown = a.insist("$JS.API.CONSUMER.INFO.S.C")["config"]
             self.assertEqual(shown["num_replicas"], config["num_replicas"])
             self.assertNotIn("error", a.insist("$JS.API.CONSUMER.CREATE.S.C", {"stream_name": "S", "config": shown | {"description": str(change)}}))
+
+    def test_last_active_outlives_all_leaders(self) -> None:
+        self.form()
+        leader = self.stream()
+        a = self.at(leader)
+        a.consumer()
+        a.store("s.a")
+        a.ask(self.reader(leader).pull().next().reply)
+        times = [a.api("CONSUMER.INFO.S.C")[part]["last_active"] for part in ("delivered", "ack_floor")]
+        self.cluster.kill()
+        self.cluster.start()
+        self.await_everywhere("last_active", times)
 
 
 @troupe_only

@@ -32,7 +32,9 @@ consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
                              std::int64_t now)
     : host_(host), log_(log), number_(from.number), name_(from.name), created_(from.created),
       config_(std::move(config)), ledger_(log, from.number, from.state, host.clock),
-      cursor_(host.store, config_.filters()), pulls_(host.port), last_use_(steady(now)) {
+      cursor_(host.store, config_.filters()), pulls_(host.port),
+      last_delivery_(host.activities.last(number_, activity::delivery)),
+      last_ack_(host.activities.last(number_, activity::ack)), last_use_(steady(now)) {
   const std::int64_t latest_start = undelayed_start(now);
   for (const message& m : from.state.pending) {
     if (is_held(m)) continue;
@@ -86,11 +88,6 @@ void consumer_core::seek(stream_seq from) {
 }
 
 consumer_info consumer_core::info(std::int64_t now) {
-  const auto shown = [](const storage::consumer_position& at, std::int64_t time) {
-    sequence_info out{value(at.consumer), value(at.stream), {}};
-    if (time != 0) out.last_active = api_time::at(time);
-    return out;
-  };
   pulls_.drop_abandoned();
   consumer_info out;
   out.stream_name = host_.settings.stream;
@@ -98,8 +95,8 @@ consumer_info consumer_core::info(std::int64_t now) {
   out.created = api_time::at(created_);
   out.config = config_;
   add_server_metadata(out.config.metadata, config::compatible_version, config::jetstream_api_level);
-  out.delivered = shown(ledger_.delivered(), last_delivery_);
-  out.ack_floor = shown(ledger_.shown_floor(), last_ack_);
+  out.delivered = shown_position(ledger_.delivered(), last_delivery_);
+  out.ack_floor = shown_position(ledger_.shown_floor(), last_ack_);
   out.num_ack_pending = static_cast<std::int64_t>(ledger_.pending().size());
   if (config_.max_deliver != 1)
     out.num_redelivered =
@@ -269,7 +266,7 @@ bool consumer_core::forget(stream_seq seq) {
 
 void consumer_core::acknowledge(stream_seq seq, std::int64_t now, bool alone) {
   if (config_.ack == ack_policy::none) return;
-  last_ack_ = now;
+  host_.activities.note(number_, activity::ack, last_ack_, now);
   if (alone || config_.ack == ack_policy::explicit_acks) {
     if (forget(seq)) host_.release(seq);
     return;
@@ -336,6 +333,7 @@ void consumer_core::reset(stream_seq from) {
   apply_options();
   window_ = {};
   last_delivery_ = last_ack_ = 0;
+  host_.activities.forget(number_);
   wake();
 }
 
@@ -347,6 +345,7 @@ void consumer_core::unpin(std::string_view reason, std::int64_t now) {
 
 void consumer_core::on_deleted(std::int64_t now) {
   if (log_ != nullptr) log_->remove(number_);
+  host_.activities.forget(number_);
   pulls_.end_all(pull_statuses::consumer_deleted);
   if (!config_.direct) events(now).deleted();
 }

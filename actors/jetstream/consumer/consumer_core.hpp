@@ -227,7 +227,7 @@ private:
   bool bound_ = false, naks_back_off_ = false, has_ignored_options_ = false;
   std::int64_t sample_percent_ = 0, sample_credit_ = 0;
   // Wall times.
-  std::int64_t last_delivery_ = 0, last_ack_ = 0, paused_until_ = 0;
+  std::int64_t last_delivery_, last_ack_, paused_until_ = 0;
   // Steady times, as are those of the ledger, the requests and the pace.
   std::int64_t last_use_, last_heartbeat_ = 0, last_sweep_ = 0, paced_until_ = 0;
   std::int64_t burst_ends_ = never;

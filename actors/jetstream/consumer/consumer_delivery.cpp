@@ -167,7 +167,7 @@ void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::u
                                   std::int64_t bytes, std::int64_t now) {
   untaken_ = {};
   const std::int64_t steady_now = steady(now);
-  last_delivery_ = now;
+  host_.activities.note(number_, activity::delivery, last_delivery_, now);
   last_use_ = last_heartbeat_ = steady_now;
   if (deliveries == 1) pass(seq);
   if (config_.ack == ack_policy::none) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "actors/jetstream/consumer/activity_log.hpp"
 #include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
@@ -42,6 +43,7 @@ struct consumer_host {
   std::function<bool(std::string_view)> stores{};
   /// Interest may have ended for any message.
   std::function<void()> sweep{};
+  activity_log activities{};
 };
 
 } // namespace troupe::jetstream

@@ -71,6 +71,10 @@ public:
   void set_time(std::int64_t now) { now_ = now; }
   void set_committed(stream_seq last) { host_.committed = last; }
 
+  /// For a replicated stream, before `load`: with all entries of its log.
+  void keep_activities(std::span<const storage::stored_consumer> stored) {
+    host_.activities = activity_log(log_, stored);
+  }
   /// Serves a consumer from its stored state. One with the number 0 is not in the log.
   void load(const storage::stored_consumer& from);
   /// `config` is checked. `first`: where it begins.

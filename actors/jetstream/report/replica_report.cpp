@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/jetstream/consumer/activity_log.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/group_report.hpp"
 #include "actors/observe/logger.hpp"
@@ -125,7 +126,9 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
   std::vector<consumer_info> out;
   if (!files_) return out;
   const api_time asked = api_time::at(observe::wall_nanoseconds());
-  for (const storage::stored_consumer& one : files_->consumers()) {
+  const std::vector<storage::stored_consumer> stored = files_->consumers();
+  const activity_log activities(nullptr, stored);
+  for (const storage::stored_consumer& one : stored) {
     if (storage::is_pseudo_consumer(one.name)) continue;
     auto config = read_consumer_config(one.config);
     if (!config || config->direct) continue;
@@ -135,8 +138,9 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
     info.name = one.name;
     info.created = api_time::at(one.created);
     info.config = std::move(*config);
-    info.delivered = {value(state.delivered.consumer), value(state.delivered.stream), {}};
-    info.ack_floor = {value(state.ack_floor.consumer), value(state.ack_floor.stream), {}};
+    info.delivered =
+        shown_position(state.delivered, activities.last(one.number, activity::delivery));
+    info.ack_floor = shown_position(state.ack_floor, activities.last(one.number, activity::ack));
     info.num_ack_pending = std::ranges::count_if(
         state.pending, [](const storage::pending_message& m) { return m.time > 0; });
     info.num_redelivered =

@@ -59,6 +59,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   if (!intake_) intake_.emplace(core, setup_.facts);
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
+  if (setup_.group) consumers_->keep_activities(stored);
   sources_.emplace(
       source_host{core, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
       log);

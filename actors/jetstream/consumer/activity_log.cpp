@@ -1,0 +1,58 @@
+#include "actors/jetstream/consumer/activity_log.hpp"
+
+#include <algorithm>
+#include <string_view>
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::string_view activity_entry_name = ">active";
+
+stream_seq activity_key(storage::consumer_number of, activity what) {
+  return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
+}
+
+} // namespace
+
+activity_log::activity_log(storage::consumer_log* log,
+                           std::span<const storage::stored_consumer> stored)
+    : log_(log) {
+  const auto own = std::ranges::find(stored, activity_entry_name, &storage::stored_consumer::name);
+  if (own == stored.end()) return;
+  entry_ = own->number;
+  // A leader of an older release may have removed, replaced or reset a consumer meanwhile.
+  std::map<std::uint64_t, std::int64_t> created;
+  for (const storage::stored_consumer& one : stored)
+    if (one.state.delivered.consumer != storage::consumer_seq{})
+      created[value(one.number)] = one.created;
+  for (const storage::pending_message& m : own->state.pending) {
+    const auto consumer = created.find(value(m.stream) / 2);
+    if (consumer != created.end() && m.time >= consumer->second) times_[m.stream] = m.time;
+    else if (log_ != nullptr) log_->acked(entry_, m.stream);
+  }
+}
+
+std::int64_t activity_log::last(storage::consumer_number of, activity what) const {
+  const auto at = times_.find(activity_key(of, what));
+  return at == times_.end() ? 0 : at->second;
+}
+
+void activity_log::write(storage::consumer_number of, activity what, std::int64_t now) {
+  if (entry_ == storage::consumer_number{}) entry_ = log_->create(activity_entry_name, "", 0);
+  times_[activity_key(of, what)] = now;
+  log_->delivered(entry_, activity_key(of, what), storage::consumer_seq{1}, now, 1);
+}
+
+void activity_log::forget(storage::consumer_number of) {
+  for (const activity what : {activity::delivery, activity::ack})
+    if (times_.erase(activity_key(of, what)) != 0 && log_ != nullptr)
+      log_->acked(entry_, activity_key(of, what));
+}
+
+sequence_info shown_position(const storage::consumer_position& at, std::int64_t time) {
+  sequence_info out{value(at.consumer), value(at.stream), {}};
+  if (time != 0) out.last_active = api_time::at(time);
+  return out;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,46 @@
+// Keeps the times of each consumer's last delivery and last ack for the next leader, as pending
+// messages of the pseudo-consumer `>active`. Releases that do not know it carry it along.
+//
+// Pure; wall times. Owned by the stream's reactor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+
+#include "protocol/jetstream/consumer_info.hpp"
+#include "storage/consumer_log.hpp"
+
+namespace troupe::jetstream {
+
+enum class activity : std::uint8_t { delivery = 0, ack = 1 };
+
+class activity_log {
+public:
+  /// Keeps nothing.
+  activity_log() = default;
+  /// `stored` is the content of the log. Without `log` it only reads.
+  activity_log(storage::consumer_log* log, std::span<const storage::stored_consumer> stored);
+
+  /// Up to a second early; 0 if it is unknown.
+  std::int64_t last(storage::consumer_number of, activity what) const;
+  /// Sets the consumer's own `time` to `now`. Only the first event of each second is logged.
+  void note(storage::consumer_number of, activity what, std::int64_t& time, std::int64_t now) {
+    constexpr std::int64_t second = 1'000'000'000;
+    if (log_ != nullptr && time / second != now / second) write(of, what, now);
+    time = now;
+  }
+  void forget(storage::consumer_number of);
+
+private:
+  void write(storage::consumer_number of, activity what, std::int64_t now);
+
+  storage::consumer_log* log_ = nullptr;
+  storage::consumer_number entry_{}; // 0: the log has none yet
+  std::map<stream_seq, std::int64_t> times_;
+};
+
+/// For an info. `time` is 0 if it is unknown.
+sequence_info shown_position(const storage::consumer_position& at, std::int64_t time);
+
+} // namespace troupe::jetstream
