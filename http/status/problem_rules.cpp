@@ -39,6 +39,27 @@ std::string link_error_text(const std::string& error) {
   return error.empty() ? "no connection yet" : error;
 }
 
+/// Changes when the consumer completes a message; a redelivery is no progress.
+uint64_t progress_of(const consumer_info& c) {
+  // A mirror or source acks once for a window of deliveries, which ends without that ack.
+  if (c.config.ack == ack_policy::flow_control) return c.delivered.consumer_seq;
+  if (c.config.filters().empty() && !options_of(c.config).order_by)
+    return c.delivered.stream_seq - static_cast<uint64_t>(c.num_ack_pending);
+  // `delivered` also passes messages of other subjects, and those that wait for their keys.
+  const int64_t acked_at = c.ack_floor.last_active ? c.ack_floor.last_active->unix_ns() : 0;
+  return c.ack_floor.stream_seq + static_cast<uint64_t>(acked_at);
+}
+
+nanoseconds stall_patience_of(const consumer_info& c) {
+  nanoseconds longest = stall_patience;
+  if (c.num_ack_pending == 0) return longest;
+  // A back-off explains no backlog that waits for a client.
+  if (c.num_pending == 0 || c.num_waiting > 0 || c.push_bound)
+    for (const nanoseconds wait : c.config.backoff)
+      longest = std::max(longest, wait);
+  return std::max(longest, c.config.ack_wait);
+}
+
 class problem_finder {
 public:
   explicit problem_finder(const survey& node) : node_(node) {}
@@ -372,13 +393,8 @@ private:
         "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
         c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");
     finding& stalled = add(kind::consumer_stalled, name + " makes no progress", why);
-    // Changes with each ack; a redelivery is no progress.
-    stalled.value = c.delivered.stream_seq - static_cast<uint64_t>(c.num_ack_pending);
-    // Messages that have waited for their keys lie before the last delivered one.
-    if (options_of(c.config).order_by && c.ack_floor.last_active)
-      stalled.value = static_cast<uint64_t>(c.ack_floor.last_active->unix_ns());
-    stalled.patience = std::max<nanoseconds>(
-        stall_patience, c.num_ack_pending > 0 ? c.config.ack_wait : nanoseconds{});
+    stalled.value = progress_of(c);
+    stalled.patience = stall_patience_of(c);
     if (c.num_pending >= lag_messages)
       add(kind::consumer_lagging, name + " lags", why).patience = lag_patience;
   }

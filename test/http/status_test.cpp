@@ -58,6 +58,31 @@ TEST_CASE("status: a consumer stalls without acks, and lags in spite of them", "
   CHECK(node.after(1s).empty());
 }
 
+TEST_CASE("status: deliveries are progress only for the consumer of a source", "[http]") {
+  surveyed_node node;
+  consumer_info& c = node.add_consumer();
+  const auto after_delivery = [&](uint64_t step) {
+    c.delivered.stream_seq += step;
+    ++c.delivered.consumer_seq;
+    ++c.num_ack_pending;
+    return node.after(1min);
+  };
+  c.config.ack = ack_policy::flow_control;
+  CHECK(after_delivery(1).empty());
+  CHECK(after_delivery(1).empty());
+  CHECK(node.after(30s) == "consumer_stalled");
+  c.config.ack = ack_policy::explicit_acks;
+  c.config.filter_subject = "rare";
+  c.config.backoff = {1s, 2min};
+  CHECK(after_delivery(100).empty());
+  CHECK(after_delivery(100).empty());
+  CHECK(after_delivery(100) == "consumer_stalled");
+  c.ack_floor.last_active = api_time::at(1);
+  CHECK(node.after(1s).empty());
+  c.num_pending = 1;
+  CHECK(node.after(30s) == "consumer_stalled");
+}
+
 TEST_CASE("status: losses of a link count by episode, also across its absence", "[http]") {
   surveyed_node node;
   link_state link;
