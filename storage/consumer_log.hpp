@@ -107,6 +107,10 @@ public:
   /// Nothing up to here waits any longer, and the ack floor is here. Moves `delivered` on, too, so
   /// it is all that a consumer without acks needs: of several in one turn only the last is stored.
   void acked_up_to(consumer_number number, stream_seq stream, consumer_seq consumer);
+  /// Moves `delivered` on, without a message that waits.
+  void advance(consumer_number number, const consumer_position& to) {
+    changes_.advance(number, to);
+  }
   /// Replaces the state by any other one. O(pending).
   void reset(consumer_number number, const consumer_state& state);
 

@@ -415,6 +415,22 @@ TEST_CASE_METHOD(consumer_bench, "consumer: the log keeps when it was active, un
   CHECK_FALSE(c().info(now).ack_floor.last_active);
 }
 
+TEST_CASE_METHOD(consumer_bench, "consumer: with replicas it shows what its filter has passed") {
+  consumer_config config;
+  config.filter_subject = "a";
+  config.num_replicas = GENERATE(1, 3);
+  create(config);
+  for (const char* subject : {"a", "b", "b"})
+    publish(subject);
+  CHECK(pull("2") == numbers{1});
+  reopen();
+  CHECK(c().info(now).delivered.stream_seq == (config.num_replicas > 1 ? 3U : 1U));
+  CHECK(c().ack_floor() == stream_seq{});
+  answer(1, "-NAK");
+  publish("a");
+  CHECK(pull("2") == numbers{1, 4});
+}
+
 TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still brings") {
   stream_config config = stream->config();
   config.sources.emplace_back().name = "O";

@@ -209,6 +209,17 @@ class Consumers(ReplicaCase):
         self.cluster.start()
         self.await_everywhere("last_active", times)
 
+    def test_a_filtered_consumer_with_nothing_to_do_stands_at_the_end(self) -> None:
+        self.form()
+        leader = self.stream()
+        a, reader = self.at(leader), self.reader(leader)
+        a.consumer(filter_subject="s.a")
+        for letter in "abbb":
+            a.store(f"s.{letter}")
+        a.ask(reader.pull().next().reply)
+        reader.pull()
+        self.await_everywhere("stream_seq", [4, 1])
+
 
 @troupe_only
 class Copies(TaggedCase):

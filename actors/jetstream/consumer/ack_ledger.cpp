@@ -108,6 +108,12 @@ void ack_ledger::pass(stream_seq seq) {
   if (log_ != nullptr) log_->acked_up_to(number_, seq, floor_.consumer);
 }
 
+void ack_ledger::skip(stream_seq seq) {
+  if (seq <= delivered_.stream) return;
+  delivered_.stream = seq;
+  if (log_ != nullptr) log_->advance(number_, delivered_);
+}
+
 void ack_ledger::reset(stream_seq seq) {
   pending_.clear();
   exhausted_.clear();

@@ -53,6 +53,8 @@ public:
   bool ack(stream_seq seq);
   /// The stream has no messages up to `seq` any more, and none of them is unacked.
   void pass(stream_seq seq);
+  /// No new message up to `seq` passes the filters. The ack floor stays.
+  void skip(stream_seq seq);
   /// Forgets all deliveries; the next one comes after `seq`.
   void reset(stream_seq seq);
 

@@ -173,6 +173,7 @@ private:
   void on_nak(message m, std::chrono::nanoseconds delay, std::int64_t now);
   /// The next new message is delivered or passed over.
   void pass(stream_seq seq);
+  void skip_to_end();
   delivery_step deliver_some(delivery_sink& out, std::int64_t& budget, std::int64_t now);
   void seek(stream_seq from);
   bool may_deliver(std::int64_t now) const;

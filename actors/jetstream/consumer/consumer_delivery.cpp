@@ -83,6 +83,7 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
       return std::nullopt;
     }
     if (next.what == found::none) {
+      skip_to_end();
       pulls_.on_drained();
       return delivery_step{};
     }
@@ -96,6 +97,14 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
     return send(*stored, deliveries, out, now);
   cursor_.pass(seq);
   return std::nullopt;
+}
+
+/// As in nats-server, only a replicated consumer shows the messages that it has passed over.
+void consumer_core::skip_to_end() {
+  const stream_seq last = std::min(cursor_.position() - 1, host_.committed);
+  if (last <= ledger_.delivered().stream || !host_.is_replicated(config_)) return;
+  if (config_.ack == ack_policy::none) ledger_.pass(last);
+  else ledger_.skip(last);
 }
 
 std::optional<delivery_step> consumer_core::on_unreadable(stream_seq seq, const error& why) {

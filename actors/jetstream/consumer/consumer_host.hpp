@@ -44,6 +44,8 @@ struct consumer_host {
   /// Interest may have ended for any message.
   std::function<void()> sweep{};
   activity_log activities{};
+  /// Whether infos show more than one replica for such a consumer.
+  std::function<bool(const consumer_config&)> is_replicated{};
 };
 
 } // namespace troupe::jetstream

@@ -31,6 +31,9 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
     return stores_subject(stream_.config(), subject);
   };
   host_.sweep = [this] { sweep(); };
+  host_.is_replicated = [this](const consumer_config& config) {
+    return replicas_of(config, stream_.config()) > 1;
+  };
   stream_.store().observe(this);
   stream_.set_interest([this](std::string_view subject) {
     return !offline_.empty() || by_filter_.any_of(subject, [](consumer_core*) { return true; });
