@@ -17,6 +17,7 @@ constexpr size_t most_expected_bytes = 1 << 20;
 void entry_recorder::on_append(const message_view& message) {
   if (effects_.empty()) effects_.reserve(expected_bytes_);
   format::put_message(effects_, message);
+  ++messages_;
 }
 
 void entry_recorder::on_skip(sequence_range skipped, int64_t time) {
@@ -42,6 +43,7 @@ std::string entry_recorder::take() {
   if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
   if (const size_t size = effects_.size(); size > 0)
     expected_bytes_ = std::min(size + size / 8 + entry_end_bytes, most_expected_bytes);
+  messages_ = 0;
   return std::exchange(effects_, {});
 }
 

@@ -26,6 +26,7 @@ public:
   void on_id(std::string_view id, stream_seq sequence, int64_t time);
 
   bool empty() const { return effects_.empty() && first_ == stream_seq{}; }
+  size_t messages() const { return messages_; }
   /// The messages that were erased since the last call.
   std::vector<stream_seq> take_erased() { return std::exchange(erased_, {}); }
   /// The effects since the last call.
@@ -36,7 +37,7 @@ private:
   /// A stream at its limit removes from the front after each message. One effect at the end of the
   /// entry has the same result.
   stream_seq first_{};
-  size_t expected_bytes_ = 0;
+  size_t expected_bytes_ = 0, messages_ = 0;
   std::vector<stream_seq> erased_;
 };
 

@@ -73,6 +73,7 @@ public:
   void note_id(std::string_view id, stream_seq sequence, std::int64_t time);
   bool has_message_changes() const;
   bool has_consumer_changes() const;
+  std::size_t staged_messages() const { return recorder_.messages(); }
   /// All changes since the last call, and a digest of the store. `at`: the entry's position, which
   /// becomes the mark of each file that it changes.
   std::string take_entry(raft::log_position at);

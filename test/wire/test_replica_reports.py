@@ -151,6 +151,20 @@ class Usage(TaggedCase):
         a.api("STREAM.PURGE.F")
         self.await_room(a, "H", 5000)
 
+    def test_replication_counts_as_traffic_of_the_account(self) -> None:
+        self.tagged()
+        leader = self.stream()
+
+        def sent() -> Any:
+            return next(one["sent"]["routes"] for one in leader.server.json("/accstatz?unused=1")["account_statz"] if one["acc"] == "A")
+
+        self.at(leader).store("s.a")
+        before = sent()
+        self.at(leader).api("STREAM.PURGE.S", {"seq": 1000})
+        self.at(leader).store("s.a", "x" * 100_000)
+        self.assertIn(sent()["msgs"] - before["msgs"], range(2, 10))  # a late answer of the API may count too
+        self.assertIn(sent()["bytes"] - before["bytes"], range(200_000, 210_000))
+
     def test_each_node_lists_all_streams(self) -> None:
         n0, n1, n2 = self.tagged()
         a = self.at(n0)

@@ -103,8 +103,10 @@ void replica_leader::seal() {
                   || (g_.files.has_consumer_changes() && log_.wants_consumer_entry(now));
   if (end.has_entry) {
     const raft::log_position at{member.last().index + 1, term_};
+    const std::size_t messages = g_.files.staged_messages();
     std::string body = g_.files.take_entry(at);
     g_.follower.on_entry(body.size());
+    count_traffic(messages, body.size());
     const raft::log_position proposed = member.propose_applied(std::move(body));
     invariant(proposed == at);
   } else {
@@ -114,6 +116,17 @@ void replica_leader::seal() {
   end.after = member.applied().index;
   end.last = s_.core.store().totals().last;
   log_.seal(end, now);
+}
+
+/// Entries travel in the system account. As in nats-server, those with messages also count as the
+/// route traffic of the stream's account, once for each other replica.
+void replica_leader::count_traffic(std::size_t messages, std::size_t entry_bytes) {
+  if (messages == 0) return;
+  const raft::membership& members = g_.member.members();
+  const std::size_t others = members.voters.size() + members.learners.size() - 1;
+  observe::link_counters& routes = s_.bus.shard().traffic().routes;
+  routes.out_msgs.add(messages * others);
+  routes.out_bytes.add(entry_bytes * others);
 }
 
 void replica_leader::release() {

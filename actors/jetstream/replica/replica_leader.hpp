@@ -72,6 +72,7 @@ private:
   /// Stages the stream's configuration if the catalog has a newer one than the log.
   void update_config();
   void seal();
+  void count_traffic(std::size_t messages, std::size_t entry_bytes);
   void tell_pulls();
   /// Of an earlier leader. False: nobody listens there.
   bool end_pull(const std::string& reply);
