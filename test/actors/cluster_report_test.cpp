@@ -81,7 +81,7 @@ TEST_CASE("cluster report: a plain limit counts replicas, a tier its streams", "
   CHECK(bytes_of_others(1, false, {}, {{4, UINT64_MAX}, {5, UINT64_MAX}}) > 0);
 }
 
-TEST_CASE("cluster report: alternates of the stream's cluster come first", "[jetstream]") {
+TEST_CASE("cluster report: alternates of the nearest cluster come first", "[jetstream]") {
   stream_directory all(reporting_node);
   all.put(listed(1, "S", {near_peer}));
   all.put(listed(2, "FAR", {far_peer}, "S", "east"));
@@ -91,6 +91,7 @@ TEST_CASE("cluster report: alternates of the stream's cluster come first", "[jet
   for (const stream_alternate& one : all.alternates("A", "S", ""))
     names += one.name + "@" + one.cluster + " ";
   CHECK(names == "S@west NEAR@west FAR@east ");
+  CHECK(all.alternates("A", "S", "", "east").front().name == "FAR");
   all.erase({"A", "FAR"});
   all.put(listed(3, "NEAR", {near_peer}));
   CHECK(all.alternates("A", "S", "").empty());

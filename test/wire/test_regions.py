@@ -76,6 +76,7 @@ class SuperCluster(Moves):
         w.store("s.a", "before")
         reads(w, b"before", "S")
         reads(e, b"before", "M")
+        self.assertEqual([[one["name"] for one in a.api("STREAM.INFO.S")["alternates"]] for a in (w, e)], [["S", "M"], ["M", "S"]])
         self.between(west, east, "silence")
         w.store("s.a", "meanwhile")
         self.assertEqual(e.ask("$JS.API.DIRECT.GET.S.s.a")[1], b"before")

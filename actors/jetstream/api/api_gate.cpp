@@ -8,6 +8,7 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
@@ -37,6 +38,13 @@ constexpr std::size_t most_requesters = 4096;
 /// The error follows the type, which has no comma.
 bool is_error_response(std::string_view response) {
   return response.substr(response.find(',') + 1).starts_with(R"("error":)");
+}
+
+std::string forwarded_headers(const api_request& request, std::string_view cluster) {
+  if (parse_api_subject(request.subject).call != api_call::stream_info
+      || find_header(request.headers, entry_cluster_header))
+    return request.headers;
+  return add_header(request.headers, entry_cluster_header, cluster);
 }
 
 } // namespace
@@ -214,7 +222,8 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   const request_route& route = request->route;
   const std::string subject = forward_subject(to);
   const level_number level = front_.identity().level.get();
-  std::string body = encode_forwarded({request->subject, request->headers, request->body,
+  std::string headers = forwarded_headers(*request, front_.identity().cluster);
+  std::string body = encode_forwarded({request->subject, std::move(headers), request->body,
                                        route.requester, route.purpose, route.version,
                                        std::max(route.deadline - home_.now(), nanos{})},
                                       level);

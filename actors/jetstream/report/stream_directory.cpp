@@ -87,7 +87,8 @@ const bytes_by_tier& stream_directory::elsewhere(const std::string& account,
 
 std::vector<stream_alternate> stream_directory::alternates(const std::string& account,
                                                            const std::string& stream,
-                                                           const std::string& domain) const {
+                                                           const std::string& domain,
+                                                           std::string_view nearest) const {
   const auto own = by_name_.find({account, stream});
   if (own == by_name_.end()) return {};
   const std::string& cluster = own->second.stream->cluster;
@@ -97,8 +98,9 @@ std::vector<stream_alternate> stream_directory::alternates(const std::string& ac
     if (const std::string& mirror = (*at)[2]; mirror != stream)
       out.push_back({mirror, domain, by_name_.at({account, mirror}).stream->cluster});
   if (out.size() == 1) return {};
-  std::stable_partition(out.begin(), out.end(),
-                        [&](const stream_alternate& one) { return one.cluster == cluster; });
+  for (const std::string_view first : {std::string_view(cluster), nearest})
+    std::stable_partition(out.begin(), out.end(),
+                          [&](const stream_alternate& one) { return one.cluster == first; });
   return out;
 }
 

@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -69,9 +70,11 @@ public:
   std::vector<entry> entries() const;
   /// Of the account's streams without a replica on this node.
   const bytes_by_tier& elsewhere(const std::string& account, storage_type kind) const;
-  /// The stream and its mirrors, those of its cluster first. Empty if it has no mirror.
+  /// The stream and its mirrors, those in the cluster `nearest` first, then those in its own.
+  /// Empty if it has no mirror.
   std::vector<stream_alternate> alternates(const std::string& account, const std::string& stream,
-                                           const std::string& domain) const;
+                                           const std::string& domain,
+                                           std::string_view nearest = {}) const;
 
 private:
   void replace_bytes(const listed_stream& stream, std::uint64_t before, std::uint64_t now);

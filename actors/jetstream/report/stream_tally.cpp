@@ -9,9 +9,9 @@ namespace troupe::jetstream {
 
 stream_tally::stream_tally(stream_setup& setup) : setup_(setup) {
   if (!setup.tools->cluster) return;
-  setup.facts.alternates = [&setup] {
+  setup.facts.alternates = [&setup](std::string_view nearest) {
     return setup.tools->cluster->board->with_directory([&](const stream_directory& all) {
-      return all.alternates(setup.account->name(), setup.config.name, setup.facts.domain);
+      return all.alternates(setup.account->name(), setup.config.name, setup.facts.domain, nearest);
     });
   };
 }

@@ -59,7 +59,9 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
     return {request_step::outcome::again};
 
   stream_info info = make_stream_info(core, facts, now);
-  if (facts.alternates) info.alternates = facts.alternates();
+  if (facts.alternates)
+    info.alternates =
+        facts.alternates(find_header(request.headers, entry_cluster_header).value_or(""));
   info.state.subjects = std::move(progress.subjects);
   info.state.deleted.assign(std::ranges::lower_bound(progress.deleted, info.state.first_seq),
                             progress.deleted.end());

@@ -22,6 +22,9 @@
 
 namespace troupe::jetstream {
 
+/// In a STREAM.INFO that another node has passed on: the cluster at which it has entered.
+inline constexpr std::string_view entry_cluster_header = "Troupe-Entry-Cluster";
+
 /// Where answers go.
 class answer_sink {
 public:
@@ -43,7 +46,7 @@ struct stream_facts {
   unknown_fields strict = unknown_fields::refused;
   std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
   std::function<void(stream_info&)> complete; // adds the mirror and the sources
-  std::function<std::vector<stream_alternate>()> alternates;
+  std::function<std::vector<stream_alternate>(std::string_view nearest_cluster)> alternates;
   // These are set by a replica.
   std::function<void(const std::string& name)> on_consumer_created;
   std::function<cluster_info()> describe_group;
