@@ -12,6 +12,7 @@
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
 #include "protocol/host_port.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -218,13 +219,27 @@ void leaf_protocol::apply(const leaf_info_ptr& self) {
 
 // -- interest and messages ------------------------------------------------------------------------
 
+void leaf_protocol::deliver(const peer_op& message) {
+  if (!may_be_consumer_call(message.subject)) return bind_and_take(message, true);
+  const std::string letters =
+      requested_dead_letter(message.subject, message.payload, message.header_bytes);
+  if (letters.empty() || core_.permissions().may_receive(letters))
+    return bind_and_take(message, true);
+  peer_op marked = message;
+  const std::string payload =
+      deny_dead_letter(message.payload, marked.header_bytes, parts_.rules->self.max_payload);
+  marked.payload = payload;
+  bind_and_take(marked, false);
+}
+
 /// Services trust `Nats-Request-Info`, so a leaf node speaks for its own account alone. The system
 /// account carries requests of all accounts.
-void leaf_protocol::deliver(const peer_op& message) {
-  if (message.header_bytes <= 0 || is_of_system_) return connection().take_message(message);
+void leaf_protocol::bind_and_take(const peer_op& message, bool is_in_block) {
+  if (message.header_bytes <= 0 || is_of_system_)
+    return connection().take_message(message, is_in_block);
   const auto header_bytes = static_cast<size_t>(message.header_bytes);
   auto rewritten = with_requester_account(message.payload.substr(0, header_bytes), core_.account());
-  if (!rewritten) return connection().take_message(message);
+  if (!rewritten) return connection().take_message(message, is_in_block);
   peer_op bound_message = message;
   bound_message.header_bytes = rewritten->empty() ? -1 : static_cast<int32_t>(rewritten->size());
   bound_message.payload = rewritten->append(message.payload.substr(header_bytes));

@@ -11,6 +11,7 @@
 #include "actors/routing/remote_latency.hpp"
 #include "protocol/compress/content.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/text.hpp"
@@ -127,6 +128,8 @@ bool exchange::serve(const account_links& importer, const service_import& import
     if (middle) view.service = middle->name();
     who = from->describe_requester(view).json;
   }
+  // The header tells a stream that the request is imported, also if no client has published it.
+  if (who.empty() && !requested_dead_letter(*subject, m.payload, m.header_bytes).empty()) who = "{}";
   std::string payload;
   if (!who.empty() || !trace_to.empty()) {
     std::string block = who.empty() ? std::string(m.headers()) : with_requester(m, who);

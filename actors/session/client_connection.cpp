@@ -4,6 +4,7 @@
 #include "actors/session/protocol_trace.hpp"
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 
@@ -116,10 +117,24 @@ bool client_connection::publish(const op& o) {
                            .hurry = client_.pacing.hurry(),
                            .origin = this,
                            .trace = trace_.get()};
-  const bool delivered =
-    hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
+  const bool delivered = client_.access.is_restricted() && may_be_consumer_call(o.subject)
+                             ? route_consumer_call(m)
+                             : route(m);
   home().run_early_flushes();
   return delivered;
+}
+
+bool client_connection::route_consumer_call(routing::message m) {
+  const std::string letters = requested_dead_letter(m.subject, m.payload, m.header_bytes);
+  if (letters.empty()) return route(m);
+  const auto& links = client_.access.shard().links();
+  const auto targets = links ? links->mappings.destinations_of(letters) : std::vector{letters};
+  if (std::ranges::all_of(targets, [this](const std::string& to) { return may_publish(to); }))
+    return route(m);
+  const std::string marked = deny_dead_letter(m.payload, m.header_bytes, core_.max_payload());
+  m.payload = marked;
+  m.owner = nullptr;
+  return route(m);
 }
 
 bool client_connection::matches(const routing::subscription& sub, std::string_view literal) {

@@ -124,6 +124,10 @@ private:
   server_info info() const;
   bool deliver_traced(routing::subscription& sub, const routing::message& m);
   [[gnu::cold]] bool publish_untraced(routing::message m);
+  [[gnu::cold]] bool route_consumer_call(routing::message m);
+  bool route(const routing::message& m) {
+    return hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
+  }
   void trace_delivery(std::string_view line, std::string_view payload, int32_t header_bytes);
 
   hub_client client_;

@@ -62,12 +62,17 @@ result<void> mapping_set::add(std::string_view source,
   return {};
 }
 
-std::optional<std::string> mapping_set::select(std::string_view subject, std::string_view cluster,
-                                               uint64_t chance) const {
+const mapping_set::mapping* mapping_set::find(std::string_view subject) const {
   const auto found = std::find_if(mappings_.begin(), mappings_.end(), [&](const mapping& m) {
     return m.literal ? m.source == subject : is_subset_match(subject, m.source);
   });
-  if (found == mappings_.end()) return {};
+  return found == mappings_.end() ? nullptr : &*found;
+}
+
+std::optional<std::string> mapping_set::select(std::string_view subject, std::string_view cluster,
+                                               uint64_t chance) const {
+  const mapping* const found = find(subject);
+  if (found == nullptr) return {};
   const auto scoped = found->of_cluster.find(cluster);
   const choice& list = scoped == found->of_cluster.end() ? found->anywhere : scoped->second;
   const int ticket = static_cast<int>(chance % 100);
@@ -75,6 +80,20 @@ std::optional<std::string> mapping_set::select(std::string_view subject, std::st
     if (ticket < d.up_to) return d.transform.apply(subject, chance).value_or(std::string());
   }
   return std::string();
+}
+
+std::vector<std::string> mapping_set::destinations_of(std::string_view subject) const {
+  const mapping* const found = find(subject);
+  if (found == nullptr) return {std::string(subject)};
+  std::vector<std::string> all;
+  const auto add_all = [&](const choice& list) {
+    for (const destination& d : list)
+      if (auto to = d.transform.apply(subject)) all.push_back(std::move(*to));
+  };
+  add_all(found->anywhere);
+  for (const auto& [cluster, list] : found->of_cluster)
+    add_all(list);
+  return all;
 }
 
 } // namespace troupe

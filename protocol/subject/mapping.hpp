@@ -39,6 +39,8 @@ public:
   /// number that differs from call to call.
   std::optional<std::string> select(std::string_view subject, std::string_view cluster,
                                     uint64_t chance) const;
+  /// One subject for each destination in any cluster; the subject itself if it is not mapped.
+  std::vector<std::string> destinations_of(std::string_view subject) const;
 
 private:
   struct destination {
@@ -53,6 +55,7 @@ private:
     std::map<std::string, choice, std::less<>> of_cluster;
   };
 
+  const mapping* find(std::string_view subject) const;
   static result<void> finish(const mapping& m, bool source_listed, choice& list);
 
   std::vector<mapping> mappings_; // the first that matches counts

@@ -6,6 +6,8 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
+#include "protocol/mqtt/message_headers.hpp"
 #include "test/actors/fixtures/consumer_bench.hpp"
 
 namespace troupe::jetstream::options_test {
@@ -285,6 +287,24 @@ TEST_CASE_METHOD(queue_bench, "order by key: the backlog of a stuck key is one s
   CHECK(take(10) == numbers{1});
   answer(1, "+TERM");
   CHECK(take(10) == numbers{2});
+}
+
+TEST_CASE("dead letters: a request names its subject in any spelling, and keeps its mark") {
+  const std::string body =
+      R"({"x":1,"CONFIG":{"ack_policy":"explicit","metadata":{"troupe.dead\u005fletter":"pay"}}})";
+  CHECK(requested_dead_letter("$JS.hub.API.CONSUMER.DURABLE.CREATE.S.C", body, -1) == "pay");
+  CHECK(requested_dead_letter("$JS.API.CONSUMER.INFO.S.C", body, -1).empty());
+  for (const std::string_view own : {"", "broken", "NATS/1.0\r\n\r\nA: b\r"}) {
+    auto bytes = static_cast<std::int32_t>(own.size());
+    const std::string marked = deny_dead_letter(std::string(own) + body, bytes, 1000);
+    const std::string block = marked.substr(0, static_cast<std::size_t>(bytes));
+    CHECK(marked == block + body);
+    CHECK(is_header_block(block));
+    CHECK(may_choose_dead_letter(own));
+    CHECK_FALSE(may_choose_dead_letter(block));
+    CHECK(deny_dead_letter(marked, bytes, std::ssize(marked)) == "denied");
+  }
+  CHECK_FALSE(may_choose_dead_letter(mqtt::plain_block(0)));
 }
 
 } // namespace troupe::jetstream::options_test

@@ -12,12 +12,24 @@ from harness import Server, Timeout, pub, wait_until
 from harness.commands import command, texts
 from harness.consumers import LONG, MS, ConsumerCase, seqs
 from harness.jetstream import header
+from harness.jetstream_accounts import code
+from harness.leaf_case import remote
 from harness.reload_case import troupe_only
-from harness.replica_case import ReplicaCase
+from harness.replica_case import Caller, ReplicaCase
 from harness.status_case import problems
 
 LETTERS = {"troupe.dead_letter": "dead.s"}
 ORDER = {"troupe.order_by": "2"}
+TENANTS = """jetstream { domain: hub }
+leafnodes { listen: "127.0.0.1:-1" }
+accounts {
+  A { jetstream: enabled, exports: [{service: "$JS.API.CONSUMER.>"}]
+      mappings: {"dead.mapped": [{destination: "pay.out", weight: 1}]}
+      users: [{user: owner, password: p}, {user: worker, password: p, permissions: {publish: {deny: "pay.>"}}}] }
+  B { jetstream: enabled, users: [{user: importer, password: p}]
+      imports: [{service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "THEIRS.CONSUMER.>"}] }
+}
+"""
 
 
 @troupe_only
@@ -156,6 +168,29 @@ class Replicas(ReplicaCase):
         wait_until(lambda: a.bodies("DEAD") == {1: b"a"} and 1 not in a.bodies(), "the letter")
         command(via.server, "redrive", "DEAD")
         self.assertEqual((list(a.bodies()), a.bodies("DEAD")), ([2, 3, 4, 5, 6], {}))
+
+    def test_the_subject_of_dead_letters_needs_the_right_to_publish_there(self) -> None:
+        self.login = {"user": "owner", "pass": "p"}
+        self.form(TENANTS)
+        leader = self.stream()
+        via = self.others(leader)[0].server
+        worker, importer = (Caller(self, via, **self.login | {"user": user}) for user in ("worker", "importer"))
+        leaf = Server(config=f"leafnodes {{ remotes: [{remote(via, login='worker:p')}] }}")
+        self.addCleanup(leaf.stop)
+
+        def request(subject: str) -> Any:
+            return {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit", "metadata": {"troupe.dead_letter": subject}}}
+
+        for caller, api, expected in ((worker, "$JS.API", {"pay.set": None, "pay.out": 10094, "dead.mapped": 10094, "dead.s": None}),
+                                      (Caller(self, leaf), "$JS.hub.API", {"pay.set": None, "pay.out": 10094, "dead.s": None}),
+                                      (importer, "THEIRS", {"pay.set": None, "dead.s": 10094})):
+            self.at(leader).consumer(metadata={"troupe.dead_letter": "pay.set"})
+            self.assertEqual({subject: code(caller.insist(f"{api}.CONSUMER.CREATE.S.C", request(subject))) for subject in expected}, expected)
+        # The importer's own stream sends the request.
+        audit = self.reader(leader, "$JS.EVENT.ADVISORY.API")
+        importer.create("RELAY", subjects=["relay"], republish={"src": "relay", "dest": "THEIRS.CONSUMER.CREATE.S.C"})
+        importer.store("relay", request("pay.out"))
+        self.assertEqual(code(json.loads(audit.document()["response"])), 10094)
 
     def test_a_linearizable_get_needs_a_majority(self) -> None:
         self.form()

@@ -8,6 +8,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/consumer_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/jetstream/level_rules.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/source_header.hpp"
@@ -115,6 +116,17 @@ void fit_sourcing(consumer_config& config, consumer_set& consumers) {
   }
 }
 
+std::optional<api_error> check_dead_letter(std::string_view headers, const consumer_config& config,
+                                           const consumer_core* old) {
+  if (may_choose_dead_letter(headers)) return std::nullopt;
+  const std::string subject = options_of(config).dead_letter;
+  if (subject.empty() || (old != nullptr && options_of(old->config()).dead_letter == subject))
+    return std::nullopt;
+  return make_api_error(api_errc::consumer_invalid_policy,
+                        "metadata " + std::string(dead_letter_key)
+                            + " needs a user of the stream's account who may publish there");
+}
+
 std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
                                      consumer_set& consumers, const consumer_core* old) {
   const stream_config& stream = consumers.stream().config();
@@ -124,6 +136,7 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
     context.account.max_consumers = call.limits.default_max_consumers;
   if (auto why = check_consumer_config(asked.config, stream, context)) return why;
   if (auto why = check_level(asked.config, call.limits.level.get())) return why;
+  if (auto why = check_dead_letter(call.headers, asked.config, old)) return why;
   std::vector<consumer_beside> others;
   if (stream.retention == retention_policy::workqueue) {
     // The filters of an offline consumer are unknown, and another one could take its messages.
