@@ -41,8 +41,7 @@ std::string_view take_dead_letter(std::string_view value, const consumer_config&
   if (value.size() > longest_dead_letter_subject || !is_valid_utf8_subject(value)
       || has_wildcard(value) || value.find_first_of("\x7f\v") != std::string_view::npos)
     return "must be a subject without wildcards, of at most 1024 bytes";
-  // A letter must not be a request to the server, or an answer to a client.
-  if (value.starts_with('$') || value.starts_with('_')) return "must not begin with $ or _";
+  if (is_closed_to_letters(value)) return "must not begin with $ or _";
   if (config.ack != ack_policy::explicit_acks) return needs_explicit_acks;
   to = value;
   return {};

@@ -53,4 +53,9 @@ std::optional<api_error> check_options(const stream_config& config);
 /// Whether one of the stream's subjects matches this literal one.
 bool stores_subject(const stream_config& stream, std::string_view subject);
 
+/// A dead letter must not be a request to the server, or an answer to a client.
+inline bool is_closed_to_letters(std::string_view subject) {
+  return subject.starts_with('$') || subject.starts_with('_');
+}
+
 } // namespace troupe

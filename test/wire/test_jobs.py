@@ -87,6 +87,18 @@ class OneServer(ConsumerCase):
         self.assertIn("denies deletions", command(self.node, "redrive", "KEPT", code=1)[0]["error"])
         self.assertEqual([self.state(name)["messages"] for name in ("S", "D", "KEPT")], [2, 1, 3])
 
+    def test_a_letter_follows_mappings_but_not_into_the_api_or_its_own_stream(self) -> None:
+        self.config += 'mappings { "to.D": "dead.s", "to.API": "$JS.API.STREAM.DELETE.D", "to.OWN": "s.loop" }\n'
+        self.restart()
+        self.stream("a")
+        self.a.create("D", subjects=["dead.>"])
+        for name in ("API", "OWN", "D"):
+            self.consumer(name, metadata={"troupe.dead_letter": f"to.{name}"})
+            self.ack(self.reader().pull(f"S.{name}").next(), body="+TERM")
+        self.await_messages(1, "D")
+        self.node.wait_log("a mapping drops it")
+        self.node.wait_log("own stream has that subject")
+
     def test_a_letter_beyond_max_payload_waits(self) -> None:
         self.stream(retention="workqueue")
         self.a.create("D", subjects=["dead.>"])

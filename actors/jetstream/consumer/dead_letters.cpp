@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/utf8.hpp"
@@ -146,7 +147,13 @@ std::optional<delivery_step> dead_letters::work(std::int64_t& budget, std::int64
 void dead_letters::send(const storage::message_view& m, const ack_ledger::message& dead,
                         bool is_retry, std::int64_t now) {
   if (is_retry) --retries_left_;
-  if (host_.stores && host_.stores(from_.subject))
+  // Each attempt reaches the same stream, which knows a duplicate. A letter that the weights would
+  // lose takes the first destination.
+  std::string to = host_.port.map(from_.subject, value(m.sequence)).value_or(from_.subject);
+  if (to.empty()) to = host_.port.map(from_.subject, 0).value_or(from_.subject);
+  if (to.empty() || is_closed_to_letters(to))
+    return fail(m.sequence, "a mapping drops it, or leads to a subject with $ or _ in front", now);
+  if (host_.stores && host_.stores(to))
     return fail(m.sequence, "the consumer's own stream has that subject", now);
   const auto told = reasons_.find(m.sequence);
   const bool has_run_out = from_.max_deliver > 0 && dead.deliveries >= from_.max_deliver;
@@ -164,7 +171,7 @@ void dead_letters::send(const storage::message_view& m, const ack_ledger::messag
                 now);
   flying_[m.sequence] = {later_by(now, letter_patience), bytes, is_retry};
   flying_bytes_ += bytes;
-  host_.port.post({from_.subject, std::move(headers), std::string(m.body),
+  host_.port.post({std::move(to), std::move(headers), std::string(m.body),
                    from_.reply_prefix + std::to_string(value(m.sequence)), true});
 }
 

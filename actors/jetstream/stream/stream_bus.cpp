@@ -15,6 +15,11 @@ bool stream_bus::has_interest(std::string_view subject) const {
   return shard().core().has_interest(subject) || is_imported_service(shard(), subject);
 }
 
+std::optional<std::string> stream_bus::map(std::string_view subject, std::uint64_t chance) const {
+  const auto& links = shard().links();
+  return links ? links->mappings.select(subject, links->cluster, chance) : std::nullopt;
+}
+
 void stream_bus::post(notice what) {
   notices_.push_back(std::move(what));
   turns_.soon();

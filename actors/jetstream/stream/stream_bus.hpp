@@ -36,6 +36,7 @@ public:
   bool has_leaf_connections() const { return account_.leafs() + account_.leafs_elsewhere() > 0; }
 
   bool has_interest(std::string_view subject) const override;
+  std::optional<std::string> map(std::string_view subject, std::uint64_t chance) const override;
   void post(notice what) override;
 
   void post_no_responders(std::string_view reply);

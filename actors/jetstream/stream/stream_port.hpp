@@ -1,6 +1,8 @@
 // The account's subjects, as the cores of a stream's consumers and sources see them.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,10 +17,14 @@ struct notice {
   bool wants_no_responders = false;
 };
 
-/// Both calls are allowed in the middle of a match.
+/// All calls are allowed in the middle of a match.
 class stream_port {
 public:
   virtual bool has_interest(std::string_view subject) const = 0;
+  /// Where the account's mappings send the subject, if not there; empty: nowhere.
+  virtual std::optional<std::string> map(std::string_view, std::uint64_t /*chance*/) const {
+    return std::nullopt;
+  }
   /// Publishes in this turn, after the slice of deliveries that is under way.
   virtual void post(notice what) = 0;
 
