@@ -122,6 +122,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "Exit code: 0 all are sent back, 1 some are not, 2 wrong use.\n",
        {json, timeout, flag("--account", "<name>", "The stream's account (default: $G)"),
         flag("--subject", "<filter>", "Only the letters with such a subject"),
+        flag("--origin", "<stream>", "Only those of this stream, also if no consumer fits them"),
         flag("--count", "<number>", "At most so many"),
         flag("--dry-run", "", "Check and count them, and change nothing")},
        ""},
@@ -201,6 +202,10 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
   }
   if (flag == "--account" || flag == "--stream") {
     (flag == "--account" ? out.account : out.stream) = text;
+    return text.empty() ? "a name" : "";
+  }
+  if (flag == "--origin") {
+    out.origin = text;
     return text.empty() ? "a name" : "";
   }
   if (flag == "--subject") {

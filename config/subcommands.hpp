@@ -34,7 +34,7 @@ struct operator_command {
   std::string name;
   std::string target; // a pid, a pid file or an address; empty: the default
   std::string verb, stream;
-  std::string client_id, account, directory, subject;
+  std::string client_id, account, directory, subject, origin;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};

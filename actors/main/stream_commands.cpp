@@ -42,7 +42,8 @@ result<bool> run_with(jetstream::api_client* server, const config::operator_comm
   if (command.name == "redrive")
     return jetstream::run_redrive(*server,
                                   {command.account, command.stream, command.subject,
-                                   static_cast<std::uint64_t>(command.count), command.dry_run},
+                                   static_cast<std::uint64_t>(command.count), command.dry_run,
+                                   command.origin},
                                   out);
   const bool writes = command.name == "backup";
   storage::posix_file_system files(writes ? storage::file_access::read_write

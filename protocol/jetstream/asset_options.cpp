@@ -121,6 +121,13 @@ bool stores_subject(const stream_config& stream, std::string_view subject) {
   });
 }
 
+std::string dead_letter_subject(const consumer_config& config, std::string_view from) {
+  const std::vector<std::string> filters = config.filters();
+  const auto takes = [from](const std::string& filter) { return matches_filter(from, filter); };
+  if (!filters.empty() && std::ranges::none_of(filters, takes)) return {};
+  return options_of(config).dead_letter;
+}
+
 refusal check_options(const consumer_config& config, const stream_config& stream) {
   const consumer_options options = options_of(config);
   std::optional<std::string> why = first_malformed(options.ignored);

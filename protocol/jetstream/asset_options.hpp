@@ -58,4 +58,7 @@ inline bool is_closed_to_letters(std::string_view subject) {
   return subject.starts_with('$') || subject.starts_with('_');
 }
 
+/// Where the consumer sends the letter of a message with the subject `from`; empty: it sends none.
+std::string dead_letter_subject(const consumer_config& config, std::string_view from);
+
 } // namespace troupe

@@ -307,4 +307,13 @@ TEST_CASE("dead letters: a request names its subject in any spelling, and keeps 
   CHECK_FALSE(may_choose_dead_letter(mqtt::plain_block(0)));
 }
 
+TEST_CASE("dead letters: a consumer sends only those of its filters, to its subject") {
+  consumer_config config = with("troupe.dead_letter", "dead");
+  CHECK(dead_letter_subject(config, "b.1") == "dead");
+  config.filter_subject = "a.*";
+  CHECK(dead_letter_subject(config, "a.1") == "dead");
+  CHECK(dead_letter_subject(config, "b.1").empty());
+  CHECK(dead_letter_subject({}, "a.1").empty());
+}
+
 } // namespace troupe::jetstream::options_test

@@ -77,12 +77,27 @@ class OneServer(ConsumerCase):
         self.assertEqual((self.state()["messages"], self.state("D")["messages"]), (1, 7))
         self.assertIn("stream not found", command(self.node, "redrive", "X", code=1)[0]["error"])
 
+    def test_redrive_needs_a_consumer_that_can_have_sent_the_letter_or_the_origin(self) -> None:
+        self.stream()
+        self.a.create("D", subjects=["dead.>"])
+        self.consumer(metadata=LETTERS, filter_subject="s.a")
+        self.consumer("PLAIN")
+        for to, consumer, subject in (("s", "C", "s.a"), ("x", "C", "s.a"), ("s", "C", "s.b"), ("s", "PLAIN", "s.a"), ("s", "GONE", "s.a")):
+            self.a.publish(f"dead.{to}", "", header(Troupe_Dead_Stream="S", Troupe_Dead_Consumer=consumer, Troupe_Dead_Subject=subject))
+        self.assertEqual(command(self.node, "redrive", "D", code=1)[-1]["text"], "1 dead letter sent back; 4 FAILED, and stay")
+        self.assertEqual([texts(command(self.node, "redrive", "D", "--origin", name), "sent") for name in "TS"], [{}, {"$G S": "4 dead letters"}])
+        self.a.create("KV_b", subjects=["$KV.b.>"])
+        self.consumer(stream="KV_b", metadata=LETTERS)
+        self.a.publish("dead.s", "", header(Troupe_Dead_Stream="KV_b", Troupe_Dead_Consumer="C", Troupe_Dead_Subject="$KV.b.key"))
+        self.assertIn("needs --origin", command(self.node, "redrive", "D", code=1)[0]["text"])
+
     def test_redrive_of_a_count_and_from_a_stream_that_denies_deletions(self) -> None:
         self.stream()
         for name, more in (("D", {}), ("KEPT", {"deny_delete": True})):
             self.a.create(name, subjects=[name], **more)
             for _ in range(3):
-                self.a.publish(name, "", header(Troupe_Dead_Stream="S", Troupe_Dead_Subject="s.a"))
+                self.a.publish(name, "", header(Troupe_Dead_Stream="S", Troupe_Dead_Consumer="C", Troupe_Dead_Subject="s.a"))
+        self.consumer(metadata={"troupe.dead_letter": "D"})
         command(self.node, "redrive", "D", "--count", "2")
         self.assertIn("denies deletions", command(self.node, "redrive", "KEPT", code=1)[0]["error"])
         self.assertEqual([self.state(name)["messages"] for name in ("S", "D", "KEPT")], [2, 1, 3])
@@ -98,6 +113,7 @@ class OneServer(ConsumerCase):
         self.await_messages(1, "D")
         self.node.wait_log("a mapping drops it")
         self.node.wait_log("own stream has that subject")
+        command(self.node, "redrive", "D", "--dry-run")
 
     def test_a_letter_beyond_max_payload_waits(self) -> None:
         self.stream(retention="workqueue")

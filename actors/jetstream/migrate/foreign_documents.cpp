@@ -165,6 +165,12 @@ result<foreign_page<std::string>> read_foreign_names(std::string_view json) {
   return out;
 }
 
+result<foreign_consumer> read_foreign_consumer(std::string_view json) {
+  json_reader reader;
+  const auto root = read_foreign_answer(reader, json);
+  return root ? consumer_of(*root) : root.error();
+}
+
 result<foreign_page<foreign_consumer>> read_foreign_consumers(std::string_view json) {
   json_reader reader;
   const auto root = read_foreign_answer(reader, json);

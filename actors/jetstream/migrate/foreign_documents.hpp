@@ -64,6 +64,7 @@ bool is_release_at_least(std::string_view version, std::uint64_t major, std::uin
 result<void> read_foreign_success(std::string_view json);
 result<foreign_stream> read_foreign_stream(std::string_view json);
 result<foreign_page<std::string>> read_foreign_names(std::string_view json);
+result<foreign_consumer> read_foreign_consumer(std::string_view json);
 /// A consumer that does not answer is an error.
 result<foreign_page<foreign_consumer>> read_foreign_consumers(std::string_view json);
 result<foreign_message> read_foreign_message(std::string_view json);

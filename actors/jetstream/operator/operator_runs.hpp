@@ -49,6 +49,7 @@ struct redrive_wishes {
   std::string subject;     // a filter for the letters; empty: all
   std::uint64_t count = 0; // 0: all
   bool is_dry_run = false;
+  std::string origin; // only the letters of this stream, whatever its consumers are; empty: all
 };
 result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const run_output& out);
 

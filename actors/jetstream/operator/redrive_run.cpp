@@ -78,6 +78,41 @@ private:
                  "stream " + go_quote(stream) + " does not take the subject " + go_quote(subject)};
   }
 
+  const result<foreign_consumer>& consumer(const std::string& path) {
+    if (const auto known = senders_.find(path); known != senders_.end()) return known->second;
+    if (senders_.size() >= most_known_origins) senders_.clear();
+    const auto info = server_.call("CONSUMER.INFO." + path);
+    return senders_.emplace(path, info ? read_foreign_consumer(*info) : info.error()).first->second;
+  }
+
+  /// Letters to this subject may be stored under another one: by a transform or a source of their
+  /// stream, or, if no stream takes it, by a mapping.
+  bool may_be_renamed(const std::string& subject) {
+    if (letters_.config.subject_transform || !letters_.config.sources.empty()) return true;
+    std::string request = R"({"subject":)";
+    append_json_string(request, subject);
+    const auto body = server_.call("STREAM.NAMES", request + "}");
+    const auto takers = body ? read_foreign_names(*body) : body.error();
+    return takers && takers->total == 0;
+  }
+
+  result<void> check_sender(const foreign_message& letter, const std::string& stream,
+                            std::string_view subject) {
+    const std::string name(find_header(letter.headers, dead_consumer_header).value_or(""));
+    if (!is_asset_name(name) || !is_valid_subject(name))
+      return error{errc::malformed, "it is no dead letter"};
+    // Each reader of a bucket may create consumers there, so a consumer proves nothing.
+    if (subject.starts_with('$'))
+      return error{errc::unavailable, "a subject with $ in front needs --origin"};
+    const result<foreign_consumer>& sender = consumer(stream + "." + name);
+    const std::string to = sender ? dead_letter_subject(sender->config, subject) : std::string();
+    if (!to.empty() && (to == letter.subject || may_be_renamed(to))) return {};
+    return error{errc::unavailable,
+                 "consumer " + go_quote(name) + " of stream " + go_quote(stream) + ": "
+                     + (sender ? "it sends no such letters" : sender.error().context)
+                     + "; if the letter is genuine, name that stream with --origin"};
+  }
+
   result<void> publish(foreign_message& letter, const std::string& stream, std::string subject) {
     const std::string id = "redrive." + wishes_.stream + "." + std::to_string(letter.sequence) + "."
                            + std::to_string(letter.time);
@@ -94,7 +129,10 @@ private:
   result<void> send_back(foreign_message& letter) {
     const std::string stream(find_header(letter.headers, dead_stream_header).value_or(""));
     std::string subject(find_header(letter.headers, dead_subject_header).value_or(""));
+    if (!wishes_.origin.empty() && stream != wishes_.origin) return {};
     if (auto ok = check_origin(stream, subject); !ok) return ok;
+    if (wishes_.origin.empty())
+      if (auto ok = check_sender(letter, stream, subject); !ok) return ok;
     if (!wishes_.is_dry_run) {
       if (auto ok = publish(letter, stream, std::move(subject)); !ok) return ok;
       const auto gone =
@@ -114,6 +152,7 @@ private:
   const run_output& out_;
   const foreign_stream letters_;
   std::map<std::string, result<foreign_stream>> origins_;
+  std::map<std::string, result<foreign_consumer>> senders_;
   std::map<std::string, std::uint64_t> by_origin_;
   std::uint64_t sent_ = 0, failed_ = 0;
 };
