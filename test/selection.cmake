@@ -25,7 +25,7 @@ troupe_list(TROUPE_QUICK soak verdict)
 
 # Only --all: long searches, and further variants of features that CI covers.
 troupe_list(TROUPE_THOROUGH wire
-  account_trees import_cluster import_compares replicas_forming replicas_servers migrate storms leaf_mixed
+  account_trees import_cluster import_compares replicas_forming replicas_servers migrate storms leaf_mixed healthy_long
   replicated.stream_rules replicated.stream_differential replicated.consumers_alike replicated.consumers_large
   replicated.mirrors replicated.feature_flags replicated.reload_jetstream replicated.jetstream_accounts
   replicated.jetstream_api replicated.consumers_push)

@@ -34,8 +34,14 @@ add_test(NAME wire.migrate_once
 set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
 troupe_after_go_server(wire.migrate_once ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate.py)
 
+# Longer than any problem waits before it shows.
+add_test(NAME wire.healthy_long
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_healthy)
+set_tests_properties(wire.healthy_long PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
+                     ENVIRONMENT TROUPE_HEALTHY_SECONDS=65)
+
 # These watch short timers, so each takes two of ctest's slots. They start first, or they would get them only at the end.
-set_tests_properties(wire.slow wire.ping PROPERTIES PROCESSORS 2 COST 2000)
+set_tests_properties(wire.slow wire.ping wire.healthy PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
 add_test(NAME soak.connections_10k
