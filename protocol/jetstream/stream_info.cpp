@@ -38,18 +38,16 @@ void write_json(json_writer& w, const stream_source_info& source) {
   w.end_object();
 }
 
-/// The cluster block of a stream without a Raft group stands only in the answer to STREAM.INFO.
-enum class lone_cluster : uint8_t { hidden, shown };
-
-void write_info_members(json_writer& w, const stream_info& info,
-                        lone_cluster lone = lone_cluster::hidden) {
+/// As in nats-server, `domain` and `cluster` depend on the call.
+void write_info_members(json_writer& w, const stream_info& info, api_call call) {
+  const bool is_clustered =
+      info.cluster && (info.cluster->is_in_catalog || !info.cluster->raft_group.empty());
   write_member(w, "config", info.config);
   write_member(w, "created", info.created);
   write_member(w, "state", info.state);
-  w.member_if("domain", info.domain);
-  if (info.cluster
-      && (lone == lone_cluster::shown || info.cluster->is_in_catalog
-          || !info.cluster->raft_group.empty()))
+  if (call != api_call::stream_create && (call != api_call::stream_update || !is_clustered))
+    w.member_if("domain", info.domain);
+  if (is_clustered || (info.cluster && call == api_call::stream_info))
     write_member(w, "cluster", *info.cluster);
   write_origins(w, info);
   write_member_if(w, "alternates", info.alternates);
@@ -97,26 +95,27 @@ void write_json(json_writer& w, const stream_state& state) {
 
 void write_json(json_writer& w, const stream_info& info) {
   w.begin_object();
-  write_info_members(w, info);
+  write_info_members(w, info, api_call::stream_list);
   w.end_object();
 }
 
 std::string stream_create_response(const stream_info& info) {
   return write_response(api_call::stream_create, [&](json_writer& w) {
-    write_info_members(w, info);
+    write_info_members(w, info, api_call::stream_create);
     w.member("did_create", true);
   });
 }
 
 std::string stream_update_response(const stream_info& info) {
-  return write_response(api_call::stream_update,
-                        [&](json_writer& w) { write_info_members(w, info); });
+  return write_response(api_call::stream_update, [&](json_writer& w) {
+    write_info_members(w, info, api_call::stream_update);
+  });
 }
 
 std::string stream_info_response(const stream_info& info, const api_page& subjects) {
   return write_response(api_call::stream_info, [&](json_writer& w) {
     write_page(w, subjects);
-    write_info_members(w, info, lone_cluster::shown);
+    write_info_members(w, info, api_call::stream_info);
   });
 }
 

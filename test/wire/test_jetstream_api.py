@@ -164,6 +164,13 @@ class Reach(AccountCase):
         self.assertEqual(a.api("INFO")["domain"], "hub")
         self.assertTrue(a.ask("$JS.other.API.INFO")[0].startswith(b"NATS/1.0 503"))
 
+    def test_which_answers_name_the_domain(self) -> None:
+        a = Asker(self, self.server_with("jetstream { domain: hub }\n"))
+        created, updated = (a.api(f"STREAM.{call}.S", {"name": "S"}) for call in ("CREATE", "UPDATE"))
+        self.assertEqual((created["did_create"], created.get("domain")), (True, None))
+        self.assertEqual(updated.get("domain"), None if "cluster" in updated else "hub")
+        self.assertEqual(a.api("STREAM.INFO.S")["domain"], "hub")
+
     def test_default_domain(self) -> None:
         server = self.server_with(accounts(A="") + "default_js_domain { A: hub }\n")
         there = self.listener(server, "A", "$JS.hub.>")
