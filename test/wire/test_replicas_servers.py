@@ -66,6 +66,12 @@ class Removal(ServersCase):
         self.settled(3, "T")
         wait_until(lambda: "too_few_replicas" not in self.leader("T").problems(), "the end of the problem")
 
+    def test_a_server_answers_the_request_that_removes_it(self) -> None:
+        leaving = next(node for node in self.begin("", "", "") if node.meta()["leader"] != node.name)
+        operator = Caller(self, leaving.server, user="SYS", **{"pass": "p"})
+        self.assertTrue(operator.api("SERVER.REMOVE", {"peer": leaving.name}).get("success"))
+        leaving.server.wait_log("JetStream being DISABLED")
+
     def begin_restore(self) -> tuple[Caller, str]:
         """Sends all of a backup of S to n2, but for the empty chunk that ends it; returns the client and its subject."""
         self.stream("S", 1)

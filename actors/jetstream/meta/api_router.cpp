@@ -7,6 +7,7 @@
 #include "actors/jetstream/members/missing_peers.hpp"
 #include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -113,6 +114,31 @@ bool api_router::is_any_server_departing() const {
             });
 }
 
+bool api_router::removes_this_server(const routed_request& r) const {
+  server_request asked;
+  if (r.what.call != api_call::server_remove || !meta_
+      || read_request(r.request->body, unknown_fields::ignored, asked))
+    return false;
+  const catalog_node* node =
+      catalog().find_node(asked.peer_id.empty() ? asked.peer : asked.peer_id);
+  return node != nullptr && node->id == context_.port.self();
+}
+
+void api_router::await_own_removal(const routed_ptr& r, raft::log_index entry) {
+  own_removals_.push_back(r);
+  const auto has_left = [this, entry] {
+    if (!meta_ || meta_->applied() < entry || is_any_server_departing()) return false;
+    confirm_own_removal();
+    return true;
+  };
+  await(r, has_left, [this] { confirm_own_removal(); });
+}
+
+void api_router::confirm_own_removal() {
+  for (const routed_ptr& r : std::exchange(own_removals_, {}))
+    r->respond(success_response(r->what.call));
+}
+
 void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
                             const call_port::on_reply& then) {
   const auto shared = std::make_shared<const call_body>(std::move(call));
@@ -131,6 +157,8 @@ void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const ca
   const auto give_up = [this, r] { refuse_without_meta(r); };
   calls_.call(meta_leader(), *call, r->route.deadline, [=, this](call_reply reply) {
     if (reply.outcome == call_outcome::done) {
+      if (reply.response.empty() && removes_this_server(*r))
+        return await_own_removal(r, reply.index);
       const auto has_entry = [this, then, reply = std::move(reply)] {
         if (!meta_ || meta_->applied() < reply.index) return false;
         then(reply);

@@ -13,6 +13,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/meta/meta_replica.hpp"
@@ -27,7 +29,10 @@ struct routed_request {
   routed_request& operator=(const routed_request&) = delete;
 
   const std::string& account() const { return request->account->name(); }
-  void respond(std::string response) const { front.respond(request, std::move(response)); }
+  /// Only the first response counts.
+  void respond(std::string response) const {
+    if (!std::exchange(is_answered, true)) front.respond(request, std::move(response));
+  }
   void refuse(const api_error& why) const { respond(error_response(what.call, why)); }
   void refuse(api_errc why) const { refuse(make_api_error(why)); }
 
@@ -36,6 +41,7 @@ struct routed_request {
   const api_subject what;
   const nanos began;
   request_route route;
+  mutable bool is_answered = false;
   unknown_fields strictness = unknown_fields::refused;
 };
 using routed_ptr = std::shared_ptr<routed_request>;
@@ -50,6 +56,7 @@ public:
   void to_stream(const routed_ptr& r);
   /// Calls `then` with the leader's reply once this node's catalog has its entry; else answers
   /// 10008. `may_repeat`: the call does no harm if the leader has carried it out before.
+  /// The removal of this server is answered without `then`, since its entries may never arrive.
   void ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
                   const call_port::on_reply& then);
   /// Tries `attempt` now and again and again, until it is true or the request's time is up.
@@ -75,6 +82,8 @@ public:
   nanos next_due() const;
   /// Routes again or refuses the requests that are at a node which is down or has restarted.
   void on_peers();
+  /// Answers the requests that have removed this server, before its JetStream ends.
+  void confirm_own_removal();
   /// The node stops.
   void refuse_all();
 
@@ -92,6 +101,8 @@ private:
   /// The error, with the names of those nodes that are down.
   api_error lacking(const routed_request& r, api_errc code,
                     std::span<const raft::node_id> nodes) const;
+  bool removes_this_server(const routed_request& r) const;
+  void await_own_removal(const routed_ptr& r, raft::log_index entry);
   void refuse_without_meta(const routed_ptr& r) const;
   void later(waiting what);
   /// Those that other nodes have not answered by then.
@@ -109,6 +120,7 @@ private:
   const std::optional<meta_replica>& meta_;
   call_port& calls_;
   api_front& front_;
+  std::vector<routed_ptr> own_removals_; // that the leader has committed
   std::multimap<nanos, waiting> waits_;
 };
 

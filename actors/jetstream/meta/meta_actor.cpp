@@ -236,8 +236,10 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
   }
   if (to_manager_ && copies_->serve(call, reply)) return;
   if (std::holds_alternative<standings_call>(call)) return reply(rescue_->own_standings());
-  if (const auto* notice = std::get_if<dismissal_call>(&call); notice != nullptr && dismissal_)
+  if (const auto* notice = std::get_if<dismissal_call>(&call); notice != nullptr && dismissal_) {
+    router_->confirm_own_removal();
     return reply(dismissal_->on_call(*notice));
+  }
   if (meta_) return meta_->serve(from, std::move(call), std::move(reply));
   out.outcome = call_outcome::again;
   reply(std::move(out));
