@@ -198,12 +198,18 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   jetstream::manager_parts parts;
   parts.system = env.system;
   const auto cluster = make_cluster_tools(env, storage);
+  const auto has_open_border = [context = env.context](const std::string& account) {
+    const auto options = context->policy()->options;
+    const auto fallback = options->default_js_domain.find(account);
+    return fallback != options->default_js_domain.end() && fallback->second.empty();
+  };
   parts.front = std::make_shared<jetstream::api_front>(
       *env.drivers, client_id{node.next_client_id++},
-      jetstream::api_identity{
-          policy->info.server_name, policy->info.server_id, policy->options->cluster.name,
-          js.domain, node.accounts->find(policy->system_account),
-          cluster ? cluster->self : raft::node_id{}, cluster ? cluster->level : shared_level{}},
+      jetstream::api_identity{policy->info.server_name, policy->info.server_id,
+                              policy->options->cluster.name, js.domain,
+                              node.accounts->find(policy->system_account),
+                              cluster ? cluster->self : raft::node_id{},
+                              cluster ? cluster->level : shared_level{}, has_open_border},
       js);
   parts.catalog = std::make_shared<jetstream::stream_catalog>();
   parts.tools = make_stream_tools(*policy->options, env, storage, cluster);

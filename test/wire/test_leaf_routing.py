@@ -123,3 +123,14 @@ class DefaultDomain(LeafCase):
     def test_an_empty_one_opens_the_border(self) -> None:
         both = 'default_js_domain { "$G": "" }'
         self.edge(f"jetstream {{}}\n{both}", both).create("S")
+
+    def test_a_hub_does_not_refuse_the_requests_that_it_passes_on(self) -> None:
+        both = 'jetstream {}\ndefault_js_domain { A: "" }\naccounts { A { jetstream: %s, users: [{user: a, password: pw}] } }'
+        hub = self.hub(more=both % "disabled")
+        a = Asker(self, hub, user="a", **{"pass": "pw"})
+        self.assertEqual(a.api("INFO")["error"]["err_code"], 10039)
+        self.spoke(remote(hub, "account: A", "a:pw"), more=both % "enabled")
+        wait_until(lambda: any(one.startswith(("$JS.API.STREAM.", "$JS.API.>")) for one in interest(hub)), "the API of the leaf node")
+        for name in "ST":
+            self.assertTrue(a.api(f"STREAM.CREATE.{name}", {"name": name}).get("did_create"))
+            a.c.fence()

@@ -23,6 +23,8 @@ struct api_identity {
   routing::account_ptr system_account; // nullptr: there is none
   raft::node_id node{};                // none: the node cannot join a JetStream cluster
   shared_level level{};
+  /// Whether the account's API crosses leaf connections: its `default_js_domain` is empty.
+  std::function<bool(const std::string& account)> has_open_border{};
 };
 
 /// At the start of the node no driver runs yet: the caller enters the reactors instead of asking

@@ -80,7 +80,12 @@ void api_gate::post(std::function<void(api_gate&)> task) {
 }
 
 void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters) {
+  const bool defers_to_leaf = !counters && front_.identity().has_open_border(account->name());
+  if (const auto known = accounts_.find(account->name());
+      known != accounts_.end() && known->second.defers_to_leaf != defers_to_leaf)
+    forget(account->name());
   served_account& served = accounts_[account->name()];
+  served.defers_to_leaf = defers_to_leaf;
   served.counters = std::move(counters);
   routing::shard_actor& shard = account->shard(home_.index());
   const auto keep = [&served](routing::subscription* sub) {
@@ -95,11 +100,13 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
   }
   if (served.account) return;
   served.account = account;
-  std::ranges::for_each(subscribe_to_api(*account), keep);
+  std::ranges::for_each(subscribe_to_api(served), keep);
 }
 
-std::vector<routing::subscription*> api_gate::subscribe_to_api(routing::account& in) {
-  const std::string queue = is_clustered() ? api_queue_group(front_.identity().domain) : "";
+std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_account& served) {
+  routing::account& in = *served.account;
+  const std::string queue =
+      is_clustered() && !served.defers_to_leaf ? api_queue_group(front_.identity().domain) : "";
   std::vector<routing::subscription*> made;
   const auto add = [&](std::string_view filter) {
     if (auto* const sub = in.shard(home_.index()).subscribe(this, filter, queue, in.name()))
@@ -112,12 +119,12 @@ std::vector<routing::subscription*> api_gate::subscribe_to_api(routing::account&
 
 void api_gate::set_extra_weight(std::size_t weight) {
   for (auto& [name, served] : accounts_)
-    weigh(served, weight);
+    if (!served.defers_to_leaf) weigh(served, weight);
 }
 
 void api_gate::weigh(served_account& in, std::size_t extra) {
   while (in.extras.size() < extra)
-    in.extras.push_back(subscribe_to_api(*in.account));
+    in.extras.push_back(subscribe_to_api(in));
   for (; in.extras.size() > extra; in.extras.pop_back())
     in.account->shard(home_.index()).unsubscribe_all(in.extras.back());
 }
@@ -169,6 +176,17 @@ bool api_gate::has_interest(routing::account& in, std::string_view subject) cons
   return in.shard(home_.index()).core().has_interest(subject);
 }
 
+bool api_gate::is_served_elsewhere(const served_account& served, const routing::message& m) const {
+  if (served.counters) return false;
+  routing::account& in = *served.account;
+  if (served.defers_to_leaf && (m.producer.is_remote() || in.leafs() + in.leafs_elsewhere() > 0))
+    return true;
+  // An account without JetStream may import the API of another one under the same subjects. If it
+  // imports INFO, clients expect no responders for the calls that it does not import.
+  const routing::shard_actor& shard = in.shard(home_.index());
+  return is_imported_service(shard, m.subject) || is_imported_service(shard, "$JS.API.INFO");
+}
+
 bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // A response is never a request, whatever reply subject the client has chosen.
   if ((m.producer.id == id_ && !is_answer_subject(m.subject))
@@ -185,7 +203,8 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
            : in.is_system()             ? take_detoured(served, m)
                                         : take_forwarded(served, m);
   const api_subject what = parse_api_subject(m.subject);
-  const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
+  const bool is_origin =
+      (is_clustered() && !served.defers_to_leaf) || &front_.gate_of(m.producer) == this;
   request_route route;
   if (is_origin
       && (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore
@@ -194,13 +213,7 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   const bool acts = is_served_by_stream(what.call) && !is_clustered()
                         ? &front_.gate_of(in.name(), what.stream) == this
                         : is_origin;
-  const routing::shard_actor& shard = in.shard(home_.index());
-  // An account without JetStream may import the API of another one under the same subjects. If it
-  // imports INFO, clients expect no responders for the calls that it does not import.
-  if (!acts
-      || (!served.counters
-          && (is_imported_service(shard, m.subject) || is_imported_service(shard, "$JS.API.INFO"))))
-    return false;
+  if (!acts || is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
   auto request = std::make_shared<const api_request>(api_request{
       served.account, std::string(m.subject), std::string(m.reply), std::string(m.headers()),

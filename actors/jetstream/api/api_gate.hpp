@@ -93,6 +93,10 @@ private:
     std::vector<routing::subscription*> subscriptions;       // their sid is the account's name
     std::vector<std::vector<routing::subscription*>> extras; // for each unit of extra weight
     bool takes_forwarded = false;
+    /// Its JetStream may be across a leaf connection. The gates stay out of the queue group, where
+    /// they would take that side's requests. The client's node refuses while there is no such
+    /// connection.
+    bool defers_to_leaf = false;
     std::map<std::string, api_target*, std::less<>> streams;
   };
 
@@ -112,7 +116,8 @@ private:
   void at_turn_end() override;
   bool has_interest(routing::account& in, std::string_view subject) const;
   bool is_clustered() const;
-  std::vector<routing::subscription*> subscribe_to_api(routing::account& in);
+  bool is_served_elsewhere(const served_account& served, const routing::message& m) const;
+  std::vector<routing::subscription*> subscribe_to_api(const served_account& served);
   void weigh(served_account& in, std::size_t extra);
   bool take_forwarded(const served_account& in, const routing::message& m);
   bool take_detoured(const served_account& system, const routing::message& m);
