@@ -8,10 +8,10 @@
 
 namespace troupe {
 
-bool wait_pool::run(std::function<void()> job) {
+bool wait_pool::run(std::function<void()> job, std::string_view owner) {
   std::lock_guard lock(mutex_);
-  if (stopping_ || waiting_.size() >= most_waiting_) return false;
-  waiting_.push_back(std::move(job));
+  if (stopping_ || !waiting_.has_room(owner, most_waiting_)) return false;
+  waiting_.push(owner, std::move(job));
   if (machine_port::current != nullptr) {
     if (!on_machine_) on_machine_ = machine_port::current->make_thread([this] { return step(); });
     on_machine_->wake();
@@ -23,7 +23,7 @@ bool wait_pool::run(std::function<void()> job) {
     } catch (const std::system_error&) {
       // The system has no more: those that there are take it on.
       if (threads_.empty()) {
-        waiting_.pop_back();
+        waiting_.pop();  // the only one
         return false;
       }
     }
@@ -34,12 +34,12 @@ bool wait_pool::run(std::function<void()> job) {
 
 void wait_pool::stop() {
   std::vector<std::thread> threads;
-  std::deque<std::function<void()>> dropped;  // with what they hold, not under the lock
+  fair_queue<std::function<void()>> dropped;  // with what they hold, not under the lock
   {
     std::lock_guard lock(mutex_);
     stopping_ = true;
     threads.swap(threads_);
-    dropped.swap(waiting_);
+    std::swap(dropped, waiting_);
     on_machine_.reset();
   }
   work_there_.notify_all();
@@ -49,9 +49,7 @@ void wait_pool::stop() {
 /// Any of the jobs that would have a thread ends first.
 std::chrono::nanoseconds wait_pool::step() {
   const size_t under_way = std::min(most_threads_, waiting_.size());
-  const auto next = waiting_.begin() + static_cast<std::ptrdiff_t>(random_seed() % under_way);
-  const std::function<void()> job = std::move(*next);
-  waiting_.erase(next);
+  const std::function<void()> job = waiting_.pop(random_seed() % under_way);
   job();
   if (!waiting_.empty()) on_machine_->wake();
   return machine_thread::idle;
@@ -65,8 +63,7 @@ void wait_pool::work() {
     work_there_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
     --idle_;
     if (stopping_) return;
-    std::function<void()> job = std::move(waiting_.front());
-    waiting_.pop_front();
+    std::function<void()> job = waiting_.pop();
     lock.unlock();
     job();
     job = nullptr;

@@ -2,20 +2,21 @@
 // waits holds up nobody while there are fewer than `most_threads` of his kind.
 //
 // Thread: any. What waits for a thread is bounded. Jobs must not throw; they look at `stopping` to end
-// soon. On a `machine_port` each job is a step, and a pool of one thread keeps their order.
+// soon. On a `machine_port` each job is a step, and a pool of one thread keeps the order of each owner.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string_view>
 #include <thread>
 #include <vector>
 
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/fair_share.hpp"
 
 namespace troupe {
 
@@ -28,7 +29,8 @@ public:
   wait_pool& operator=(const wait_pool&) = delete;
 
   /// False: too many wait, there is no thread for it, or it has stopped; the job will not run.
-  bool run(std::function<void()> job);
+  /// Owners take turns, and each has a share of the places.
+  bool run(std::function<void()> job, std::string_view owner = {});
   /// Jobs that wait never run; returns when those under way have ended. Not from a job.
   void stop();
   const std::atomic<bool>& stopping() const { return stopping_; }
@@ -41,7 +43,7 @@ private:
   const char* const name_;  // of its threads
   std::mutex mutex_;  // of what follows
   std::condition_variable work_there_;
-  std::deque<std::function<void()>> waiting_;
+  fair_queue<std::function<void()>> waiting_;
   std::vector<std::thread> threads_;
   std::unique_ptr<machine_thread> on_machine_;  // in place of threads_
   size_t idle_ = 0;

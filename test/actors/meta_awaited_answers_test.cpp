@@ -50,7 +50,7 @@ TEST_CASE("awaited answers: a request ends once, by its answer, its node or the 
   CHECK(awaited.next_due() == std::chrono::nanoseconds::max());
 }
 
-TEST_CASE("awaited answers: their number and their bytes are bounded") {
+TEST_CASE("awaited answers: their number and their bytes are bounded, for each account") {
   const auto [bytes, most] = GENERATE(std::pair<std::size_t, std::size_t>{0, 64 * 1024},
                                       std::pair<std::size_t, std::size_t>{1 << 20, 64});
   const api_request_ptr request = passed_request("STREAM.INFO.S", bytes);
@@ -61,6 +61,14 @@ TEST_CASE("awaited answers: their number and their bytes are bounded") {
   CHECK(added == most);
   CHECK(awaited.take(7, nullptr));
   CHECK(awaited.add(request, raft::node_id{1}, {}, {}));
+
+  troupe::test::still_reactors other(1);
+  const auto theirs = std::make_shared<api_request>(*request);
+  theirs->account = other.accounts->get("$G");
+  while (added <= 2 * most && awaited.add(theirs, raft::node_id{1}, {}, {}))
+    ++added;
+  CHECK(added == most + most / 8);
+  awaited.take_late(std::chrono::nanoseconds::max());
 }
 
 TEST_CASE("awaited answers: only a request without an effect may go to a second node") {

@@ -230,15 +230,25 @@ TEST_CASE("stream intake: open batches are limited and time out", "[jetstream]")
   f.publish("a", in_batch("2", 2));
   f.pass(1s);
   CHECK(has(f.sent(), R"("stream":"S","batch":"1","reason":"timeout")"));
-  CHECK(limits.open_fast == 0);
+  CHECK(limits.node.open_fast == 0);
   CHECK(f.refused("a", in_batch("1", 2, true)) == 10176);
   CHECK(f.refused("a", in_batch("2", 3, true)) == 0);
   CHECK(f.messages("a") == 3);
   other.intake.reset();
-  CHECK(limits.open_atomic == 0);
-  CHECK(limits.staged_bytes == 0);
-  limits.staged_bytes = 1 << 30;
+  CHECK(limits.node.open_atomic == 0);
+  CHECK(limits.node.staged_bytes == 0);
+  limits.node.staged_bytes = limits.of({}).staged_bytes = 1 << 30;
   CHECK(f.refused("a", in_batch("5", 1)) == 10199);
+}
+
+TEST_CASE("stream intake: the batches of other accounts leave a share", "[jetstream]") {
+  stream_fixture f(with_batches);
+  batch_limits& limits = *f.facts.batches;
+  limits.node.open_atomic = limits.total = 8;
+  limits.node.staged_bytes = 1 << 30;
+  f.restart();
+  CHECK(f.refused("a", in_batch("1", 1)) == 0);
+  CHECK(f.refused("a", in_batch("2", 1)) == 10210);
 }
 
 TEST_CASE("stream intake: an atomic batch has to fit into its account as a whole", "[jetstream]") {

@@ -3,11 +3,11 @@
 // Thread: any.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 
-#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/api/request_shares.hpp"
 #include "config/jetstream_options.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 
@@ -21,30 +21,23 @@ struct api_counters {
 /// Requests that only read have a bound of their own, so that they cannot crowd out changes.
 class api_queue {
 public:
-  explicit api_queue(const config::jetstream_options& options) {
-    lanes_[0].limit = options.request_queue_limit;
-    lanes_[1].limit = options.info_queue_limit;
-  }
+  explicit api_queue(const config::jetstream_options& options)
+      : changes_(options.request_queue_limit), infos_(options.info_queue_limit) {}
 
-  /// False: the queue is full. Otherwise `leave` follows.
+  /// False: the queue is full for this account. Otherwise `leave` follows.
   bool enter(api_call call, const api_request& request) {
-    lane& in = lane_of(call);
-    const bool has_place = in.requests.fetch_add(1) < in.limit;
-    const bool has_room = in.bytes.fetch_add(weight(request)) < most_bytes;
-    if (!has_place || !has_room) leave(call, request);
-    return has_place && has_room;
+    const std::lock_guard lock(mutex_);
+    return lane_of(call).enter(request);
   }
   void leave(api_call call, const api_request& request) {
-    --lane_of(call).requests;
-    lane_of(call).bytes -= weight(request);
+    const std::lock_guard lock(mutex_);
+    lane_of(call).leave(request);
   }
   std::uint64_t waiting() const {
-    return static_cast<std::uint64_t>(lanes_[0].requests + lanes_[1].requests);
+    const std::lock_guard lock(mutex_);
+    return static_cast<std::uint64_t>(changes_.waiting() + infos_.waiting());
   }
 
-  static std::size_t weight(const api_request& r) {
-    return r.subject.size() + r.reply.size() + r.headers.size() + r.body.size();
-  }
   static bool is_info(api_call call) {
     using enum api_call;
     return call == account_info || call == stream_names || call == stream_list
@@ -53,16 +46,10 @@ public:
   }
 
 private:
-  static constexpr std::size_t most_bytes = std::size_t{64} << 20;
-  struct lane {
-    std::int64_t limit = 0;
-    std::atomic<std::int64_t> requests{0};
-    std::atomic<std::size_t> bytes{0};
-  };
+  request_shares& lane_of(api_call call) { return is_info(call) ? infos_ : changes_; }
 
-  lane& lane_of(api_call call) { return lanes_[is_info(call) ? 1 : 0]; }
-
-  std::array<lane, 2> lanes_;
+  mutable std::mutex mutex_;
+  request_shares changes_, infos_;
 };
 
 } // namespace troupe::jetstream

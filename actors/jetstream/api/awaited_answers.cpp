@@ -10,18 +10,16 @@ namespace troupe::jetstream {
 std::optional<std::uint64_t> awaited_answers::add(api_request_ptr request, raft::node_id to,
                                                   raft::incarnation start, nanos now,
                                                   const routing::account* via) {
-  if (open_.size() >= most_requests || bytes_ >= most_bytes) return std::nullopt;
-  const std::size_t weight = api_queue::weight(*request);
+  if (!shares_.enter(*request)) return std::nullopt;
   if (via == nullptr) via = request->account.get();
   open_[next_number_] = {std::move(request), to, start, now + patience, via};
-  bytes_ += weight;
   return next_number_++;
 }
 
 api_request_ptr awaited_answers::extract(by_number::iterator at) {
   api_request_ptr request = std::move(at->second.request);
   open_.erase(at);
-  bytes_ -= api_queue::weight(*request);
+  shares_.leave(*request);
   return request;
 }
 

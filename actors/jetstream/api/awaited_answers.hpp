@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/api/request_shares.hpp"
 #include "protocol/raft/ids.hpp"
 
 namespace troupe::jetstream {
@@ -21,8 +21,7 @@ class awaited_answers {
 public:
   using nanos = std::chrono::nanoseconds;
 
-  static constexpr std::size_t most_requests = std::size_t{64} * 1024;
-  static constexpr std::size_t most_bytes = std::size_t{64} << 20;
+  static constexpr std::int64_t most_requests = 65'536;
   /// For an answer that is lost while its node stays up. A purge may rightly take long.
   static constexpr std::chrono::minutes patience{1};
 
@@ -56,7 +55,7 @@ private:
   api_request_ptr extract(by_number::iterator at);
 
   by_number open_;
-  std::size_t bytes_ = 0;
+  request_shares shares_{most_requests};
   std::uint64_t next_number_;
 };
 

@@ -18,9 +18,11 @@ std::int64_t bytes_to_stage(const incoming_message& m) {
 
 } // namespace
 
-atomic_batches::atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits)
-    : core_(core), replies_(replies), limits_(limits),
-      open_(limits, limits.open_atomic, 50, 1000, core.clock()) {}
+atomic_batches::atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits,
+                               batch_usage& account)
+    : core_(core), replies_(replies),
+      limits_(limits), shared_bytes_{limits.node.staged_bytes, account.staged_bytes},
+      open_(limits, {limits.node.open_atomic, account.open_atomic}, 50, 1000, core.clock()) {}
 
 objection atomic_batches::publish(incoming_message& m, const reply_target& reply,
                                   std::int64_t now) {
@@ -74,7 +76,7 @@ objection atomic_batches::admit(const std::string& id, const batch& to, incoming
                    publish_result::refusal(api_errc::atomic_publish_incomplete_batch));
   if (objection found = check_count(m, seq)) return abandon("large", std::move(*found));
   if (staged_bytes_ + bytes_to_stage(m) > max_stream_bytes
-      || limits_.staged_bytes + bytes_to_stage(m) > max_node_bytes)
+      || !shared_bytes_.fits(bytes_to_stage(m), max_node_bytes))
     return abandon("large", publish_result::refusal(
                                 api_errc::atomic_publish_too_large_batch,
                                 "open batches may hold 128 MiB per stream and 1 GiB per server"));
@@ -126,7 +128,7 @@ void atomic_batches::expire(std::int64_t now, held_answers& out) {
 
 void atomic_batches::count_bytes(std::int64_t more) {
   staged_bytes_ += more;
-  limits_.staged_bytes += more;
+  shared_bytes_.add(more);
 }
 
 } // namespace troupe::jetstream

@@ -18,8 +18,9 @@ namespace troupe::jetstream {
 
 class atomic_batches {
 public:
-  atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits);
-  ~atomic_batches() { limits_.staged_bytes -= staged_bytes_; }
+  atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits,
+                 batch_usage& account);
+  ~atomic_batches() { shared_bytes_.add(-staged_bytes_); }
 
   /// A message with `Nats-Batch-Id`. The caller answers a refusal, or repeats after `needs_read`.
   objection publish(incoming_message& m, const reply_target& reply, std::int64_t now);
@@ -49,6 +50,7 @@ private:
   stream_core& core_;
   publish_replies& replies_;
   batch_limits& limits_;
+  batch_counter shared_bytes_;
   open_batches<batch> open_;
   std::int64_t staged_bytes_ = 0;
 };

@@ -5,8 +5,10 @@
 
 namespace troupe::jetstream {
 
-fast_batches::fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits)
-    : core_(core), replies_(replies), open_(limits, limits.open_fast, 1000, 50'000, core.clock()) {}
+fast_batches::fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits,
+                           batch_usage& account)
+    : core_(core), replies_(replies),
+      open_(limits, {limits.node.open_fast, account.open_fast}, 1000, 50'000, core.clock()) {}
 
 objection fast_batches::publish(incoming_message& m, std::string_view control,
                                 const reply_target& reply, std::int64_t now) {

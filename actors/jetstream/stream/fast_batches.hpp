@@ -17,7 +17,8 @@ namespace troupe::jetstream {
 
 class fast_batches {
 public:
-  fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits);
+  fast_batches(stream_core& core, publish_replies& replies, batch_limits& limits,
+               batch_usage& account);
 
   /// `control`: the publisher's reply subject, which ends in `.$FI`. The caller answers a refusal,
   /// or repeats after `needs_read`.

@@ -3,7 +3,6 @@
 // Pure. Owned by the stream's reactor.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -33,10 +32,9 @@ inline std::optional<api_error> take_required_level(incoming_message& m) {
 template <class Batch>
 class open_batches {
 public:
-  /// `per_stream` and `total` apply where `limits` has none. `on_node` and `clock` must outlive
-  /// this.
-  open_batches(const batch_limits& limits, std::atomic<std::int64_t>& on_node,
-               std::int64_t per_stream, std::int64_t total, const stream_clock& clock)
+  /// `per_stream` and `total` apply where `limits` has none. `clock` must outlive this.
+  open_batches(const batch_limits& limits, batch_counter on_node, std::int64_t per_stream,
+               std::int64_t total, const stream_clock& clock)
       : clock_(clock), on_node_(on_node),
         per_stream_(limits.per_stream > 0 ? limits.per_stream : per_stream),
         total_(limits.total > 0 ? limits.total : total),
@@ -57,15 +55,16 @@ public:
   Batch* open(std::string_view id, std::int64_t now) {
     if (std::ssize(by_id_) >= per_stream_) return nullptr;
     by_id_.try_emplace(std::string(id));
-    if (on_node_++ >= total_) close(id);
+    on_node_.add(1);
+    if (!on_node_.fits(0, total_)) close(id);
     return touch(id, now);
   }
   void close(std::string_view id) {
     by_id_.erase(by_id_.find(id));
-    --on_node_;
+    on_node_.add(-1);
   }
   void clear() {
-    on_node_ -= std::ssize(by_id_);
+    on_node_.add(-std::ssize(by_id_));
     by_id_.clear();
   }
   template <class F>
@@ -82,11 +81,11 @@ public:
     const std::int64_t now = clock_.steady(wall);
     if (now < due_) return;
     due_ = never;
-    on_node_ -= static_cast<std::int64_t>(std::erase_if(by_id_, [&](const auto& one) {
+    on_node_.add(-static_cast<std::int64_t>(std::erase_if(by_id_, [&](const auto& one) {
       if (one.second.deadline > now) due_ = std::min(due_, one.second.deadline);
       else on_timeout(one.first, one.second.batch);
       return one.second.deadline <= now;
-    }));
+    })));
   }
 
 private:
@@ -95,7 +94,7 @@ private:
     std::int64_t deadline = 0; // steady
   };
   const stream_clock& clock_;
-  std::atomic<std::int64_t>& on_node_;
+  batch_counter on_node_;
   std::int64_t per_stream_, total_;
   std::chrono::nanoseconds timeout_;
   std::int64_t due_ = never; // not later than the first deadline

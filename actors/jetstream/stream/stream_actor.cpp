@@ -14,7 +14,7 @@ namespace troupe::jetstream {
 
 stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files)
     : pinned(cfg), setup_(std::move(setup)),
-      turns_(home(), ctrl(), *setup_.tools->readers, [this] { work(); }),
+      turns_(home(), ctrl(), setup_.account->name(), *setup_.tools->readers, [this] { work(); }),
       alarm_(home(), [this] { turns_.soon(); }),
       bus_(*setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
            setup_.group ? stream_queue(value(setup_.group->id)) : std::string()),

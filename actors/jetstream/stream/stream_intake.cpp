@@ -5,9 +5,11 @@
 
 namespace troupe::jetstream {
 
-stream_intake::stream_intake(stream_core& core, const stream_facts& facts)
+stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
+                             const std::string& account)
     : core_(core), limits_(facts.batches), replies_(core.config().name, facts.domain),
-      atomic_(core, replies_, *limits_), fast_(core, replies_, *limits_) {}
+      atomic_(core, replies_, *limits_, limits_->of(account)),
+      fast_(core, replies_, *limits_, limits_->of(account)) {}
 
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
   if (backlog_.empty() && !take(m, now, out)) return;

@@ -35,7 +35,7 @@ struct publish_forecast {
 
 class stream_intake {
 public:
-  stream_intake(stream_core& core, const stream_facts& facts);
+  stream_intake(stream_core& core, const stream_facts& facts, const std::string& account = {});
 
   void publish(const published_message& m, std::int64_t now, held_answers& out);
   /// Stores nothing. A message of a batch is judged as if it came alone.

@@ -56,7 +56,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
                           const std::vector<storage::stored_consumer>& stored, bool is_whole) {
   core_ = &core;
   commits_ = &commits;
-  if (!intake_) intake_.emplace(core, setup_.facts);
+  if (!intake_) intake_.emplace(core, setup_.facts, setup_.account->name());
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
   if (setup_.group) consumers_->keep_activities(stored);

@@ -33,9 +33,10 @@ void alarm_timer::not_after(std::int64_t wall, std::int64_t wall_now) {
   not_after(home_.now() + std::min(nanos(std::max(wall, wall_now) - wall_now), longest_alarm));
 }
 
-stream_turns::stream_turns(reactor& home, caf::actor_control_block* stream, wait_pool& readers,
-                           call work)
-    : home_(home), stream_(stream), readers_(readers), work_(std::move(work)), pause_(home, [this] {
+stream_turns::stream_turns(reactor& home, caf::actor_control_block* stream, std::string account,
+                           wait_pool& readers, call work)
+    : home_(home), stream_(stream), account_(std::move(account)), readers_(readers),
+      work_(std::move(work)), pause_(home, [this] {
         for (const call& then : std::exchange(after_pause_, {}))
           then();
         soon();
@@ -89,10 +90,11 @@ std::function<void(stream_turns::call)> stream_turns::courier() const {
 }
 
 bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
-  return pool.run([work = std::move(work), then = std::move(then), back = courier()] {
+  auto job = [work = std::move(work), then = std::move(then), back = courier()] {
     work();
     back(then);
-  });
+  };
+  return pool.run(std::move(job), account_);
 }
 
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
@@ -103,7 +105,7 @@ void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq
     log::error("JetStream cannot read a message, and tries again: {}", message.error().context);
     back([this, then] { after_pause(then); });
   };
-  if (!readers_.run(read)) after_pause(std::move(then));
+  if (!readers_.run(read, account_)) after_pause(std::move(then));
 }
 
 void stream_turns::after_pause(call then) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "actors/fetch/wait_pool.hpp"
@@ -35,7 +36,9 @@ class stream_turns final : private turn_hook {
 public:
   using call = std::function<void()>;
 
-  stream_turns(reactor& home, caf::actor_control_block* stream, wait_pool& readers, call work);
+  /// Accounts take turns at the pools.
+  stream_turns(reactor& home, caf::actor_control_block* stream, std::string account,
+               wait_pool& readers, call work);
 
   reactor& home() const { return home_; }
   /// Counts the turns in which the stream has worked.
@@ -71,6 +74,7 @@ private:
 
   reactor& home_;
   caf::actor_control_block* stream_;
+  std::string account_;
   wait_pool& readers_;
   call work_;
   turn_end turn_end_{*this};
