@@ -1,5 +1,6 @@
 #include "protocol/jetstream/ack_body.hpp"
 
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/request_reader.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/text.hpp"
@@ -29,7 +30,8 @@ ack_body parse_nak(std::string_view argument) {
   if (argument.empty()) return ack;
   if (argument.front() == '{') {
     nak_options options;
-    ack.bad_delay = !decode_document(argument, unknown_fields::ignored, options).empty();
+    ack.bad_delay = is_oversized_request(argument)
+                    || !decode_document(argument, unknown_fields::ignored, options).empty();
     if (!ack.bad_delay) ack.delay = options.delay;
   } else if (const std::optional<int64_t> ns = parse_duration_text(argument)) {
     ack.delay = std::chrono::nanoseconds{*ns};

@@ -6,10 +6,10 @@
 
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/line_rules.hpp"
+#include "protocol/jetstream/overlap_finder.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/reserved_subject.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
-#include "protocol/jetstream/subject_rules.hpp"
 #include "protocol/json/syntax.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
@@ -74,7 +74,8 @@ refusal check_redelivery(const consumer_config& c) {
 
 refusal check_push(const consumer_config& c, const stream_config& stream) {
   if (has_wildcard(c.deliver_subject)) return refuse(api_errc::consumer_deliver_to_wildcards);
-  if (!is_valid_subject(c.deliver_subject) || is_forbidden_destination(c.deliver_subject))
+  if (c.deliver_subject.size() > max_configured_subject_bytes
+      || !is_valid_subject(c.deliver_subject) || is_forbidden_destination(c.deliver_subject))
     return refuse(api_errc::consumer_invalid_deliver_subject);
   const bool cycle =
       std::any_of(stream.subjects.begin(), stream.subjects.end(), [&](const std::string& subject) {
@@ -126,21 +127,7 @@ refusal check_against_limits(const consumer_config& c, const stream_config& stre
   return std::nullopt;
 }
 
-/// Whether one filter passes nothing that another one does not pass as well.
-bool has_subset(const std::vector<std::string>& filters) {
-  std::vector<std::string_view> sorted{filters.begin(), filters.end()};
-  std::sort(sorted.begin(), sorted.end());
-  if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end()) return true;
-  std::vector<std::string_view> wide;
-  std::copy_if(sorted.begin(), sorted.end(), std::back_inserter(wide), has_wildcard);
-  return std::any_of(wide.begin(), wide.end(), [&](std::string_view test) {
-    return std::any_of(sorted.begin(), sorted.end(), [&](std::string_view filter) {
-      return filter != test && is_subset_match(filter, test);
-    });
-  });
-}
-
-refusal check_filters(const consumer_config& c) {
+refusal check_filters(const consumer_config& c, const consumer_rules_context& context) {
   if (!c.filter_subject.empty() && !c.filter_subjects.empty()) {
     return refuse(api_errc::consumer_duplicate_filter_subjects);
   }
@@ -153,11 +140,10 @@ refusal check_filters(const consumer_config& c) {
   }
   if (std::any_of(filters.begin(), filters.end(), is_invalid))
     return invalid_config("invalid subject");
-  const auto wildcards =
-      static_cast<size_t>(std::count_if(filters.begin(), filters.end(), has_wildcard));
-  if (wildcards * filters.size() > max_subject_comparisons)
-    return invalid_config("too many filters with wildcards");
-  if (has_subset(filters)) return refuse(api_errc::consumer_overlapping_subject_filters);
+  if (context.keeps_filters) return std::nullopt;
+  comparison_budget budget(std::max(context.comparisons, comparisons_for(filters.size())));
+  if (has_subset(filters, budget)) return refuse(api_errc::consumer_overlapping_subject_filters);
+  if (budget.is_spent()) return too_many_comparisons_error("filters");
   return std::nullopt;
 }
 
@@ -268,7 +254,7 @@ refusal check_consumer_fields(const consumer_config& config, const stream_config
                                    : check_pull(config, stream, context.server))
     return e;
   if (refusal e = check_against_limits(config, stream, context)) return e;
-  if (refusal e = check_filters(config)) return e;
+  if (refusal e = check_filters(config, context)) return e;
   if (refusal e = check_start(config)) return e;
   if (refusal e = check_sampling(config.sample_freq)) return e;
   if (config.flow_control && config.idle_heartbeat == 0ns) {

@@ -108,26 +108,31 @@ void set_inactive_threshold(consumer_config& c, bool durable) {
 }
 
 /// No other consumer of a work queue may get a message that passes the filters of `c`.
-refusal check_partition(const consumer_config& c, std::span<const consumer_beside> others) {
+refusal check_partition(const consumer_config& c, std::span<const consumer_beside> others,
+                        size_t comparisons = max_subject_comparisons) {
+  if (others.empty()) return std::nullopt;
+  comparison_budget budget(comparisons);
   const std::vector<std::string> filters = c.filters();
   const overlap_finder finder{filters};
   for (const consumer_beside& other : others) {
     if (other.name == c.name || !is_limitable(*other.config)) continue;
     if (filters.empty()) return make_api_error(api_errc::consumer_wq_multiple_unfiltered);
     const std::vector<std::string> theirs = other.config->filters();
-    if (theirs.empty() || finder.overlaps(theirs))
+    if (theirs.empty() || finder.overlaps(theirs, budget))
       return make_api_error(api_errc::consumer_wq_consumer_not_unique);
+    if (budget.is_spent()) return too_many_comparisons_error("filters");
   }
   return std::nullopt;
 }
 
-refusal check_work_queue(const consumer_config& c, std::span<const consumer_beside> others) {
+refusal check_work_queue(const consumer_config& c, std::span<const consumer_beside> others,
+                         size_t comparisons) {
   if (c.ack != ack_policy::explicit_acks && c.ack != ack_policy::flow_control) {
     return make_api_error(api_errc::consumer_wq_requires_explicit_ack);
   }
   if (c.deliver != deliver_policy::all)
     return make_api_error(api_errc::consumer_wq_consumer_not_deliver_all);
-  return check_partition(c, others);
+  return check_partition(c, others, comparisons);
 }
 
 bool same_instant(const std::optional<api_time>& a, const std::optional<api_time>& b) {
@@ -203,6 +208,12 @@ refusal check_consumer_request(const api_subject& subject, create_consumer_reque
   return std::nullopt;
 }
 
+refusal check_filter_count(const consumer_config& config, const consumer_config* old) {
+  const size_t had = old != nullptr ? total_weight(old->filters()) : 0;
+  if (total_weight(config.filters()) <= std::max(max_listed_subjects, had)) return std::nullopt;
+  return too_many_subjects_error("filters");
+}
+
 refusal check_consumer_config(consumer_config& config, const stream_config& stream,
                               const consumer_rules_context& context) {
   if (refusal e = set_defaults(config, stream, context)) return e;
@@ -222,7 +233,7 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
   if (limit > 0 && limitable >= static_cast<size_t>(limit))
     return make_api_error(api_errc::maximum_consumers_limit);
   if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
-    if (refusal e = check_work_queue(config, others)) return e;
+    if (refusal e = check_work_queue(config, others, context.comparisons)) return e;
   }
   if (std::max(config.name.size(), config.durable_name.size()) > max_asset_name_bytes) {
     return make_api_error(api_errc::consumer_name_too_long, std::to_string(max_asset_name_bytes));
@@ -242,7 +253,8 @@ refusal check_consumer_update(const consumer_config& old, consumer_config& confi
   if (action == consumer_action::create && !is_same_consumer(config, old)) {
     return make_api_error(api_errc::consumer_already_exists);
   }
-  if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
+  if (stream.retention == retention_policy::workqueue && is_limitable(config)
+      && config.filters() != old.filters()) {
     if (refusal e = check_partition(config, others)) return e;
   }
   return check_changes(old, config, has_interest);

@@ -15,6 +15,7 @@
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/limits.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 
 namespace troupe {
@@ -26,6 +27,8 @@ struct consumer_rules_context {
   bool pedantic = false;
   /// Limitable consumers that `others` leaves out, since their filters cannot matter.
   size_t unlisted_consumers = 0;
+  size_t comparisons = max_subject_comparisons; // of each search among filters
+  bool keeps_filters = false; // of an existing consumer: they are not compared again
 };
 
 /// Whether it counts for `max_consumers`, and for the rules of a work queue.
@@ -34,6 +37,10 @@ inline bool is_limitable(const consumer_config& c) { return !c.direct && !c.sour
 /// Whether the body fits the subject that it came with; takes the consumer's name from there.
 std::optional<api_error> check_consumer_request(const api_subject& subject,
                                                 create_consumer_request& request, bool clustered);
+
+/// `old` may be null. A consumer that is beyond the limit already may stay as large as it is.
+std::optional<api_error> check_filter_count(const consumer_config& config,
+                                            const consumer_config* old);
 
 /// Fills in the defaults and checks every field. `config` is unspecified if there is an error.
 std::optional<api_error> check_consumer_config(consumer_config& config, const stream_config& stream,

@@ -2,6 +2,8 @@
 
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/message_record.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
+#include "protocol/subject/collision_search.hpp"
 
 namespace troupe {
 namespace {
@@ -9,6 +11,7 @@ namespace {
 constexpr direct_get_refusal empty_get{408, "Empty Request"};
 constexpr direct_get_refusal malformed_get{408, "Malformed Request"};
 constexpr direct_get_refusal bad_get{408, "Bad Request"};
+constexpr direct_get_refusal oversized_get{413, "Request Too Large"};
 
 /// Leaves the block open for more lines.
 void write_origin_headers(std::string& block, std::string_view stream,
@@ -34,6 +37,7 @@ void write_origin_headers(std::string& block, std::string_view stream,
 
 std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out) {
   if (body.empty()) return empty_get;
+  if (is_oversized_request(body)) return oversized_get;
   if (!decode_document(body, unknown_fields::ignored, out).empty()) return malformed_get;
   const bool by_seq = out.seq > 0;
   const bool by_last = !out.last_by_subj.empty();
@@ -45,11 +49,13 @@ std::optional<direct_get_refusal> read_direct_get(std::string_view body, message
                         || (by_seq && by_time) || (by_next && by_subjects)
                         || (out.up_to_seq > 0 && out.up_to_time.has_value());
   if (conflict) return bad_get;
+  if (total_weight(out.multi_last) > max_listed_subjects) return oversized_get;
   return std::nullopt;
 }
 
 std::optional<direct_get_refusal> read_direct_get(std::string_view subject, std::string_view body,
                                                   message_get_request& out) {
+  if (is_oversized_request(body)) return oversized_get;
   if (!body.empty() && !decode_document(body, unknown_fields::ignored, out).empty())
     return malformed_get;
   message_get_request allowed;

@@ -2,57 +2,53 @@
 
 #include <algorithm>
 
-#include "protocol/subject/subject.hpp"
-
 namespace troupe {
-namespace {
 
-/// What a literal subject has to begin with if it is to match `filter`: the tokens before the first
-/// wildcard.
-std::string_view literal_start(std::string_view filter) {
-  size_t bytes = 0;
-  for (const std::string_view token : subject_tokens{filter}) {
-    // Some functions take a token that merely begins with a wildcard for one.
-    if (token.starts_with(any_token) || token.starts_with(any_tail)) break;
-    bytes += token.size() + 1;
-  }
-  return filter.substr(0, bytes);
+overlap_finder::overlap_finder(std::span<const std::string> subjects) {
+  for (size_t i = 0; i < subjects.size(); ++i)
+    sorted_.emplace(subjects[i], i);
 }
 
-} // namespace
-
-overlap_finder::overlap_finder(std::span<const std::string> subjects) : subjects_(subjects) {
-  for (size_t i = 0; i < subjects.size(); ++i)
-    (has_wildcard(subjects[i]) ? wildcards_ : literals_).push_back(i);
-  std::sort(literals_.begin(), literals_.end(), [&](size_t a, size_t b) {
-    const int order = subjects[a].compare(subjects[b]);
-    return order == 0 ? a < b : order < 0;
+bool overlap_finder::overlaps(std::span<const std::string> others,
+                              comparison_budget& budget) const {
+  return std::ranges::any_of(others, [&](const std::string& other) {
+    return budget.spend(subject_weight(other))
+           && collision_search(other, budget).any_of(sorted_, [](const auto&) { return true; });
   });
 }
 
-size_t overlap_finder::find(std::string_view subject, size_t from) const {
-  size_t first = subjects_.size();
-  const bool literal = !has_wildcard(subject);
-  const std::string_view start = literal ? subject : literal_start(subject);
-  auto candidate =
-      std::lower_bound(literals_.begin(), literals_.end(), start,
-                       [&](size_t i, std::string_view text) { return subjects_[i] < text; });
-  for (; candidate != literals_.end() && subjects_[*candidate].starts_with(start); ++candidate) {
-    const std::string& other = subjects_[*candidate];
-    if (literal && other != subject) break;
-    if (*candidate >= from && *candidate < first && subjects_collide(subject, other))
-      first = *candidate;
+std::optional<std::pair<size_t, size_t>> first_overlap(std::span<const std::string> subjects,
+                                                       comparison_budget& budget) {
+  std::pair first{subjects.size(), subjects.size()};
+  const auto note = [&first](size_t a, size_t b) {
+    first = std::min(first, std::pair{std::min(a, b), std::max(a, b)});
+    return false;
+  };
+  std::map<std::string_view, size_t> literals, wildcards;
+  for (size_t i = 0; i < subjects.size(); ++i) {
+    const auto [at, is_new] =
+        (has_wildcard(subjects[i]) ? wildcards : literals).emplace(subjects[i], i);
+    if (!is_new) note(at->second, i);
   }
-  for (auto i = std::lower_bound(wildcards_.begin(), wildcards_.end(), from);
-       i != wildcards_.end() && *i < first; ++i) {
-    if (subjects_collide(subject, subjects_[*i])) return *i;
-  }
+  // `*` sorts early, so a pair is mostly found from the side that needs only a jump for it.
+  using reach = collision_search::reach;
+  for (const auto* kind : {&literals, &wildcards})
+    for (const auto& one : *kind)
+      collision_search(one.first, budget, kind == &literals ? reach::colliding : reach::earlier)
+          .any_of(wildcards, [&](const auto& other) { return note(one.second, other.second); });
+  if (first.first == subjects.size()) return std::nullopt;
   return first;
 }
 
-bool overlap_finder::overlaps(std::span<const std::string> others) const {
-  return std::any_of(others.begin(), others.end(),
-                     [&](const std::string& other) { return find(other) < subjects_.size(); });
+bool has_subset(std::span<const std::string> filters, comparison_budget& budget) {
+  std::map<std::string_view, size_t> literals, wildcards;
+  for (size_t i = 0; i < filters.size(); ++i)
+    if (!(has_wildcard(filters[i]) ? wildcards : literals).emplace(filters[i], i).second)
+      return true;
+  return std::ranges::any_of(filters, [&](const std::string& filter) {
+    return collision_search(filter, budget, collision_search::reach::covering)
+        .any_of(wildcards, [&](const auto& other) { return other.first != filter; });
+  });
 }
 
 } // namespace troupe

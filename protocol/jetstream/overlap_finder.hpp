@@ -1,35 +1,37 @@
 // Looks for subjects that could match the same message, among many.
 //
-// Pure. Made once for a list that is compared with others: a stream's subjects with those of every
-// other stream.
+// Pure. Each search ends when its budget is spent, which the caller has to check.
 #pragma once
 
 #include <cstddef>
+#include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
+
+#include "protocol/subject/collision_search.hpp"
 
 namespace troupe {
 
+/// Made once for a list that is compared with others.
 class overlap_finder {
 public:
   /// The subjects have to outlive the finder.
   explicit overlap_finder(std::span<const std::string> subjects);
 
-  /// The first subject from `from` on that collides with `subject`; the number of subjects if there
-  /// is none.
-  size_t find(std::string_view subject, size_t from = 0) const;
   /// Whether one of `others` collides with one of the subjects.
-  bool overlaps(std::span<const std::string> others) const;
-
-  /// How many pairs have to be compared at most to look up all of the subjects.
-  size_t comparisons() const { return wildcards_.size() * subjects_.size(); }
+  bool overlaps(std::span<const std::string> others, comparison_budget& budget) const;
 
 private:
-  std::span<const std::string> subjects_;
-  std::vector<size_t> literals_;  // places in the order of the subjects there
-  std::vector<size_t> wildcards_; // places in ascending order
+  std::map<std::string_view, size_t> sorted_;
 };
+
+/// The places of two subjects that collide; the lowest pair, unless the budget is spent.
+std::optional<std::pair<size_t, size_t>> first_overlap(std::span<const std::string> subjects,
+                                                       comparison_budget& budget);
+/// Whether one filter passes nothing that another one does not pass as well.
+bool has_subset(std::span<const std::string> filters, comparison_budget& budget);
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/request_reader.hpp"
 #include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
@@ -76,6 +77,7 @@ std::optional<pull_refusal> check_group(const priority_request& request,
 
 std::optional<pull_refusal> read_pull_request(std::string_view body, pull_request& out) {
   out = {};
+  if (is_oversized_request(body)) return bad_request("request too large");
   const std::string_view text = trim(body, request_blanks);
   if (text.empty()) return std::nullopt;
   if (text.front() != '{') {

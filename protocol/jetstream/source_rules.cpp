@@ -10,8 +10,10 @@
 
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
 #include "protocol/json/syntax.hpp"
+#include "protocol/subject/collision_search.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -23,21 +25,20 @@ constexpr std::string_view api_prefix = "$JS.API";
 constexpr size_t max_transforms = 100;
 constexpr size_t max_sources = 4'096;
 
+refusal too_many_sources() { return invalid_config("too many sources"); }
+
 const stream_config* find_stream(const stream_rules_context& context, std::string_view name) {
   return context.find_stream ? context.find_stream(name) : nullptr;
 }
 
-/// The subjects of streams that this one takes messages from, and the places that other domains
+/// The streams that this one takes messages from, and the places that other domains
 /// send to.
 struct origins {
-  std::vector<std::string> wildcards; // literal subjects cannot collide with a prefix of theirs
+  std::vector<const stream_config*> streams;
   std::vector<std::string> deliver_prefixes;
   std::vector<std::string> api_prefixes;
 
-  void add(const stream_config& stream) {
-    std::copy_if(stream.subjects.begin(), stream.subjects.end(), std::back_inserter(wildcards),
-                 has_wildcard);
-  }
+  void add(const stream_config& stream) { streams.push_back(&stream); }
   void add(const external_stream& external) {
     if (!external.deliver.empty()) deliver_prefixes.push_back(external.deliver);
     if (!external.api.empty()) api_prefixes.push_back(external.api);
@@ -179,9 +180,8 @@ refusal check_each_source(const stream_config& config, const stream_rules_contex
   if (!config.sources.empty() && config.allow_msg_schedules) {
     return make_api_error(api_errc::source_with_msg_schedules);
   }
-  if (config.sources.size() > max_sources
-      || config.sources.size() * config.subjects.size() > max_subject_comparisons) {
-    return invalid_config("too many sources");
+  if (config.sources.size() > max_sources) {
+    return too_many_sources();
   }
   std::set<std::string> identities;
   std::set<std::string> consumers;
@@ -209,15 +209,20 @@ refusal check_each_source(const stream_config& config, const stream_rules_contex
   return std::nullopt;
 }
 
-refusal check_prefixes(const origins& from) {
-  if (from.deliver_prefixes.size() * from.wildcards.size() > max_subject_comparisons) {
-    return invalid_config("too many sources");
-  }
+refusal check_prefixes(const origins& from, comparison_budget& budget) {
+  std::vector<std::string> wildcards; // literal subjects cannot collide with a prefix of theirs
+  std::set<const stream_config*> seen;
+  for (const stream_config* origin : from.streams)
+    if (!from.deliver_prefixes.empty() && seen.insert(origin).second)
+      std::ranges::copy_if(origin->subjects, std::back_inserter(wildcards), has_wildcard);
+  const size_t weight = total_weight(wildcards);
   for (const std::string& prefix : from.deliver_prefixes) {
     if (!is_valid_publish_subject(prefix)) {
       return make_api_error(api_errc::stream_invalid_external_delivery_subj, prefix);
     }
-    for (const std::string& subject : from.wildcards) {
+    if (!budget.spend((subject_weight(prefix) - 1) * wildcards.size() + weight))
+      return too_many_sources();
+    for (const std::string& subject : wildcards) {
       if (subjects_collide(subject, (prefix + '.').append(subject))) {
         return make_api_error(api_errc::stream_external_del_prefix_overlaps, {prefix, subject});
       }
@@ -245,8 +250,10 @@ bool takes_from(const std::vector<std::string>& subjects, const std::string& fil
 
 /// Follows mirrors and sources from stream to stream; messages must not come back to where they
 /// were.
-refusal check_cycles(const stream_config& config, const stream_rules_context& context) {
+refusal check_cycles(const stream_config& config, const stream_rules_context& context,
+                     comparison_budget& budget) {
   const api_error cycle = make_api_error(api_errc::stream_invalid_config, "detected cycle");
+  constexpr size_t comparisons_of_lookup = 4;
   std::deque<const stream_config*> to_visit{&config};
   std::set<std::string_view> visited;
   std::set<std::string_view> waiting;
@@ -254,6 +261,8 @@ refusal check_cycles(const stream_config& config, const stream_rules_context& co
     const stream_config& stream = *to_visit.front();
     to_visit.pop_front();
     visited.insert(stream.name);
+    if (!budget.spend(comparisons_of_lookup * (1 + stream.sources.size())))
+      return too_many_sources();
     const auto visit_later = [&](std::string_view name) {
       const stream_config* const next = find_stream(context, name);
       if (next != nullptr && waiting.insert(next->name).second) to_visit.push_back(next);
@@ -262,6 +271,9 @@ refusal check_cycles(const stream_config& config, const stream_rules_context& co
       if (source.external) continue;
       if (!visited.contains(source.name)) {
         visit_later(source.name);
+      } else if (!budget.spend(subject_weight(source.filter_subject) * stream.subjects.size()
+                               + total_weight(stream.subjects))) {
+        return too_many_sources();
       } else if (takes_from(stream.subjects, source.filter_subject)) {
         return cycle;
       }
@@ -273,15 +285,28 @@ refusal check_cycles(const stream_config& config, const stream_rules_context& co
   return std::nullopt;
 }
 
+/// The transforms of one origin are compared with each other.
+size_t comparisons_of(const stream_source& origin) {
+  size_t weight = 0;
+  for (const transform_config& transform : origin.subject_transforms)
+    weight += subject_weight(transform.src);
+  return weight * std::min(origin.subject_transforms.size(), max_transforms);
+}
+
 } // namespace
 
 refusal check_sources(stream_config& config, const stream_rules_context& context) {
   if (!config.mirror && config.sources.empty()) return std::nullopt;
+  comparison_budget budget(max_subject_comparisons);
+  if (config.mirror) budget.spend(comparisons_of(*config.mirror));
+  for (const stream_source& source : config.sources)
+    budget.spend(comparisons_of(source));
+  if (budget.is_spent()) return invalid_config("too many subject transforms");
   origins from;
   if (refusal e = check_mirror(config, context, from)) return e;
   if (refusal e = check_each_source(config, context, from)) return e;
-  if (refusal e = check_prefixes(from)) return e;
-  return check_cycles(config, context);
+  if (refusal e = check_prefixes(from, budget)) return e;
+  return check_cycles(config, context, budget);
 }
 
 } // namespace troupe

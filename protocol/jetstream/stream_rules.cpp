@@ -7,9 +7,11 @@
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/session_stream_rules.hpp"
 #include "protocol/jetstream/source_rules.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
+#include "protocol/subject/collision_search.hpp"
 #include "protocol/subject/transform.hpp"
 #include "protocol/time_text.hpp"
 
@@ -208,6 +210,8 @@ refusal check_republish(stream_config& config, bool pedantic) {
     if (pedantic) return pedantic_refusal("implicit republish based on subject transform");
     republish.src = republish.dest = config.subject_transform->dest;
   }
+  if (subject_weight(republish.dest) * config.subjects.size() > max_subject_comparisons)
+    return invalid_config("republish destination is too long for so many subjects");
   const bool cycle =
       std::any_of(config.subjects.begin(), config.subjects.end(), [&](const std::string& subject) {
         return subjects_collide(republish.dest, subject);
@@ -286,6 +290,27 @@ void apply_seal(stream_config& config) {
   config.allow_rollup_hdrs = false;
 }
 
+refusal check_stream_fields(stream_config& config, const stream_rules_context& context,
+                            bool is_repeated) {
+  if (refusal e = check_name_and_texts(config)) return e;
+  if (refusal e = check_session_stream(config)) return e;
+  if (refusal e = check_limits(config, context.pedantic)) return e;
+  if (refusal e = check_duplicate_window(config, context)) return e;
+  if (refusal e = check_features(config, context.pedantic)) return e;
+  const stream_config* existing = context.find_stream ? context.find_stream(config.name) : nullptr;
+  // Of the long lists, a first check changes nothing but a missing subject.
+  if (!is_repeated)
+    if (refusal e = check_sources(config, context)) return e;
+  if (!is_repeated || config.subjects.size() == 1)
+    if (refusal e = check_stream_subjects(config, existing)) return e;
+  if (refusal e = check_max_bytes(config, context.account)) return e;
+  if (refusal e = check_subject_transform(config)) return e;
+  if (refusal e = check_republish(config, context.pedantic)) return e;
+  if (refusal e = check_options(config)) return e;
+  if (refusal e = check_stream_lines(config)) return e;
+  return check_placement(config);
+}
+
 } // namespace
 
 bool is_asset_name(std::string_view name) {
@@ -293,19 +318,7 @@ bool is_asset_name(std::string_view name) {
 }
 
 refusal check_stream_config(stream_config& config, const stream_rules_context& context) {
-  if (refusal e = check_name_and_texts(config)) return e;
-  if (refusal e = check_session_stream(config)) return e;
-  if (refusal e = check_limits(config, context.pedantic)) return e;
-  if (refusal e = check_duplicate_window(config, context)) return e;
-  if (refusal e = check_features(config, context.pedantic)) return e;
-  if (refusal e = check_sources(config, context)) return e;
-  if (refusal e = check_stream_subjects(config)) return e;
-  if (refusal e = check_max_bytes(config, context.account)) return e;
-  if (refusal e = check_subject_transform(config)) return e;
-  if (refusal e = check_republish(config, context.pedantic)) return e;
-  if (refusal e = check_options(config)) return e;
-  if (refusal e = check_stream_lines(config)) return e;
-  return check_placement(config);
+  return check_stream_fields(config, context, false);
 }
 
 refusal check_stream_create(std::string_view name, stream_config& config,
@@ -337,7 +350,7 @@ refusal check_stream_update(std::string_view name, stream_config& config,
   if (name != config.name) return make_api_error(api_errc::stream_mismatch);
   if (existing == nullptr) return make_api_error(api_errc::stream_not_found);
   // The Go server checks what it has filled in as well, but only here.
-  if (refusal e = check_stream_config(config, context)) return e;
+  if (refusal e = check_stream_fields(config, context, true)) return e;
   set_required_api_level(config);
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);

@@ -4,6 +4,7 @@
 
 #include "protocol/jetstream/overlap_finder.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "protocol/json/syntax.hpp"
 #include "protocol/subject/subject.hpp"
@@ -38,22 +39,22 @@ refusal check_stream_subject(std::string_view subject, const stream_config& conf
 
 } // namespace
 
-refusal check_stream_subjects(stream_config& config) {
+refusal check_stream_subjects(stream_config& config, const stream_config* existing) {
   if (config.subjects.empty()) {
     if (!config.mirror && config.sources.empty()) config.subjects.push_back(config.name);
     return std::nullopt;
   }
-  const overlap_finder others{config.subjects};
-  if (others.comparisons() > max_subject_comparisons) {
-    return invalid_config("too many subjects with wildcards");
-  }
+  comparison_budget budget(comparisons_for(config.subjects.size()));
+  const auto overlap = existing != nullptr && existing->subjects == config.subjects
+                           ? std::nullopt
+                           : first_overlap(config.subjects, budget);
+  if (!overlap && budget.is_spent()) return too_many_comparisons_error("subjects");
   for (size_t i = 0; i < config.subjects.size(); ++i) {
     const std::string& subject = config.subjects[i];
     if (refusal e = check_stream_subject(subject, config)) return e;
-    const size_t other = others.find(subject, i + 1);
-    if (other < config.subjects.size()) {
+    if (overlap && overlap->first == i) {
       return invalid_config("subject " + quoted_excerpt(subject) + " overlaps with "
-                            + quoted_excerpt(config.subjects[other]));
+                            + quoted_excerpt(config.subjects[overlap->second]));
     }
   }
   return std::nullopt;
@@ -78,7 +79,8 @@ refusal check_mapping(const transform_config& transform, api_errc code) {
 }
 
 bool subjects_overlap(std::span<const std::string> subjects, std::span<const std::string> others) {
-  return overlap_finder{subjects}.overlaps(others);
+  comparison_budget unlimited(SIZE_MAX);
+  return overlap_finder{subjects}.overlaps(others, unlimited);
 }
 
 } // namespace troupe

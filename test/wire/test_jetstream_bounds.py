@@ -1,7 +1,8 @@
 """The API's bounds: the largest requests and answers, and the share of each account."""
 
 from harness import pub, wait_until
-from harness.jetstream_accounts import accounts, code, next_json
+from harness.jetstream import Asker
+from harness.jetstream_accounts import AccountCase, accounts, code, next_json
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, Caller, ReplicaCase
 
@@ -27,3 +28,32 @@ class Shares(ReplicaCase):
         a.c.send(pub("$JS.API.CONSUMER.INFO.S.c", "", f"{a.inbox}.x") * 40)
         self.assertEqual(code(next_json(a.c)[1]), 10008)
         self.assertIsNone(code(b.api("STREAM.NAMES")))
+
+
+@troupe_only
+class Sizes(AccountCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.a = Asker(self, self.server_with(ON + "max_payload: 2MB\n"))
+
+    def consumer(self, name: str, **config: object) -> int | None:
+        return code(self.a.api(f"CONSUMER.CREATE.S.{name}", {"stream_name": "S", "config": {"durable_name": name, **config}}))
+
+    def test_the_largest_lists_are_taken_and_larger_ones_refused(self) -> None:
+        most = [f"s.*.{n}" for n in range(4096)]
+        self.a.create("S", subjects=most, allow_direct=True)
+        self.assertIsNone(self.consumer("c", filter_subjects=most))
+        self.assertIn(b"404", self.a.ask("$JS.API.DIRECT.GET.S", {"multi_last": most})[0])
+        for subjects in ([*most, "more"], ["a." * 51 + str(n) for n in range(990)]):
+            self.assertEqual(code(self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": subjects})), 10052)
+            self.assertEqual(self.consumer("d", filter_subjects=subjects), 10052)
+            self.assertIn(b"413 Request Too Large", self.a.ask("$JS.API.DIRECT.GET.S", {"multi_last": subjects})[0])
+
+    def test_an_oversized_body_is_refused_unread(self) -> None:
+        self.a.create("S", allow_direct=True)
+        self.consumer("c")
+        for body in ("{}" * 16385, "{}" + " " * 2**20):
+            for call in ("STREAM.NAMES", "STREAM.PURGE.S", "STREAM.CREATE.T"):
+                self.assertEqual(code(self.a.api(call, body)), 10003)
+            for call in ("DIRECT.GET.S", "DIRECT.GET.S.key", "CONSUMER.MSG.NEXT.S.c"):
+                self.assertIn(b"request too large", self.a.ask("$JS.API." + call, body)[0].lower())

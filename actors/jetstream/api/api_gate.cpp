@@ -16,6 +16,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/advisory.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/json/syntax.hpp"
 
 namespace troupe::jetstream {
@@ -215,10 +216,17 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
                         : is_origin;
   if (!acts || is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
-  auto request = std::make_shared<const api_request>(api_request{
-      served.account, std::string(m.subject), std::string(m.reply), std::string(m.headers()),
-      std::string(m.payload.substr(m.headers().size())), m.producer, std::move(route)});
-  if (is_clustered()) enter_cluster(std::move(request), what);
+  // Each stream that a server could store has to come back from its backup.
+  const bool is_oversized = m.payload.size() > max_request_bytes
+                            || (what.call != api_call::stream_restore
+                                && is_oversized_request(m.payload.substr(m.headers().size())));
+  const std::string_view headers = is_oversized ? "" : m.headers();
+  const std::string_view body = is_oversized ? "" : m.payload.substr(headers.size());
+  auto request = std::make_shared<const api_request>(
+      api_request{served.account, std::string(m.subject), std::string(m.reply),
+                  std::string(headers), std::string(body), m.producer, std::move(route)});
+  if (is_oversized) front_.respond(request, error_response(what.call, oversized_request_error()));
+  else if (is_clustered()) enter_cluster(std::move(request), what);
   else dispatch(request);
   return true;
 }

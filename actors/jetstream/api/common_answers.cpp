@@ -5,6 +5,8 @@
 #include <cstdint>
 
 #include "config/version.hpp"
+#include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/subject/collision_search.hpp"
 
 namespace troupe::jetstream {
 
@@ -40,10 +42,14 @@ api_error consumers_beyond_error(const std::string& names) {
 
 std::optional<api_error> read_list_request(api_call call, std::string_view body,
                                            unknown_fields rule, stream_list_request& out) {
-  if (call == api_call::stream_list) return read_request(body, rule, out);
   stream_names_request asked;
-  auto why = read_request(body, rule, asked);
-  out = {asked.page, asked.subject};
+  const bool is_list = call == api_call::stream_list;
+  auto why = is_list ? read_request(body, rule, out) : read_request(body, rule, asked);
+  if (!is_list) out = {asked.page, asked.subject};
+  // It may be compared with each subject of the account.
+  constexpr std::size_t max_filter_weight = 32;
+  if (!why && subject_weight(out.subject) > max_filter_weight)
+    return explained_error(api_errc::bad_request, "the subject may have 256 tokens and 4096 bytes");
   return why;
 }
 

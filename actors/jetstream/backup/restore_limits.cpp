@@ -37,6 +37,7 @@ result<void> restore_limits::admit(storage::stored_consumer& consumer) {
   consumer_rules_context context;
   context.account = job_.limits.account;
   context.server = job_.limits.server;
+  context.comparisons *= 1000; // on its own thread, and beside all other consumers
   if (context.account.max_consumers <= 0 && job_.config.max_consumers <= 0)
     context.account.max_consumers = job_.limits.default_max_consumers;
   // A stream keeps its consumers when it lowers their limit, and they keep options without effect.

@@ -134,6 +134,10 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
                                  asked.pedantic};
   if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
     context.account.max_consumers = call.limits.default_max_consumers;
+  if (auto why = check_filter_count(asked.config, old != nullptr ? &old->config() : nullptr))
+    return why;
+  context.keeps_filters =
+      old != nullptr && old->config().filter_subjects == asked.config.filter_subjects;
   if (auto why = check_consumer_config(asked.config, stream, context)) return why;
   if (auto why = check_level(asked.config, call.limits.level.get())) return why;
   if (auto why = check_dead_letter(call.headers, asked.config, old)) return why;

@@ -62,9 +62,10 @@ std::vector<storage::stored_consumer> consumer_set::stored() const {
 std::vector<const consumer_core*> consumer_set::colliding(const std::vector<std::string>& filters) {
   if (filters.empty()) return colliding({std::string(any_tail)});
   std::vector<const consumer_core*> found;
+  const std::uint64_t end = by_filter_.steps() + max_subject_comparisons;
   for (const std::string& filter : filters) {
     by_filter_.for_colliding(filter, [&](const consumer_core* one) { found.push_back(one); });
-    if (found.size() <= consumers_.size()) continue;
+    if (found.size() <= consumers_.size() && by_filter_.steps() < end) continue;
     found.clear();
     for (const auto& [name, one] : consumers_)
       found.push_back(&one);

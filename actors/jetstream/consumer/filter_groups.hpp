@@ -72,6 +72,8 @@ public:
     for (const group* one : index_.colliding(filter))
       std::ranges::for_each(one->members, visit);
   }
+  /// The work of all searches so far.
+  std::uint64_t steps() const { return index_.steps(); }
 
 private:
   struct group {

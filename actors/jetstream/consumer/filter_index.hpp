@@ -70,7 +70,7 @@ public:
       const bool takes_any = token.starts_with('*') || token.starts_with('>');
       for (const std::string_view start : {takes_any ? "" : "*", ">"}) {
         for (auto one = in.children.lower_bound(start);
-             one != in.children.end() && one->first.starts_with(start); ++one)
+             one != in.children.end() && one->first.starts_with(start); ++one, ++steps_)
           next_.push_back(one->second);
         if (takes_any) return;
       }

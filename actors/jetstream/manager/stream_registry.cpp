@@ -1,27 +1,34 @@
 #include "actors/jetstream/manager/stream_registry.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "protocol/subject/subject.hpp"
+#include "protocol/jetstream/overlap_finder.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 
 namespace troupe::jetstream {
 
 namespace {
 
-/// Bounds the work for a subject of many tokens.
-constexpr std::size_t longest_stem = 256;
+/// Bounds `names`, which may have to look at each subject. Streams have a limit of their own.
+constexpr std::size_t max_account_subjects = 32'768, free_subjects_per_stream = 8;
 
-/// The tokens before the first wildcard, each with its dot. Of two subjects that collide, one's
-/// stem is a prefix of the other's.
-std::string stem_of(std::string_view subject) {
-  std::string stem;
-  for (const std::string_view token : subject_tokens{subject}) {
-    if (stem.size() > longest_stem || token.starts_with(any_token) || token.starts_with(any_tail))
-      break;
-    stem.append(token).push_back(token_separator);
-  }
-  return stem;
+/// Of its subjects, and of all its filters and transforms.
+std::size_t weight_of_config(const stream_config& config) {
+  std::size_t sum = total_weight(config.subjects);
+  const auto add = [&sum](const auto& transform) {
+    sum += std::max(subject_weight(transform.src), subject_weight(transform.dest));
+  };
+  const auto add_origin = [&](const stream_source& origin) {
+    if (!origin.filter_subject.empty()) sum += subject_weight(origin.filter_subject);
+    std::ranges::for_each(origin.subject_transforms, add);
+  };
+  if (config.subject_transform) add(*config.subject_transform);
+  if (config.republish) add(*config.republish);
+  if (config.mirror) add_origin(*config.mirror);
+  std::ranges::for_each(config.sources, add_origin);
+  return sum;
 }
 
 std::int64_t reservation_of(const stream_config* config, storage_type kind) {
@@ -34,7 +41,8 @@ std::int64_t reservation_of(const stream_config* config, storage_type kind) {
 void stream_registry::put(const stream_config& config) {
   erase(config.name);
   for (const std::string& subject : config.subjects)
-    subjects_.insert({stem_of(subject), subject, config.name});
+    subjects_.emplace(subject, config.name);
+  weight_ += total_weight(config.subjects);
   reserved_memory_ += reservation_of(&config, storage_type::memory);
   reserved_storage_ += reservation_of(&config, storage_type::file);
   configs_.emplace(config.name, config);
@@ -43,8 +51,13 @@ void stream_registry::put(const stream_config& config) {
 void stream_registry::erase(const std::string& name) {
   const auto at = configs_.find(name);
   if (at == configs_.end()) return;
-  for (const std::string& subject : at->second.subjects)
-    subjects_.erase({stem_of(subject), subject, name});
+  for (const std::string& subject : at->second.subjects) {
+    auto entry = subjects_.lower_bound(subject);
+    while (entry->second != name)
+      ++entry;
+    subjects_.erase(entry);
+  }
+  weight_ -= total_weight(at->second.subjects);
   reserved_memory_ -= reservation_of(&at->second, storage_type::memory);
   reserved_storage_ -= reservation_of(&at->second, storage_type::file);
   configs_.erase(at);
@@ -56,21 +69,12 @@ std::int64_t stream_registry::reserved(storage_type kind, std::string_view witho
 }
 
 std::vector<std::string> stream_registry::names(std::string_view filter) const {
-  std::set<std::string> found;
-  const std::string stem = stem_of(filter);
-  // The shorter stems one by one, then all that begin with the whole stem.
-  for (std::size_t end = 0;; end = stem.find(token_separator, end) + 1) {
-    const std::string prefix = stem.substr(0, end);
-    const bool whole = end == stem.size();
-    auto at = subjects_.lower_bound({prefix, "", ""});
-    if (at == subjects_.end() || !at->front().starts_with(prefix)) break;
-    for (; at != subjects_.end(); ++at) {
-      const auto& [other_stem, subject, stream] = *at;
-      if (whole ? !other_stem.starts_with(prefix) : other_stem != prefix) break;
-      if (subjects_collide(subject, filter)) found.insert(stream);
-    }
-    if (whole) break;
-  }
+  std::set<std::string_view> found;
+  comparison_budget unlimited(SIZE_MAX);
+  collision_search(filter, unlimited).any_of(subjects_, [&found](const auto& entry) {
+    found.insert(entry.second);
+    return false;
+  });
   return {found.begin(), found.end()};
 }
 
@@ -100,10 +104,40 @@ stream_rules_context stream_registry::context_for(const stream_config& config, b
   return context;
 }
 
+/// A stream that is beyond a limit already may stay as large as it is.
+std::optional<api_error> stream_registry::check_size(const stream_config& config) const {
+  const stream_config* old = find(config.name);
+  if (weight_of_config(config)
+      > std::max(max_listed_subjects, old != nullptr ? weight_of_config(*old) : 0))
+    return too_many_subjects_error("subjects");
+  const std::size_t before = old != nullptr ? total_weight(old->subjects) : 0;
+  const std::size_t after = total_weight(config.subjects);
+  const std::size_t most = max_account_subjects + free_subjects_per_stream * size();
+  if (after <= std::max(before, free_subjects_per_stream) || weight_ - before + after <= most)
+    return std::nullopt;
+  return make_api_error(api_errc::stream_invalid_config,
+                        "too many subjects in the account, maximum allowed is "
+                            + std::to_string(most));
+}
+
 std::optional<api_error> stream_registry::check_others(const stream_config& config) const {
-  for (const std::string& subject : config.subjects)
-    for (const std::string& other : names(subject))
-      if (other != config.name) return make_api_error(api_errc::stream_subject_overlap);
+  const api_error overlap = make_api_error(api_errc::stream_subject_overlap);
+  const auto is_other = [&config](const auto& entry) { return entry.second != config.name; };
+  comparison_budget forward(comparisons_for(config.subjects.size()));
+  for (const std::string& subject : config.subjects) {
+    const auto [first, last] = subjects_.equal_range(subject);
+    if (std::any_of(first, last, is_other)) return overlap;
+    if (first == last && collision_search(subject, forward).any_of(subjects_, is_other))
+      return overlap;
+  }
+  if (!forward.is_spent()) return std::nullopt;
+  // `dev.*.kind` visits each `dev.N.state`, while the other direction needs only a jump.
+  comparison_budget backward(max_subject_comparisons);
+  const overlap_finder own(config.subjects);
+  for (const auto& entry : subjects_) {
+    if (is_other(entry) && own.overlaps({&entry.first, 1}, backward)) return overlap;
+    if (backward.is_spent()) return too_many_comparisons_error("subjects");
+  }
   return std::nullopt;
 }
 
@@ -111,6 +145,13 @@ std::optional<api_error> stream_registry::check_create(std::string_view name, st
                                                        bool pedantic, const rules& by,
                                                        bool& exists) const {
   exists = false;
+  if (auto why = check_size(config)) return why;
+  return check_new(name, config, pedantic, by, exists);
+}
+
+std::optional<api_error> stream_registry::check_new(std::string_view name, stream_config& config,
+                                                    bool pedantic, const rules& by,
+                                                    bool& exists) const {
   if (auto why = check_stream_create(name, config, context_for(config, pedantic, by))) return why;
   if (const stream_config* there = find(config.name)) {
     exists = is_same_stream(config, *there);
@@ -122,6 +163,7 @@ std::optional<api_error> stream_registry::check_create(std::string_view name, st
 
 std::optional<api_error> stream_registry::check_update(std::string_view name, stream_config& config,
                                                        bool pedantic, const rules& by) const {
+  if (auto why = check_size(config)) return why;
   stream_rules_context context = context_for(config, pedantic, by);
   // The rules add only the growth of an update to the server's reservations.
   context.memory.server_reserved = by.server_reserved_memory;
@@ -138,7 +180,7 @@ std::optional<api_error> stream_registry::check_restore(std::string_view name,
     return make_api_error(api_errc::stream_name_exist_restore_failed);
   const bool sealed = std::exchange(config.sealed, false);
   bool exists = false;
-  auto why = check_create(name, config, false, by, exists);
+  auto why = check_new(name, config, false, by, exists);
   config.sealed = sealed;
   return why;
 }

@@ -3,12 +3,10 @@
 // Pure. Decides only; the manager then does it and notes it here.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,7 +38,7 @@ public:
   std::optional<api_error> check_update(std::string_view name, stream_config& config, bool pedantic,
                                         const rules& by) const;
 
-  /// A restore may bring a sealed stream, and needs a free name.
+  /// A restore may bring a sealed stream and any number of subjects, and needs a free name.
   std::optional<api_error> check_restore(std::string_view name, stream_config& config,
                                          const rules& by) const;
 
@@ -59,11 +57,14 @@ public:
 private:
   stream_rules_context context_for(const stream_config& config, bool pedantic,
                                    const rules& by) const;
+  std::optional<api_error> check_new(std::string_view name, stream_config& config, bool pedantic,
+                                     const rules& by, bool& exists) const;
+  std::optional<api_error> check_size(const stream_config& config) const;
   std::optional<api_error> check_others(const stream_config& config) const;
 
   std::map<std::string, stream_config, std::less<>> configs_;
-  /// The subjects of all streams: their tokens before the first wildcard, the subject, its stream.
-  std::set<std::array<std::string, 3>> subjects_;
+  std::multimap<std::string, std::string> subjects_; // of all streams, each with its stream
+  std::size_t weight_ = 0;                           // of those subjects
   std::int64_t reserved_memory_ = 0, reserved_storage_ = 0;
 };
 

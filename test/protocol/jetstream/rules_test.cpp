@@ -100,7 +100,54 @@ TEST_CASE("stream rules: many subjects are compared in reasonable time") {
   CHECK(refusal_of(config, {}) == 0);
   for (int i = 0; i < 1'000; ++i)
     config.subjects.push_back(std::to_string(i) + ".*");
+  CHECK(refusal_of(config, {}) == 0); // a restore may bring so many
+  config.subjects.emplace_back("*.59999");
   CHECK(refusal_of(config, {}) == 10052);
+}
+
+TEST_CASE("jetstream rules: thousands of ordinary wildcards are within the budget") {
+  stream_config stream = named_stream();
+  for (int i = 0; i < 1365; ++i) {
+    const std::string n = std::to_string(i);
+    stream.subjects.push_back("dev.*.kind" + n + ".>");
+    stream.subjects.push_back("dev." + n + ".state.>");
+    stream.subjects.push_back("region." + std::to_string(i % 10) + ".site." + n + ".*");
+  }
+  CHECK(refusal_of(stream, {}) == 0);
+  consumer_config consumer;
+  consumer.filter_subjects = stream.subjects;
+  CHECK(refusal_of(consumer, {}) == 0);
+  consumer.filter_subjects.clear();
+  for (int i = 0; i < 4096; ++i)
+    consumer.filter_subjects.push_back("a." + std::to_string(i / 256) + "."
+                                       + std::to_string(i / 16 % 16) + "." + std::to_string(i % 16)
+                                       + ".*");
+  CHECK(refusal_of(consumer, {}) == 0);
+  consumer.filter_subjects.emplace_back("more");
+  CHECK(check_filter_count(consumer, nullptr));
+  CHECK_FALSE(check_filter_count(consumer, &consumer));
+}
+
+TEST_CASE("jetstream rules: a search that cannot finish refuses") {
+  stream_config stream = named_stream();
+  for (int i = 0; i < 1024; ++i) {
+    std::string& subject = stream.subjects.emplace_back();
+    for (int bit = 0; bit < 10; ++bit)
+      subject += (i >> bit) % 2 == 0 ? "a." : "*.";
+    subject += std::to_string(i);
+  }
+  CHECK(refusal_of(stream, {}) == 10052);
+  consumer_config consumer;
+  consumer.filter_subjects = stream.subjects;
+  CHECK(refusal_of(consumer, {}) == 10052);
+}
+
+TEST_CASE("jetstream requests: bytes and values are bounded") {
+  CHECK(count_json_values(R"({"a":[1,2,"n,{\",["],"b":"\\"} null)") == 6);
+  CHECK_FALSE(is_oversized_request('"' + std::string(max_request_bytes - 2, ',') + '"'));
+  CHECK(is_oversized_request(std::string(max_request_bytes + 1, ' ')));
+  CHECK_FALSE(is_oversized_request(std::string(max_request_values, ',') + ' '));
+  CHECK(is_oversized_request(std::string(max_request_values + 1, ',')));
 }
 
 TEST_CASE("stream rules: overlapping subjects") {

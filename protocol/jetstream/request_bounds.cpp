@@ -1,0 +1,51 @@
+#include "protocol/jetstream/request_bounds.hpp"
+
+#include <string>
+
+#include "protocol/jetstream/cluster_requests.hpp"
+
+namespace troupe {
+
+size_t count_json_values(std::string_view text) {
+  size_t values = 0;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"')
+      for (++i; i < text.size() && text[i] != '"';)
+        i += text[i] == '\\' ? 2 : 1;
+    // Each value but a container's first follows a comma. `null` may be a document of many.
+    if (c == ',' || c == '{' || c == '[' || c == 'n') ++values;
+  }
+  return values;
+}
+
+size_t json_cost(std::string_view text) {
+  return text.size() + count_json_values(text) * (max_request_bytes / max_request_values);
+}
+
+bool is_oversized_request(std::string_view body) {
+  return body.size() > max_request_bytes
+         || (body.size() > max_request_values && count_json_values(body) > max_request_values);
+}
+
+api_error oversized_request_error() {
+  return explained_error(api_errc::bad_request,
+                         "a request may have " + std::to_string(max_request_bytes) + " bytes and "
+                             + std::to_string(max_request_values) + " JSON values");
+}
+
+api_error too_many_subjects_error(std::string_view what) {
+  return make_api_error(api_errc::stream_invalid_config, "too many " + std::string(what)
+                                                             + ", maximum allowed is "
+                                                             + std::to_string(max_listed_subjects)
+                                                             + ", and long ones count as several");
+}
+
+api_error too_many_comparisons_error(std::string_view what) {
+  return make_api_error(api_errc::stream_invalid_config,
+                        "too many " + std::string(what)
+                            + " with wildcards: the search for overlaps needs more than "
+                            + std::to_string(max_subject_comparisons) + " comparisons");
+}
+
+} // namespace troupe

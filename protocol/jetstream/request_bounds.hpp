@@ -1,0 +1,35 @@
+// The bounds that keep one call of the API short; docs/jetstream-accounts.md states them. They hold
+// for requests: a stored stream or consumer beyond them opens.
+//
+// Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+
+#include "protocol/jetstream/api_error.hpp"
+
+namespace troupe {
+
+inline constexpr size_t max_request_bytes = 1 << 20, max_request_values = 16'384;
+/// By `subject_weight`: of a stream, of a consumer, and of one direct get.
+inline constexpr size_t max_listed_subjects = 4096;
+/// Of one search for overlaps.
+inline constexpr size_t max_subject_comparisons = 100'000;
+constexpr size_t comparisons_for(size_t subjects) {
+  return std::max(max_subject_comparisons, 40 * subjects);
+}
+
+/// Counts the values of JSON texts, or about as many of other bytes.
+size_t count_json_values(std::string_view text);
+/// The work to read or to write it, as bytes of one long string.
+size_t json_cost(std::string_view text);
+
+bool is_oversized_request(std::string_view body);
+api_error oversized_request_error();
+/// `what`: "subjects" or "filters".
+api_error too_many_subjects_error(std::string_view what);
+api_error too_many_comparisons_error(std::string_view what);
+
+} // namespace troupe
