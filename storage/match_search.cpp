@@ -44,7 +44,7 @@ search_result match_search::next(const stream_store& store, const subject_filter
       has_read = message.error().code == errc::malformed;
       continue;
     }
-    if (filters.matches(message->subject)) {
+    if (filters.matches(message->subject, index.steps)) {
       credit_ -= std::min(credit_, cheap_misses);
       return {found, from};
     }

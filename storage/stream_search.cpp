@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "protocol/subject/literal_prefix.hpp"
+#include "storage/index/subject_filters.hpp"
 #include "storage/match_search.hpp"
 #include "storage/stream_store.hpp"
 
@@ -67,8 +68,9 @@ bool stream_store::subjects(
       from = subject;
       return false;
     }
-    --at_most;
-    ++index_.steps;
+    const size_t cost = 1 + extra_steps(subject, filter);
+    at_most -= std::min(at_most, cost);
+    index_.steps += cost;
     if (matches_filter(subject, filter) && index_.normalize(e))
       visit(subject, state_of(index_, subject, e));
     return true;

@@ -33,8 +33,9 @@ void write_list(json_writer& w, std::string_view name, std::span<const T> values
 
 /// A whole response, with what `members` writes after its type.
 template <class F>
-std::string write_response(api_call call, F members) {
+std::string write_response(api_call call, F members, size_t expected_bytes = 0) {
   std::string out;
+  out.reserve(expected_bytes);
   json_writer w{out};
   w.begin_object();
   w.member("type", response_type(call));

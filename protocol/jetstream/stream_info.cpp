@@ -81,13 +81,13 @@ void write_json(json_writer& w, const stream_state& state) {
   w.member_if("num_subjects", state.num_subjects);
   if (!state.subjects.empty()) {
     w.key("subjects");
-    w.begin_object();
-    for (const auto& [subject, count] : state.subjects)
-      w.member(subject, count);
-    w.end_object();
+    w.raw(state.subjects);
   }
   w.member_if("num_deleted", state.num_deleted);
-  write_member_if(w, "deleted", state.deleted);
+  if (!state.deleted.empty()) {
+    w.key("deleted");
+    w.raw(state.deleted);
+  }
   if (state.lost) write_member(w, "lost", *state.lost);
   w.member("consumer_count", state.consumer_count);
   w.end_object();
@@ -113,10 +113,12 @@ std::string stream_update_response(const stream_info& info) {
 }
 
 std::string stream_info_response(const stream_info& info, const api_page& subjects) {
-  return write_response(api_call::stream_info, [&](json_writer& w) {
+  const auto members = [&](json_writer& w) {
     write_page(w, subjects);
     write_info_members(w, info, api_call::stream_info);
-  });
+  };
+  const size_t lists = info.state.subjects.size() + info.state.deleted.size();
+  return write_response(api_call::stream_info, members, lists + lists / 8);
 }
 
 std::string stream_names_response(std::span<const std::string> names, const api_page& page) {

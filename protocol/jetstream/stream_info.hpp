@@ -35,9 +35,9 @@ struct stream_state {
   uint64_t last_seq = 0;
   api_time last_ts;
   int64_t num_subjects = 0;
-  std::vector<std::pair<std::string, uint64_t>> subjects; // in the order of their names
+  std::string subjects; // JSON or empty, as is `deleted`: both are long, and written in steps
   int64_t num_deleted = 0;
-  std::vector<uint64_t> deleted;
+  std::string deleted;
   std::optional<lost_messages> lost;
   int64_t consumer_count = 0;
   bool operator==(const stream_state&) const = default;

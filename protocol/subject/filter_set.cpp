@@ -62,6 +62,7 @@ void filter_set::collect(const node& n, question& q) const {
 // As deep as the shorter of the longest filter and the subject, which the protocol bounds.
 void filter_set::walk(uint32_t id, size_t at, question& q) const {
   const node& n = nodes_[id];
+  ++q.answer.visited;
   if (at == q.tokens.size()) {
     collect(n, q);
     return;

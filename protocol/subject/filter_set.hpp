@@ -31,6 +31,7 @@ public:
     bool plain = false;   // one without a queue group matched
     bool queued = false;  // one with a queue group matched the subject ...
     bool in_queue = false; // ... and its queue pattern the queue that was asked for
+    uint32_t visited = 0;  // nodes: the cost of the question
   };
 
   filter_set();

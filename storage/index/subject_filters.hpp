@@ -3,6 +3,7 @@
 // Pure.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,11 @@
 #include "protocol/subject/filter_set.hpp"
 
 namespace troupe::storage {
+
+/// The steps of a search that a comparison costs beyond the first; 0 for ordinary subjects.
+inline size_t extra_steps(std::string_view subject, std::string_view filter) {
+  return subject.size() / 128 + filter.size() / 4096;
+}
 
 class subject_filters {
 public:
@@ -32,6 +38,15 @@ public:
   bool is_one_subject() const { return !has_wildcards_ && texts_.size() == 1; }
   bool matches(std::string_view subject) const {
     return takes_all_ || (set_ ? set_->contains(subject) : matches_filter(subject, texts_.front()));
+  }
+  /// The same, and adds its extra steps: a subject may follow thousands of wildcard branches.
+  bool matches(std::string_view subject, uint64_t& steps) const {
+    constexpr uint32_t nodes_per_step = 16;
+    steps += extra_steps(subject, texts_.front());
+    if (takes_all_ || !set_) return matches(subject);
+    const filter_set::found found = set_->match(subject, filter_set::reading::literal);
+    steps += found.visited / nodes_per_step;
+    return found.plain;
   }
 
 private:

@@ -62,7 +62,7 @@ bool subject_walk::advance(const message_index& index, const subject_filters& fi
     ++index.steps;
     stream_seq at = std::exchange(visited_, {});
     if (at >= e.first && subject == subject_ && index.is_counted(at)) at = index.next_counted(at);
-    else if (filters.matches(subject) && begin(subject, e)) at = e.first;
+    else if (filters.matches(subject, index.steps) && begin(subject, e)) at = e.first;
     else return true;
     for (; at != stream_seq{} && message(at); at = index.next_counted(at))
       if (is_spent()) return pause(subject, at);

@@ -155,6 +155,29 @@ TEST_CASE("stream requests: long searches take several steps", "[jetstream]") {
   CHECK(f.messages("odd.1001") == 1);
 }
 
+TEST_CASE("stream requests: a step counts the branches of its filters", "[jetstream]") {
+  stream_fixture f;
+  std::string filters;
+  for (int i = 0; i < 256; ++i) {
+    f.publish("a.a.a.a.a.a.a.a." + std::to_string(i));
+    for (int bit = 0; bit < 8; ++bit)
+      filters += (i >> bit) % 2 == 0 ? "a." : "*.";
+    filters += R"(x",")";
+  }
+  int pauses = 0;
+  f.ask(api_call::direct_get, R"({"multi_last":[")" + filters + R"(b"]})", [&pauses] { ++pauses; });
+  CHECK(pauses >= 3);
+}
+
+TEST_CASE("stream requests: deleted sequences are written in steps", "[jetstream]") {
+  stream_fixture f;
+  for (const uint64_t seq : {1UL, 20'000UL, 20'003UL, 20'005UL})
+    f.core->append_mirrored(stream_seq{seq}, second_ns, "a", "", "", f.out);
+  const auto answers = f.ask(api_call::stream_info, R"({"deleted_details":true})",
+                             [&f] { f.core->store().remove_before(stream_seq{2}); });
+  CHECK(has(answers.at(0), R"("deleted":[20001,20002,20004],)"));
+}
+
 TEST_CASE("answers by job: wait for theirs, in their order", "[jetstream]") {
   answers_by_job held;
   const auto texts = [](const held_answers& answers) {

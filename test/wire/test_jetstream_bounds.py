@@ -57,3 +57,13 @@ class Sizes(AccountCase):
                 self.assertEqual(code(self.a.api(call, body)), 10003)
             for call in ("DIRECT.GET.S", "DIRECT.GET.S.key", "CONSUMER.MSG.NEXT.S.c"):
                 self.assertIn(b"request too large", self.a.ask("$JS.API." + call, body)[0].lower())
+
+    def test_a_page_of_large_infos_ends_early_and_says_so(self) -> None:
+        names, metadata = list("STUV"), {"escaped": "<" * 130_000}
+        for name in names:
+            self.a.create(name, storage="memory", metadata=metadata)
+            self.assertIsNone(self.consumer(name, metadata=metadata))
+        for call, key in (("STREAM.LIST", "streams"), ("CONSUMER.LIST.S", "consumers")):
+            pages = [self.a.api(call, {"offset": offset}) for offset in (0, 3)]
+            self.assertEqual([(page["total"], page["limit"]) for page in pages], [(4, 3), (4, 256)])
+            self.assertEqual([info["config"]["name"] for page in pages for info in page[key]], names)

@@ -6,6 +6,7 @@
 
 #include "config/version.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/subject/collision_search.hpp"
 
 namespace troupe::jetstream {
@@ -54,12 +55,17 @@ std::optional<api_error> read_list_request(api_call call, std::string_view body,
 }
 
 std::span<const std::string> page_of(std::span<const std::string> all, api_call call,
-                                     const stream_list_request& asked, api_page& page) {
+                                     const stream_list_request& asked,
+                                     const stream_registry& registry, api_page& page) {
   page.total = static_cast<std::int64_t>(all.size());
   page.offset = std::min(asked.page.offset, page.total);
   page.limit = call == api_call::stream_names ? names_per_page : infos_per_page;
-  return all.subspan(static_cast<std::size_t>(page.offset),
-                     static_cast<std::size_t>(std::min(page.limit, page.total - page.offset)));
+  const auto names =
+      all.subspan(static_cast<std::size_t>(page.offset),
+                  static_cast<std::size_t>(std::min(page.limit, page.total - page.offset)));
+  if (call == api_call::stream_names) return names;
+  return fit_page(names, page,
+                  [&registry](const std::string& name) { return registry.find(name); });
 }
 
 } // namespace troupe::jetstream

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/jetstream/manager/stream_registry.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
@@ -28,7 +29,8 @@ std::optional<api_error> read_list_request(api_call call, std::string_view body,
                                            unknown_fields rule, stream_list_request& out);
 /// Sets `page`, and returns its names.
 std::span<const std::string> page_of(std::span<const std::string> all, api_call call,
-                                     const stream_list_request& asked, api_page& page);
+                                     const stream_list_request& asked,
+                                     const stream_registry& registry, api_page& page);
 
 template <class Map>
 std::vector<std::string> names_of(const Map& by_name) {

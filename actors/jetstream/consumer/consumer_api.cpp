@@ -239,15 +239,20 @@ consumer_answer list_consumers(const consumer_call& call, consumer_set& consumer
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
   const bool names_only = call.subject.call == api_call::consumer_names;
   const auto total = static_cast<std::int64_t>(consumers.public_count());
-  const api_page page{total, std::min(asked.page.offset, total),
-                      names_only ? names_per_page : infos_per_page};
-  const std::vector<std::string> shown = names_on(page, consumers);
+  api_page page{total, std::min(asked.page.offset, total),
+                names_only ? names_per_page : infos_per_page};
+  std::vector<std::string> shown = names_on(page, consumers);
   if (names_only) return {consumer_names_response(shown, page)};
   const std::uint64_t& steps = consumers.stream().store().index().steps;
   const std::uint64_t end = steps + items_per_step;
   for (const std::string& name : shown)
     if (consumer_core* one = consumers.find(name))
       if (steps >= end || !make_exact(call, consumers, *one)) return later();
+  const auto config_of = [&consumers](const std::string& name) {
+    const consumer_core* one = consumers.find(name);
+    return one != nullptr ? &one->config() : nullptr;
+  };
+  shown.resize(fit_page(shown, page, config_of).size());
   std::map<std::string, std::string> offline;
   for (const auto& [name, one] : consumers.offline())
     offline[name] = one.reason;

@@ -191,7 +191,7 @@ std::string manager_requests::list(const call& c) const {
   const std::vector<std::string> all =
       asked.subject.empty() ? names_of(c.of->streams) : c.of->registry.names(asked.subject);
   api_page page;
-  const auto names = page_of(all, c.what.call, asked, page);
+  const auto names = page_of(all, c.what.call, asked, c.of->registry, page);
   if (c.what.call == api_call::stream_names) return stream_names_response(names, page);
   std::vector<stream_handle> actors;
   std::map<std::string, std::string> offline; // until they answer

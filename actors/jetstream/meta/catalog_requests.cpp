@@ -227,7 +227,7 @@ void catalog_requests::list_with(const routed_ptr& r, const stream_list_request&
         if (!foreign.empty()) std::ranges::sort(all);
         all.erase(std::unique(all.begin(), all.end()), all.end());
         api_page page;
-        const auto names = page_of(all, r->what.call, asked, page);
+        const auto names = page_of(all, r->what.call, asked, in.registry, page);
         if (r->what.call == api_call::stream_names)
           return r->respond(stream_names_response(names, page));
         std::vector<std::string> own, theirs;

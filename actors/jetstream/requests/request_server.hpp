@@ -81,6 +81,8 @@ private:
   std::deque<api_request_ptr> held_calls_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
+  std::uint64_t turn_ = 0;
+  nanos call_time_{}; // in that turn
   // During serve_some().
   commit_log* commits_ = nullptr;
   lane* serving_ = nullptr;

@@ -1,11 +1,13 @@
 #include "actors/jetstream/requests/stream_requests.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/asset_metadata.hpp"
+#include "protocol/json/writer.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
@@ -23,51 +25,98 @@ api_error unreadable_error(stream_seq seq) {
   return make_api_error(api_errc::stream_general_error, unreadable_text(seq));
 }
 
-/// False once the list is full: a single gap may span any number of sequences.
-bool list_sequences(storage::sequence_range range, std::size_t at_most,
+/// A single gap may span any number of sequences.
+void list_sequences(storage::sequence_range range, std::size_t at_most,
                     std::vector<std::uint64_t>& list) {
   for (std::uint64_t i = 0; i < range.count && list.size() < at_most; ++i)
     list.push_back(value(range.first + i));
-  return list.size() < at_most;
+}
+
+constexpr std::size_t max_listed_subject_bytes = 8 << 20;
+
+/// One step; true at the end.
+bool list_subjects(info_progress& progress, const storage::stream_store& store) {
+  const stream_info_request& asked = progress.asked;
+  const auto note = [&](std::string_view subject, const storage::subject_state& of) {
+    if (progress.matches++ < asked.page.offset || progress.listed == subjects_per_page
+        || progress.subjects.size() >= max_listed_subject_bytes)
+      return;
+    ++progress.listed;
+    append_json_string(progress.subjects += ',', subject);
+    (progress.subjects += ':') += std::to_string(of.messages);
+  };
+  progress.has_subjects =
+      progress.has_subjects || asked.subjects_filter.empty()
+      || !store.subjects(asked.subjects_filter, progress.next_subject, items_per_step, note);
+  return progress.has_subjects;
+}
+
+/// The same. A single gap may span any number of sequences.
+bool list_deleted(info_progress& progress, const storage::stream_store& store) {
+  constexpr std::size_t max_listed = 1'000'000, per_step = 8 * items_per_step;
+  if (!progress.asked.deleted_details || store.totals().deleted == 0) return true;
+  std::vector<storage::sequence_range>& gaps = progress.gaps;
+  if (gaps.empty()) {
+    progress.has_gaps =
+        !store.deleted(progress.next_deleted, per_step, [&](storage::sequence_range gap) {
+          gap.count = std::min<std::uint64_t>(gap.count, max_listed - progress.found_deleted);
+          if (gap.count > 0) gaps.push_back(gap);
+          return (progress.found_deleted += gap.count) < max_listed;
+        });
+    std::ranges::reverse(gaps);
+  }
+  for (std::size_t n = 0; n < per_step && !gaps.empty(); ++n) {
+    (progress.deleted += ',') += std::to_string(value(gaps.back().first));
+    ++gaps.back().first;
+    if (--gaps.back().count == 0) gaps.pop_back();
+  }
+  return progress.has_gaps && gaps.empty();
+}
+
+/// The stream's front may have passed some of the numbers between the steps.
+void drop_numbers_below(std::uint64_t first, std::string& list) {
+  const char* at = list.data();
+  for (const char* const end = at + list.size(); at != end;) {
+    std::uint64_t number = 0;
+    const char* const next = std::from_chars(at + 1, end, number).ptr;
+    if (number >= first) break;
+    at = next;
+  }
+  list.erase(0, static_cast<std::size_t>(at - list.data()));
+}
+
+/// `list` has a comma in front of each item.
+std::string in_brackets(std::string list, char open, char close) {
+  if (list.empty()) return list;
+  list.front() = open;
+  list += close;
+  return list;
 }
 
 request_step serve_info(stream_request& request, const stream_core& core, const stream_facts& facts,
                         std::int64_t now, answer_sink& out) {
-  constexpr std::size_t max_listed_deleted = 1'000'000;
   if (!request.info) {
     request.info = std::make_unique<info_progress>();
     if (const auto why = read_request(request.body, facts.strict, request.info->asked))
       return refuse(request, *why, out);
   }
-  info_progress& progress = *request.info;
-  const stream_info_request& asked = progress.asked;
   const storage::stream_store& store = core.store();
-  const auto note = [&](std::string_view subject, const storage::subject_state& of) {
-    if (progress.matches++ >= asked.page.offset
-        && std::ssize(progress.subjects) < subjects_per_page)
-      progress.subjects.emplace_back(subject, of.messages);
-  };
-  if (!progress.has_subjects && !asked.subjects_filter.empty()
-      && store.subjects(asked.subjects_filter, progress.next_subject, items_per_step, note))
-    return {request_step::outcome::again};
-  progress.has_subjects = true;
-  const auto list = [&](storage::sequence_range gap) {
-    return list_sequences(gap, max_listed_deleted, progress.deleted);
-  };
-  if (asked.deleted_details && store.totals().deleted > 0
-      && store.deleted(progress.next_deleted, 8 * items_per_step, list))
+  if (!list_subjects(*request.info, store) || !list_deleted(*request.info, store))
     return {request_step::outcome::again};
 
-  stream_info info = make_stream_info(core, facts, now);
-  if (facts.alternates)
-    info.alternates =
-        facts.alternates(find_header(request.headers, entry_cluster_header).value_or(""));
-  info.state.subjects = std::move(progress.subjects);
-  info.state.deleted.assign(std::ranges::lower_bound(progress.deleted, info.state.first_seq),
-                            progress.deleted.end());
+  info_progress progress = std::move(*std::exchange(request.info, nullptr));
   api_page page;
   page.total = progress.matches;
-  if (page.total > 0) page.offset = asked.page.offset, page.limit = subjects_per_page;
+  if (page.total > 0) {
+    page.offset = progress.asked.page.offset;
+    page.limit =
+        progress.subjects.size() < max_listed_subject_bytes ? subjects_per_page : progress.listed;
+  }
+  stream_info info = make_stream_info(core, facts, now);
+  if (facts.alternates) info.alternates = facts.alternates(find_header(request.headers, entry_cluster_header).value_or(""));
+  drop_numbers_below(info.state.first_seq, progress.deleted);
+  info.state.subjects = in_brackets(std::move(progress.subjects), '{', '}');
+  info.state.deleted = in_brackets(std::move(progress.deleted), '[', ']');
   out.answer({}, stream_info_response(info, page), store.totals().last);
   return done;
 }

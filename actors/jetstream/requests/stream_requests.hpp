@@ -62,10 +62,14 @@ struct info_progress {
   stream_info_request asked;
   std::string next_subject;
   std::int64_t matches = 0;
-  std::vector<std::pair<std::string, std::uint64_t>> subjects; // of the page
+  std::int64_t listed = 0;
+  std::string subjects; // of the page: a comma and a JSON member for each
   bool has_subjects = false;
   stream_seq next_deleted{};
-  std::vector<std::uint64_t> deleted;
+  std::size_t found_deleted = 0;
+  bool has_gaps = false;
+  std::vector<storage::sequence_range> gaps; // not in `deleted` yet, descending
+  std::string deleted;                       // a comma and a number for each
 };
 
 struct purge_progress {

@@ -12,6 +12,10 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t scanned_at_once = 4096;
+/// A pass visits all sources and renews their subscriptions. With more sources than this, only so
+/// many act in one pass, and a rest follows it.
+constexpr std::size_t sources_per_pass = 256;
+constexpr std::chrono::microseconds rest_per_source{8};
 constexpr std::chrono::milliseconds checkpoint_delay{100};
 /// Lines of a checkpoint that are no positions.
 constexpr char start_time_mark = '@', identity_mark = '=', search_mark = '*';
@@ -26,14 +30,17 @@ void source_set::configure() {
     wanted[source_key(one)] = &one;
   const bool opens = !std::exchange(is_open_, true);
   if (wanted.empty() && sources_.empty()) return;
+  std::set<const source_core*> ending;
+  for (const auto& [key, source] : sources_)
+    if (!wanted.contains(key)) ending.insert(&source);
+  std::erase_if(by_inbox_, [&](const auto& one) { return ending.contains(one.second); });
+  std::erase_if(unsaved_, [&](const source_core* one) { return ending.contains(one); });
   for (auto it = sources_.begin(); it != sources_.end();) {
     if (wanted.contains(it->first)) {
       (it++)->second.on_siblings_changed();
       continue;
     }
     it->second.end();
-    std::erase_if(by_inbox_, [&](const auto& one) { return one.second == &it->second; });
-    std::erase(unsaved_, &it->second);
     unplaced_.erase(it->first);
     unknown_.erase(it->first);
     checkpointed_.erase(it->first);
@@ -215,13 +222,16 @@ request_step source_set::advance(std::int64_t wall) {
   if (const auto seq = std::exchange(host_.wanted_read, std::nullopt))
     return {request_step::outcome::needs_read, *seq};
   const request_step step = unplaced_.empty() ? request_step{} : scan();
-  if (now < deadline_) return step;
+  if (now < std::max(deadline_, rests_until_)) return step;
+  if (sources_.size() > sources_per_pass)
+    rests_until_ = later_by(now, rest_per_source * std::ssize(sources_));
+  std::size_t due = 0;
   deadline_ = never;
   changed_ = true;
   by_inbox_.clear();
   for (auto& [key, source] : sources_) {
     if (unplaced_.contains(key)) continue;
-    source.on_time(now);
+    if (source.next_deadline() <= now && ++due <= sources_per_pass) source.on_time(now);
     deadline_ = std::min(deadline_, source.next_deadline());
     for (const std::string* inbox : {&source.inbox(), &source.probe_inbox()})
       if (!inbox->empty()) by_inbox_[*inbox] = &source;

@@ -44,7 +44,7 @@ public:
   /// A bounded part of the work that is due.
   request_step advance(std::int64_t wall);
   std::int64_t next_deadline() const {
-    return host_.stream.clock().wall(std::min(deadline_, checkpoint_at_));
+    return host_.stream.clock().wall(std::min(std::max(deadline_, rests_until_), checkpoint_at_));
   }
   /// Call it after a turn's removals. True if it has staged a checkpoint, which has to be written
   /// with them.
@@ -83,6 +83,7 @@ private:
   stream_seq scan_from_{}, scan_end_{}, loaded_until_{}, saved_until_{};
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
+  std::int64_t rests_until_ = 0;                          // the same
   bool changed_ = false, is_open_ = false;
   bool is_recovering_ = false; // the search for the positions at the opening is under way
 };

@@ -118,6 +118,7 @@ answer<stream_seq> keep_search::step(const storage::stream_store& store, std::st
       const auto m = store.read(at_);
       if (would_wait(m)) return {{}, {}, at_};
       budget.spend(m);
+      if (m) budget.spend(storage::extra_steps(m->subject, filter));
       ++store.index().steps;
       if (m && matches_filter(m->subject, filter)) matches_.push_back(at_);
     }
