@@ -29,6 +29,14 @@ class Shares(ReplicaCase):
         self.assertEqual(code(next_json(a.c)[1]), 10008)
         self.assertIsNone(code(b.api("STREAM.NAMES")))
 
+    def test_a_burst_keeps_its_order_over_many_slices(self) -> None:
+        a, b = self.tenants()
+        a.create("WIDE", subjects=[f"dev.{n}.t" for n in range(4096)])
+        calls = [("NAMES", '{"subject":"dev.*.t"}')] * 30 + [("CREATE.S", '{"name":"S"}'), ("INFO.S", "")]
+        a.c.send(b"".join(pub(f"$JS.API.STREAM.{call}", body, f"{a.inbox}.x") for call, body in calls))
+        self.assertIsNone(code(b.api("STREAM.NAMES")))
+        self.assertEqual({code(next_json(a.c)[1]) for _ in calls}, {None})
+
 
 @troupe_only
 class Sizes(AccountCase):

@@ -27,6 +27,50 @@ routed_request::routed_request(api_front& to, api_request_ptr taken, nanos now)
   if (route.deadline == nanos{}) route.deadline = now + wait_for_leader;
 }
 
+// Turns.
+
+void api_router::begin_in_turn(const routed_ptr& r, std::function<void()> work) {
+  r->number = ++last_number_;
+  if (r->request->route.deadline != nanos{}) return go_on_in_turn(r, std::move(work));
+  auto begin = [this, r, work = std::move(work)] {
+    r->route.deadline = context_.now() + wait_for_leader;
+    work();
+  };
+  turns_.add(r->account(), job_stage::begins, {r, std::move(begin)});
+  take_turns();
+}
+
+void api_router::go_on_in_turn(const routed_ptr& r, std::function<void()> work) {
+  turns_.add(r->account(), job_stage::goes_on, {r, std::move(work)});
+  take_turns();
+}
+
+void api_router::decide_in_turn(const std::string& account, call_port::on_reply reply,
+                                std::function<void(call_port::on_reply)> work) {
+  const nanos too_late = context_.now() + wait_for_leader / 3;
+  auto decide = [this, too_late, reply = std::move(reply), work = std::move(work)] {
+    if (context_.now() < too_late) return work(reply);
+    call_reply again;
+    again.outcome = call_outcome::again;
+    reply(std::move(again));
+  };
+  turns_.add(account, job_stage::goes_on, {nullptr, std::move(decide)});
+  take_turns();
+}
+
+void api_router::take_turns() {
+  while (const auto job = turns_.take(context_.now())) {
+    const nanos began = steady_now();
+    job->work();
+    turns_.on_done(began, steady_now());
+  }
+}
+
+bool api_router::follows_open_change(const routed_request& r) const {
+  const auto oldest = open_changes_.lower_bound({r.account(), 0});
+  return oldest != open_changes_.end() && oldest->first == r.account() && oldest->second < r.number;
+}
+
 // Waiting.
 
 void api_router::await(const routed_ptr& r, std::function<bool()> attempt,
@@ -45,16 +89,20 @@ void api_router::later(waiting what) {
 void api_router::advance() {
   const nanos now = context_.now();
   refuse_late(now);
+  take_turns();
   while (!waits_.empty() && waits_.begin()->first <= now) {
     waiting one = std::move(waits_.extract(waits_.begin()).mapped());
-    if (now >= one.request->route.deadline) one.give_up();
-    else if (!one.attempt()) later(std::move(one));
+    const routed_ptr r = one.request;
+    go_on_in_turn(r, [this, one = std::move(one)]() mutable {
+      if (context_.now() >= one.request->route.deadline) one.give_up();
+      else if (!one.attempt()) later(std::move(one));
+    });
   }
 }
 
 nanos api_router::next_due() const {
-  return std::min(waits_.empty() ? nanos::max() : waits_.begin()->first,
-                  front_.with_awaited([](awaited_answers& all) { return all.next_due(); }));
+  return std::min({turns_.next_due(), waits_.empty() ? nanos::max() : waits_.begin()->first,
+                   front_.with_awaited([](awaited_answers& all) { return all.next_due(); })});
 }
 
 void api_router::on_peers() {
@@ -83,6 +131,8 @@ void api_router::refuse_passed(const api_request_ptr& request) const {
 
 void api_router::refuse_all() {
   refuse_late(nanos::max());
+  while (const auto job = turns_.take(nanos::max()))
+    if (job->request) job->request->refuse(api_errc::cluster_not_avail);
   for (const auto& [due, one] : std::exchange(waits_, {}))
     one.request->refuse(api_errc::cluster_not_avail);
 }
@@ -142,10 +192,13 @@ void api_router::confirm_own_removal() {
 void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat,
                             const call_port::on_reply& then) {
   const auto shared = std::make_shared<const call_body>(std::move(call));
-  if (meta_leader() != raft::node_id{}) return call_leader(r, shared, may_repeat, then);
+  const auto may_call = [this, r, is_barrier = std::holds_alternative<barrier_call>(*shared)] {
+    return meta_leader() != raft::node_id{} && !(is_barrier && follows_open_change(*r));
+  };
+  if (may_call()) return call_leader(r, shared, may_repeat, then);
   later({r,
          [=, this] {
-           if (meta_leader() == raft::node_id{}) return false;
+           if (!may_call()) return false;
            call_leader(r, shared, may_repeat, then);
            return true;
          },
@@ -155,7 +208,9 @@ void api_router::ask_leader(const routed_ptr& r, call_body call, bool may_repeat
 void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
                              bool may_repeat, const call_port::on_reply& then) {
   const auto give_up = [this, r] { refuse_without_meta(r); };
+  if (std::holds_alternative<change_call>(*call)) open_changes_.emplace(r->account(), r->number);
   calls_.call(meta_leader(), *call, r->route.deadline, [=, this](call_reply reply) {
+    open_changes_.erase({r->account(), r->number});
     if (reply.outcome == call_outcome::done) {
       if (reply.response.empty() && removes_this_server(*r))
         return await_own_removal(r, reply.index);
@@ -164,7 +219,7 @@ void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const ca
         then(reply);
         return true;
       };
-      return await(r, has_entry, give_up);
+      return go_on_in_turn(r, [=, this] { await(r, has_entry, give_up); });
     }
     if (reply.outcome != call_outcome::again && !may_repeat) return give_up();
     const auto repeat = [=, this] {
@@ -238,6 +293,7 @@ bool api_router::try_stream(const routed_ptr& r, const std::shared_ptr<stream_se
     return true;
   }
   if (search->current_at || search->is_asking || meta_leader() == raft::node_id{}) return false;
+  if (follows_open_change(*r)) return false;
   search->is_asking = true;
   calls_.call(meta_leader(), barrier_call{}, r->route.deadline, [search](const call_reply& reply) {
     search->is_asking = false;

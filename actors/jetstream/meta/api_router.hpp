@@ -12,11 +12,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/meta/account_turns.hpp"
 #include "actors/jetstream/meta/meta_replica.hpp"
 
 namespace troupe::jetstream {
@@ -43,6 +45,7 @@ struct routed_request {
   request_route route;
   mutable bool is_answered = false;
   unknown_fields strictness = unknown_fields::refused;
+  std::uint64_t number = 0; // in the order in which requests begin
 };
 using routed_ptr = std::shared_ptr<routed_request>;
 
@@ -52,6 +55,13 @@ public:
   api_router(const meta_context& context, const std::optional<meta_replica>& meta, call_port& calls,
              api_front& front)
       : context_(context), meta_(meta), calls_(calls), front_(front) {}
+
+  /// Runs `work` in the account's turn, which is now unless the actor is busy. The request's time
+  /// begins then.
+  void begin_in_turn(const routed_ptr& r, std::function<void()> work);
+  /// The same for a change at the meta leader. After a long wait the caller has to ask again.
+  void decide_in_turn(const std::string& account, call_port::on_reply reply,
+                      std::function<void(call_port::on_reply)> work);
 
   void to_stream(const routed_ptr& r);
   /// Calls `then` with the leader's reply once this node's catalog has its entry; else answers
@@ -93,6 +103,10 @@ private:
     std::function<bool()> attempt;
     std::function<void()> give_up;
   };
+  struct turn_job {
+    routed_ptr request; // null for a call
+    std::function<void()> work;
+  };
   struct stream_search {
     bool is_asking = false;
     std::optional<raft::log_index> current_at; // the catalog is current once it has this entry
@@ -104,6 +118,10 @@ private:
   bool removes_this_server(const routed_request& r) const;
   void await_own_removal(const routed_ptr& r, raft::log_index entry);
   void refuse_without_meta(const routed_ptr& r) const;
+  void go_on_in_turn(const routed_ptr& r, std::function<void()> work);
+  void take_turns();
+  /// Changes wait for their turn at the leader and barriers do not, so a barrier waits here.
+  bool follows_open_change(const routed_request& r) const;
   void later(waiting what);
   /// Those that other nodes have not answered by then.
   void refuse_late(nanos now) const;
@@ -122,6 +140,9 @@ private:
   api_front& front_;
   std::vector<routed_ptr> own_removals_; // that the leader has committed
   std::multimap<nanos, waiting> waits_;
+  account_turns<turn_job> turns_;
+  std::uint64_t last_number_ = 0;
+  std::set<std::pair<std::string, std::uint64_t>> open_changes_; // account, request
 };
 
 } // namespace troupe::jetstream

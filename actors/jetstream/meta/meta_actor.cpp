@@ -50,6 +50,7 @@ private:
   void wake();
   void on_failure(const std::string& reason);
   void take(const api_request_ptr& request);
+  void serve_in_turn(raft::node_id from, call_body call, call_port::on_reply reply);
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
 
   void obey(const operator_order& order);
@@ -117,7 +118,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
   calls_.emplace(
       context_,
       [this](raft::node_id from, call_body call, call_port::on_reply reply) {
-        serve(from, std::move(call), std::move(reply));
+        serve_in_turn(from, std::move(call), std::move(reply));
       },
       [this] {
         router_->on_peers();
@@ -218,10 +219,20 @@ void meta_actor::on_failure(const std::string& reason) {
 void meta_actor::take(const api_request_ptr& request) {
   if (domain_ == raft::domain_id{}) survey();
   const auto r = std::make_shared<routed_request>(*setup_.front, request, home().now());
-  if (!standing_.is_single) return requests_->serve(r);
+  if (!standing_.is_single) return router_->begin_in_turn(r, [this, r] { requests_->serve(r); });
   auto alone = std::make_shared<api_request>(*request);
   alone->route.purpose = request_purpose::alone;
   if (!setup_.front->submit(r->what.call, alone)) r->refuse(api_errc::cluster_not_avail);
+}
+
+void meta_actor::serve_in_turn(raft::node_id from, call_body call, call_port::on_reply reply) {
+  const auto* change = std::get_if<change_call>(&call);
+  if (change == nullptr) return serve(from, std::move(call), std::move(reply));
+  const std::string account = change->account;
+  router_->decide_in_turn(account, std::move(reply),
+                          [this, from, call = std::move(call)](call_port::on_reply to) mutable {
+                            serve(from, std::move(call), std::move(to));
+                          });
 }
 
 void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply reply) {
