@@ -1,6 +1,7 @@
 """Scenes in which one client's work could stall the others. Each prepares a fresh server for a size, and returns the work to measure."""
 
 import contextlib
+import json
 import os
 import pathlib
 import threading
@@ -12,7 +13,7 @@ from typing import Any, NamedTuple
 import nodes  # noqa: F401  (puts the harness on the path)
 
 # isort: split
-from harness import Server
+from harness import Server, pub
 from harness.bulk import BulkClient
 
 Work = Callable[[], float]  # returns how many units it has done
@@ -222,12 +223,114 @@ def cold_reads(stage: Stage, size: int) -> Work:
     return work
 
 
+def burst(stage: Stage, calls: Iterable[tuple[str, Any]], may_refuse: bool = False) -> Work:
+    """Sends the calls of the API at once."""
+    requests = [("$JS.API." + call, json.dumps(body)) for call, body in calls]
+
+    def work() -> int:
+        for answer in stage.client.ask_all(requests):
+            assert may_refuse or b'"error"' not in answer[:100], answer[:300]
+        return len(requests)
+
+    return work
+
+
+def new_stream(name: str, **config: Any) -> tuple[str, Any]:
+    return f"STREAM.CREATE.{name}", {"name": name, "storage": "memory", **config}
+
+
+def new_consumer(name: str, **config: Any) -> tuple[str, Any]:
+    return f"CONSUMER.CREATE.S.{name}", {"stream_name": "S", "config": {"durable_name": name, "ack_policy": "explicit", **config}}
+
+
+def tangled(count: int) -> list[str]:
+    """Subjects that do not overlap, which only their last token shows."""
+    return ["s." + "".join("a." if n >> bit & 1 else "*." for bit in range(11)) + str(n) for n in range(count)]
+
+
+def many_subjects(stage: Stage, size: int) -> Work:
+    """Streams of `size` subjects are created beside one with 500 wildcards that have the same prefix."""
+    stage.client.create("KINDS", subjects=[f"dev.*.kind{n}" for n in range(500)])
+    return burst(stage, (new_stream(f"S{k}", subjects=[f"dev.{n}.t{k}" for n in range(size)]) for k in range(4)))
+
+
+def tangled_subjects(stage: Stage, size: int) -> Work:
+    """Streams and consumers whose searches for overlaps use up their budget at the larger size."""
+    stage.stream()
+    return burst(stage, [new_stream("T", subjects=tangled(size)), new_consumer("c", filter_subjects=tangled(size))] * 10, may_refuse=True)
+
+
+def many_filters(stage: Stage, size: int) -> Work:
+    """A work queue gets consumers of `size` filters."""
+    stage.stream(retention="workqueue")
+    stage.fill(f"eu.0.{n}" for n in range(10_000))
+    return burst(stage, (new_consumer(f"c{k}", filter_subjects=[f"s.*.{k}.{n}" for n in range(size)]) for k in range(10)))
+
+
+def many_sources(stage: Stage, size: int) -> Work:
+    """A stream with `size` sources is created, and copies one message from each."""
+    stage.stream()
+    stage.fill(map(str, range(size)))
+    create = burst(stage, [new_stream("T", sources=[{"name": "S", "filter_subject": f"s.{n}"} for n in range(size)])])
+
+    def work() -> int:
+        create()
+        while stage.client.state("T")["messages"] < size:
+            time.sleep(0.2)
+        return size
+
+    return work
+
+
+def tangled_get(stage: Stage, size: int) -> Work:
+    """Each of 2,000 subjects follows all `size` filters of a direct get to their last token."""
+    stage.stream(allow_direct=True)
+    stage.fill("a." * 11 + f"x{n}" for n in range(2000))
+
+    def work() -> int:
+        stage.client.c.send(pub("$JS.API.DIRECT.GET.S", json.dumps({"multi_last": tangled(size)}), f"{stage.client.inbox}.get"))
+        assert b"404" in stage.client.c.read_op()
+        return 1
+
+    return work
+
+
+def stream_names(stage: Stage, size: int) -> Work:
+    """Each look-up visits all `size` subjects of the account."""
+    for k in range(10):
+        stage.client.create(f"S{k}", subjects=[f"dev.{k}.{n}.t" for n in range(size // 10)])
+    return burst(stage, [("STREAM.NAMES", {"subject": "dev.*.*.none"})] * 100)
+
+
+def large_lists(stage: Stage, size: int) -> Work:
+    """Lists of `size` streams and of as many consumers, all with 100 KB of metadata."""
+    metadata = {f"key{n}": "x" * 90 for n in range(1000)}
+    stage.stream()
+    for n in range(size):
+        burst(stage, [new_stream(f"S{n}", metadata=metadata), new_consumer(f"c{n}", metadata=metadata)])()
+    return burst(stage, [("STREAM.LIST", {}), ("CONSUMER.LIST.S", {})] * 2)
+
+
+def large_info(stage: Stage, size: int) -> Work:
+    """Infos with `size` subjects, and with ten times as many deleted sequences."""
+    stage.stream(max_msgs_per_subject=1)
+    stage.fill(f"{n:040}" for n in range(size))
+    stage.fill(["again"] * 10 * size)
+    return burst(stage, [("STREAM.INFO.S", {"subjects_filter": ">"}), ("STREAM.INFO.S", {"deleted_details": True})])
+
+
+def large_bodies(stage: Stage, size: int) -> Work:
+    """Creates with `size` unknown members."""
+    return burst(stage, [new_stream("S", **{f"member{n:040}": 1 for n in range(size)})] * 10, may_refuse=True)
+
+
 class Scene(NamedTuple):
     prepare: Callable[[Stage, int], Work]
     size: int  # the smaller one
     of: str
     unit: str  # of work
     config: str = ""
+    is_clustered: bool = False
 
 
 SCENES = {
@@ -245,3 +348,17 @@ SCENES = {
     "cold-front": Scene(cold_front, 30_000, "subjects", "publish"),
     "cold-reads": Scene(cold_reads, 10_000, "messages", "get"),
 }
+API_SCENES = {
+    "many-subjects": Scene(many_subjects, 409, "subjects", "call"),
+    "tangled-subjects": Scene(tangled_subjects, 204, "subjects", "call"),
+    "many-filters": Scene(many_filters, 409, "filters", "call"),
+    "many-sources": Scene(many_sources, 409, "sources", "source"),
+    "tangled-get": Scene(tangled_get, 204, "filters", "call"),
+    "stream-names": Scene(stream_names, 3200, "subjects", "call"),
+    "large-lists": Scene(large_lists, 10, "infos", "call"),
+    "large-info": Scene(large_info, 10_000, "subjects", "call"),
+    "large-bodies": Scene(large_bodies, 1600, "members", "call"),
+}
+API_SCENES |= {f"cluster-{name}": API_SCENES[name]._replace(is_clustered=True)
+               for name in ("many-subjects", "tangled-subjects", "stream-names", "large-lists", "large-bodies")}
+SCENES |= API_SCENES

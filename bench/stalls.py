@@ -1,5 +1,6 @@
 """Measures the scenes of stall_scenes.py at one size and at ten times that: the server's cost, and what other clients notice."""
 
+import contextlib
 import multiprocessing
 import os
 import re
@@ -14,8 +15,9 @@ from nodes import RawClient, cpu_seconds, print_head, print_row
 from stall_scenes import SCENES, Scene, Stage
 
 # isort: split
-from harness import Server
+from harness import Server, wait_until
 from harness.bulk import BulkClient
+from harness.jetstream_cluster import JetStreamCluster
 
 ROUND_TRIP_LIMIT_MS = 20
 PING_PAUSE = 0.004
@@ -82,16 +84,27 @@ def watch(server: Server, scene: Scene, stage: Stage, size: int) -> Figures:
                    server.own_memory_kib() / 1024)
 
 
+def start(binary: str, scene: Scene, store: str, stack: contextlib.ExitStack) -> Server:
+    """The only server, or the meta leader of three. Syncs are put off, so that the speed of the disk does not count."""
+    config = f'jetstream {{ sync_interval: "2m" }}\n{scene.config}\n'
+    if not scene.is_clustered:
+        server = Server("-sd", store, config=config, binary=binary, monitor=True)
+        stack.callback(server.kill)
+        return server
+    cluster = JetStreamCluster(store, [config] * 3)
+    stack.callback(cluster.kill)
+    for node in cluster.nodes:
+        node.binary = binary
+        node.start()
+    wait_until(lambda: not any(node.trouble() for node in cluster.nodes), "a healthy cluster")
+    return next(node.server for node in cluster.nodes if node.meta()["leader"] == node.name)
+
+
 def measure(binary: str, scene: Scene, size: int) -> Figures:
-    """Syncs are put off on all servers, so that the speed of the disk does not count."""
-    with tempfile.TemporaryDirectory(prefix="bench-stalls-") as store:
-        server = Server(config=f'jetstream {{ store_dir: "{store}", sync_interval: "2m" }}\n{scene.config}\n', binary=binary, monitor=True)
-        ended = threading.Event()
-        try:
-            return watch(server, scene, Stage(server, store, BulkClient(server), ended), size)
-        finally:
-            ended.set()
-            server.kill()
+    with tempfile.TemporaryDirectory(prefix="bench-stalls-") as store, contextlib.ExitStack() as stack:
+        server, ended = start(binary, scene, store, stack), threading.Event()
+        stack.callback(ended.set)
+        return watch(server, scene, Stage(server, store, BulkClient(server), ended), size)
 
 
 def medians(rounds: list[Figures]) -> Figures:
