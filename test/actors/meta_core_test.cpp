@@ -257,3 +257,13 @@ TEST_CASE("meta core: an offer that the catalog cannot hold is passed over") {
   f.core.on_offer(from, offer);
   CHECK(f.last == before);
 }
+
+TEST_CASE("meta core: a command that the nodes could not apply stays out of the log") {
+  meta_leader f(1);
+  stream_assignment stream = assignment(10, "S", nodes({1}));
+  SECTION("two names") { stream.name = "T"; }
+  SECTION("no JSON") { stream.config = "{"; }
+  const raft::log_index before = f.last;
+  CHECK_THROWS(f.core.members().propose_mended(stream));
+  CHECK(f.last == before);
+}

@@ -45,6 +45,21 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
   return {};
 }
 
+result<void> meta_catalog::check(const catalog_command& command) const {
+  if (const auto* state = std::get_if<domain_state>(&command);
+      state != nullptr && !speaks_level(state->level))
+    return error{errc::unavailable, later_level_text(state->level)};
+  const auto* stream = std::get_if<stream_assignment>(&command);
+  if (stream == nullptr) return {};
+  if (stream->peers.empty()) return error{errc::malformed, "a stream has no peers"};
+  const assignment_ptr before = find(stream->account, stream->name);
+  if (before && before->config == stream->config) return {};
+  const auto config = read_stream_config(stream->config);
+  if (!config) return config.error();
+  if (config->name != stream->name) return error{errc::malformed, "a stream has two names"};
+  return {};
+}
+
 result<void> meta_catalog::put(stream_assignment stream) {
   auto config = read_stream_config(stream.config);
   stream.unsupported = config ? "" : unsupported_text(config.error().context);

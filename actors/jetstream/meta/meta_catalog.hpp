@@ -132,6 +132,8 @@ class meta_catalog {
 public:
   /// Errors: a stream has no peers, or this release does not speak the domain's level.
   result<void> apply(raft::log_index at, const catalog_command& command);
+  /// The errors of `apply`, and a new configuration that cannot be read back.
+  result<void> check(const catalog_command& command) const;
 
   const std::map<raft::node_id, catalog_node>& nodes() const { return nodes_; }
   const std::map<std::string, catalog_account, std::less<>>& accounts() const { return accounts_; }

@@ -51,9 +51,22 @@ std::int64_t saturated_sum(std::int64_t sum, std::int64_t bytes, std::int64_t ti
 
 } // namespace
 
-void meta_core::propose(const catalog_command& command) {
+result<void> meta_core::try_propose(const catalog_command& command) {
+  if (auto ok = catalog_.check(command); !ok) return ok;
   const result<void> applied = catalog_.apply(propose_(command, catalog_.domain().level), command);
   invariant(static_cast<bool>(applied));
+  return {};
+}
+
+void meta_core::propose(const catalog_command& command) {
+  const result<void> proposed = try_propose(command);
+  invariant(static_cast<bool>(proposed));
+}
+
+std::optional<api_error> meta_core::propose_for_client(const catalog_command& command) {
+  const result<void> proposed = try_propose(command);
+  if (proposed) return std::nullopt;
+  return make_api_error(api_errc::stream_invalid_config, proposed.error().context);
 }
 
 // Nodes.
@@ -243,7 +256,7 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
   stream.name = call.stream;
   stream.config = to_json(config);
   stream.created = now;
-  propose(stream);
+  if (auto why = propose_for_client(stream)) return refusal_of(call, *why);
   return confirm(call, true);
 }
 
@@ -288,7 +301,7 @@ call_reply meta_core::update(const change_call& call) {
   if (auto why = members_.planner().update(stream, config, call.favorite))
     return refusal_of(call, *why);
   stream.config = to_json(config);
-  propose(stream);
+  if (auto why = propose_for_client(stream)) return refusal_of(call, *why);
   return confirm(call, true);
 }
 

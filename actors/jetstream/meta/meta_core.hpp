@@ -46,7 +46,11 @@ public:
   std::string raise_level();
 
 private:
+  /// Keeps a command out of the log if it would fail there, on every node and at every start.
+  result<void> try_propose(const catalog_command& command);
   void propose(const catalog_command& command);
+  /// The same for a client's configuration, whose fault is no violated invariant.
+  std::optional<api_error> propose_for_client(const catalog_command& command);
   /// The nodes that are up, have made no offer, and are not overdue.
   std::vector<raft::node_id> awaited() const;
   void adopt();
