@@ -267,3 +267,33 @@ TEST_CASE("meta core: a command that the nodes could not apply stays out of the 
   CHECK_THROWS(f.core.members().propose_mended(stream));
   CHECK(f.last == before);
 }
+
+TEST_CASE("meta core: scaling needs room in the account for the stream's messages") {
+  meta_leader f(3);
+  f.view.size_of = [](std::uint64_t) { return 100U; };
+  f.core.on_view(f.view);
+  REQUIRE(f.create("S") == 0);
+  REQUIRE(f.create("T", sized(3, -1)) == 0);
+  SECTION("a plain limit") { f.caller.limits.max_storage = 599; }
+  SECTION("a tier") {
+    f.caller.tier = "R3";
+    f.caller.limits.max_streams = 1;
+    CHECK(f.update("S", sized(3, -1)) == too_many_streams);
+    f.caller.limits.max_streams = 2;
+    f.caller.limits.max_storage = 199;
+  }
+  CHECK(f.update("S", sized(3, -1)) == no_storage);
+  ++f.caller.limits.max_storage;
+  CHECK(f.update("S", sized(3, -1)) == 0);
+}
+
+TEST_CASE("meta core: a cancellation takes no room back that another stream has got") {
+  meta_leader f(3);
+  f.caller.limits.max_storage = 300;
+  REQUIRE(f.create("S", sized(3, 100)) == 0);
+  REQUIRE(f.update("S", sized(1, 100)) == 0);
+  REQUIRE(f.create("T", sized(1, 1)) == 0);
+  CHECK(f.change(api_call::stream_cancel_move, "S") == no_storage);
+  REQUIRE(f.change(api_call::stream_delete, "T") == 0);
+  CHECK(f.change(api_call::stream_cancel_move, "S") == 0);
+}

@@ -6,7 +6,7 @@ import signal
 
 from harness.account_server import AccountServer
 from harness.client import pub
-from harness.jetstream_accounts import TokenAsker
+from harness.jetstream_accounts import TokenAsker, accounts, code
 from harness.nkeys import ACCOUNT, Key, Operator
 from harness.replica_case import ON, ReplicaCase
 from harness.server import wait_until
@@ -62,3 +62,17 @@ class Bounds(ReplicaCase):
         wait_until(lambda: web.count(account.public) >= asked + 6, "a fetch of each node for its store, and one for the catalog")
         web.accounts[account.public] = claims
         wait_until(lambda: sum(node.server.json("/jsz")["messages"] for node in nodes) == 3, "all replicas, without a login")
+
+
+class Tenant(ReplicaCase):
+    login = {"user": "A", "pass": "p"}
+    config = ON + accounts(A="jetstream { max_file: 1MB, max_mem: 0, max_streams: 40 }")
+
+    def test_scaling_keeps_the_limit_of_the_account(self) -> None:
+        nodes = self.form(self.config)
+        a = self.at(self.stream("S", 1))
+        a.store("s.a", "x" * 400_000)
+        for node in nodes:
+            wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1], "the size")
+        config = a.api("STREAM.INFO.S")["config"]
+        self.assertEqual([code(a.api("STREAM.UPDATE.S", {**config, "num_replicas": n})) for n in (3, 2)], [10047, None])

@@ -35,9 +35,8 @@ std::optional<api_error> check_member_body(const routed_request& r) {
 
 } // namespace
 
-void member_requests::serve(const routed_ptr& r) {
+void member_requests::serve(const routed_ptr& r, change_call call) {
   if (const auto why = check_member_body(*r)) return r->refuse(*why);
-  change_call call;
   call.what = r->what.call;
   call.account = is_system_call(call.what) ? std::string(r->what.account) : r->account();
   call.stream = r->what.stream;

@@ -14,8 +14,8 @@ public:
   member_requests(api_router& router, call_port& calls, const stream_catalog& local)
       : router_(router), calls_(calls), local_(local) {}
 
-  /// A call with `changes_members`, whose caller may make it.
-  void serve(const routed_ptr& r);
+  /// A call with `changes_members`, whose caller may make it. `call` may bring limits.
+  void serve(const routed_ptr& r, change_call call = {});
 
 private:
   /// With the info of a stream in another account, from a node that has this version.

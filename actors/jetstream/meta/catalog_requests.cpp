@@ -49,6 +49,7 @@ void catalog_requests::serve(const routed_ptr& r) {
 void catalog_requests::serve_account(const routed_ptr& r, const caller& of) {
   using enum api_call;
   const api_call asked = r->what.call;
+  if (asked == stream_cancel_move) return cancel_change(r, of);
   if (changes_members(asked)) return members_.serve(r);
   switch (asked) {
   case api_call::account_info:
@@ -176,6 +177,18 @@ void catalog_requests::remove(const routed_ptr& r, const change_call& call,
       return true;
     };
     router_.await(r, has_ended, answer);
+  });
+}
+
+/// The limits are those for the replicas that the stream returns to.
+void catalog_requests::cancel_change(const routed_ptr& r, const caller& of) {
+  router_.ask_leader(r, barrier_call{}, true, [this, r, of](const call_reply&) {
+    const assignment_ptr stream = router_.find(r->account(), r->what.stream);
+    if (!stream) return r->refuse(api_errc::stream_not_found);
+    if (!stream->is_changing()) return members_.serve(r);
+    auto call = call_for(*r, of, stream->origin_replicas());
+    if (!call) return r->refuse(api_errc::no_limits);
+    members_.serve(r, std::move(*call));
   });
 }
 

@@ -47,6 +47,7 @@ private:
   void check_consumers(const routed_ptr& r, const change_call& call, const stream_config& next);
   void propose(const routed_ptr& r, const change_call& call);
   void remove(const routed_ptr& r, const change_call& call, const std::string& response);
+  void cancel_change(const routed_ptr& r, const caller& of);
   void restore(const routed_ptr& r, const caller& of);
   void list(const routed_ptr& r);
   /// `foreign`: the streams of nats-server during a migration.

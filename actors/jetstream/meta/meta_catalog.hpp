@@ -91,6 +91,10 @@ struct stream_assignment {
   const std::vector<raft::node_id>& goal() const {
     return is_changing() ? moves.change.wanted : peers;
   }
+  /// Its `num_replicas` before the change that is under way.
+  std::int64_t origin_replicas() const {
+    return outline_stream_config(name, moves.change.origin_config).num_replicas;
+  }
   /// 0: it has one replica, and needs none.
   std::uint64_t group() const {
     if (peers.size() == 1 && !is_changing()) return 0;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
 #include <tuple>
 #include <utility>
 
@@ -40,13 +39,6 @@ bool can_adopt(const stream_assignment& stream, raft::node_id from) {
   return config && config->name == stream.name && stream.id > value(raft::calls_group)
          && (stream.moves.group == 0 || stream.moves.group > value(raft::calls_group))
          && std::ranges::count(stream.peers, from) == 1;
-}
-
-std::int64_t saturated_sum(std::int64_t sum, std::int64_t bytes, std::int64_t times) {
-  for (; times > 0; --times)
-    sum +=
-        std::min(std::max<std::int64_t>(bytes, 0), std::numeric_limits<std::int64_t>::max() - sum);
-  return sum;
 }
 
 } // namespace
@@ -193,37 +185,24 @@ call_reply meta_core::change(const change_call& call, std::int64_t now, std::uin
   if (call.what == api_call::stream_create) return create(call, now, new_id);
   if (call.what == api_call::stream_restore) return check_restore(call);
   if (changes_members(call.what)) {
+    if (const auto why = check_cancel(call)) return refusal_of(call, *why);
     if (const auto why = members_.order(call)) return refusal_of(call, *why);
     return catalog_.find(call.account, call.stream) ? confirm(call, true) : call_reply{};
   }
   return call.what == api_call::stream_update ? update(call) : remove(call);
 }
 
-/// A tier counts its own streams, and each byte once. A plain limit counts every replica.
-stream_registry::rules meta_core::rules_for(const change_call& call,
-                                            const stream_config& config) const {
-  stream_registry::rules by;
-  by.account = call.limits;
-  by.server = call.server;
-  by.in_cluster = stream_registry::rules::others{};
-  const jetstream_limits& limits = call.limits;
-  if (limits.max_streams <= 0 && limits.max_memory < 0 && limits.max_storage < 0) return by;
-  const std::int64_t replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
-  const bool is_tiered = !call.tier.empty();
-  const auto reserve = [&](const stream_config& of, std::int64_t times) {
-    std::int64_t& sum = of.storage == storage_type::memory ? by.in_cluster->reserved_memory
-                                                           : by.in_cluster->reserved_storage;
-    sum = saturated_sum(sum, of.max_bytes, times);
-  };
-  const catalog_account& in = catalog_.account(call.account);
-  for (const auto& [name, stream] : in.streams) {
-    const stream_config& other = *in.registry.find(name);
-    if (name == call.stream || (is_tiered && other.num_replicas != replicas)) continue;
-    ++by.in_cluster->streams;
-    reserve(other, is_tiered ? 1 : std::clamp<std::int64_t>(other.num_replicas, 1, 5));
-  }
-  if (!is_tiered) reserve(config, replicas - 1);
-  return by;
+stream_admission meta_core::admission(const change_call& call) const {
+  return {catalog_, view_, call};
+}
+
+std::optional<api_error> meta_core::check_cancel(const change_call& call) const {
+  const assignment_ptr stream = catalog_.find(call.account, call.stream);
+  if (call.what != api_call::stream_cancel_move || !stream || !stream->is_changing())
+    return std::nullopt;
+  stream_config config = *catalog_.account(call.account).registry.find(call.stream);
+  config.num_replicas = stream->origin_replicas();
+  return admission(call).check_scaling(config);
 }
 
 call_reply meta_core::confirm(const change_call& call, bool has_changed) const {
@@ -243,7 +222,7 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
   bool exists = false;
   if (auto why = catalog_.account(call.account)
                      .registry.check_create(call.stream, config, asked.pedantic,
-                                            rules_for(call, config), exists))
+                                            admission(call).rules_for(config), exists))
     return refusal_of(call, *why);
   if (exists) return confirm(call, false);
   stream_assignment stream;
@@ -267,8 +246,9 @@ call_reply meta_core::check_restore(const change_call& call) const {
     return refusal_of(call, *why);
   stream_config& config = asked.config;
   if (auto why = check_level(config, catalog_.domain().level)) return refusal_of(call, *why);
-  if (auto why = catalog_.account(call.account)
-                     .registry.check_restore(call.stream, config, rules_for(call, config)))
+  if (auto why =
+          catalog_.account(call.account)
+              .registry.check_restore(call.stream, config, admission(call).rules_for(config)))
     return refusal_of(call, *why);
   call_reply out;
   const placement_request request{config,      call.cluster,        view_.unique_tag,
@@ -285,18 +265,17 @@ call_reply meta_core::update(const change_call& call) {
   stream_config& config = asked.config;
   if (auto why = check_level(config, catalog_.domain().level)) return refusal_of(call, *why);
   const stream_registry& registry = catalog_.account(call.account).registry;
-  if (auto why =
-          registry.check_update(call.stream, config, asked.pedantic, rules_for(call, config)))
+  if (auto why = registry.check_update(call.stream, config, asked.pedantic,
+                                       admission(call).rules_for(config)))
     return refusal_of(call, *why);
+  if (auto why = admission(call).check_scaling(config)) return refusal_of(call, *why);
   const stream_config& old = *registry.find(call.stream);
   stream_assignment stream = *catalog_.find(call.account, call.stream);
   const std::int64_t growth =
       std::max<std::int64_t>(config.max_bytes, 0) - std::max<std::int64_t>(old.max_bytes, 0);
   for (const raft::node_id peer : stream.peers) {
     if (!has_room(catalog_, view_.nodes, peer, config.storage, growth))
-      return refusal_of(call, make_api_error(config.storage == storage_type::memory
-                                                 ? api_errc::memory_resources_exceeded
-                                                 : api_errc::storage_resources_exceeded));
+      return refusal_of(call, lack_of_room(config.storage));
   }
   if (auto why = members_.planner().update(stream, config, call.favorite))
     return refusal_of(call, *why);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/jetstream/members/member_core.hpp"
+#include "actors/jetstream/meta/admission.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/meta/placement.hpp"
 
@@ -63,7 +64,9 @@ private:
   void set_level(level_number level);
   call_reply update(const change_call& call);
   call_reply remove(const change_call& call);
-  stream_registry::rules rules_for(const change_call& call, const stream_config& config) const;
+  stream_admission admission(const change_call& call) const;
+  /// The cancellation of a scaling is a scaling too.
+  std::optional<api_error> check_cancel(const change_call& call) const;
   call_reply confirm(const change_call& call, bool has_changed) const;
 
   meta_catalog catalog_;

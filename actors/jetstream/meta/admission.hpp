@@ -1,0 +1,42 @@
+// The limits of one account in a cluster, for one call that adds or changes a stream.
+//
+// Pure. Part of `meta_core`; lives no longer than the decision on that call.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "actors/jetstream/meta/meta_calls.hpp"
+#include "actors/jetstream/meta/placement.hpp"
+
+namespace troupe::jetstream {
+
+class stream_admission {
+public:
+  stream_admission(const meta_catalog& catalog, const domain_view& view, const change_call& call)
+      : catalog_(catalog), view_(view), call_(call) {}
+
+  stream_registry::rules rules_for(const stream_config& config) const;
+  /// With other replicas a stream's messages count more often, or in another tier.
+  std::optional<api_error> check_scaling(const stream_config& next) const;
+
+private:
+  struct counted_stream {
+    const stream_assignment* entry;
+    const stream_config* config;
+  };
+
+  /// The streams that share the call's limits with that one: those of its tier, or all.
+  std::vector<counted_stream> others(const stream_config& config) const;
+  /// A tier counts each byte once, and a plain limit for every replica.
+  std::int64_t copies_of(const stream_config& config) const;
+
+  const meta_catalog& catalog_;
+  const domain_view& view_;
+  const change_call& call_;
+};
+
+api_error lack_of_room(storage_type kind);
+
+} // namespace troupe::jetstream
