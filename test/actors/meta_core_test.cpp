@@ -297,3 +297,19 @@ TEST_CASE("meta core: a cancellation takes no room back that another stream has 
   REQUIRE(f.change(api_call::stream_delete, "T") == 0);
   CHECK(f.change(api_call::stream_cancel_move, "S") == 0);
 }
+
+TEST_CASE("meta core: an adopted stream leaves the subjects of other streams to them") {
+  meta_leader f(1);
+  REQUIRE(f.create("T", R"(,"subjects":["a.b"])") == 0);
+  f.core.on_offer(raft::node_id{1},
+                  {{{assignment(10, "S", nodes({1}), R"(,"subjects":["a.*","b","*.b"])"), 5}}});
+  const stream_config* config = f.catalog.account("A").registry.find("S");
+  REQUIRE(config != nullptr);
+  CHECK(config->subjects == std::vector<std::string>{"b"});
+  CHECK(config->metadata.at(std::string(dropped_subjects_key)) == "a.* *.b");
+  CHECK(f.core.take_warnings().size() == 1);
+  f.core.on_offer(raft::node_id{1},
+                  {{{assignment(11, "AUDIT", nodes({1}), R"(,"subjects":["o.audit"])"), 5},
+                    {assignment(12, "ORDERS", nodes({1}), R"(,"subjects":["o.>"])"), 5}}});
+  CHECK(f.catalog.account("A").registry.names("o.>") == std::vector<std::string>{"ORDERS"});
+}

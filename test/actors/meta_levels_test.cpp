@@ -130,3 +130,22 @@ TEST_CASE(
   CHECK(f.catalog.load_of(raft::node_id{1}).reserved_storage == 0);
   CHECK(answer(stream_create, "T", R"(,"subjects":["s"])").empty());
 }
+
+TEST_CASE("levels: an offered stream waits for its level, with its name, subjects and count") {
+  rolled_cluster f;
+  const offer_call offer{
+      {{assignment(10, "S", nodes({1}), R"(,"subjects":["s"],"metadata":{"next":"1"})"), 5}}};
+  f.core.on_offer(raft::node_id{1}, offer);
+  f.core.on_offer(raft::node_id{1}, offer);
+  CHECK(f.catalog.accounts().empty());
+  CHECK(f.core.take_warnings().size() == 1);
+  CHECK(f.create("S") == 10008);
+  CHECK(says(f.reply.response, "troupe cluster upgrade"));
+  CHECK(f.create("T", R"(,"subjects":["s"])") == 10065);
+  f.caller.limits.max_streams = 1;
+  CHECK(f.create("T") == 10027);
+  f.core.raise_level();
+  f.core.on_offer(raft::node_id{1}, offer);
+  CHECK(f.stream("S").id == 10);
+  CHECK(f.update("S") == 0);
+}

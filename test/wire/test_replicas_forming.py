@@ -191,6 +191,19 @@ class Stores(ReplicaCase):
         wait_until(lambda: self.at(nodes[0]).api("STREAM.NAMES")["streams"] == ["OWN", "S"], "the adoption")
         self.assertEqual([self.at(nodes[2]).bodies(name) for name in ("S", "OWN")], [{1: b"cluster"}, {1: b"n2"}])
 
+    def test_a_later_node_takes_no_subject(self) -> None:
+        nodes = self.plan([ON] * 3)
+        self.fill_alone(nodes[2], OWN=1)
+        for node in nodes[:2]:
+            node.routes = nodes[:2]
+        self.cluster.start(*nodes[:2])
+        self.at(nodes[0]).create("FIRST", subjects=["OWN"])
+        self.cluster.start(nodes[2])
+        a = self.at(nodes[2])
+        wait_until(lambda: a.api("STREAM.INFO.OWN")["config"]["metadata"].get("_troupe.dropped_subjects") == "OWN", "the adoption")
+        a.store("OWN", "once")
+        self.assertEqual([a.bodies(name) for name in ("FIRST", "OWN")], [{1: b"once"}, {1: b"n2"}])
+
     def test_the_folder_of_a_deleted_replica_fills_the_others(self) -> None:
         nodes = self.form()
         keeper = self.others(self.stream())[0]

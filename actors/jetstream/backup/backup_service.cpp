@@ -6,6 +6,7 @@
 
 #include "actors/jetstream/backup/snapshot_sender.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
+#include "actors/jetstream/meta/adoption.hpp"
 #include "actors/jetstream/migrate/copy_worker.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/observe/logger.hpp"
@@ -193,6 +194,12 @@ bool backup_service::answer_if_done(restored_stream& restored) {
                        restored.info = std::make_shared<const stream_info>(s.info);
                      });
     if (stream->wish && !awaits_only_absent_servers(*restored.info)) return false;
+    if (const stream_config& now = restored.info->config;
+        now.subjects != job.config.subjects
+        && now.metadata.contains(std::string(dropped_subjects_key)))
+      job.failure = make_api_error(
+          api_errc::stream_restore,
+          "the stream has its messages, but another one has taken subjects of it meanwhile");
   } else if (is_departing_) {
     job.failure = make_api_error(api_errc::stream_restore, server_departs);
     // It may have confirmed publishes since its start.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "protocol/jetstream/cluster_requests.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -40,6 +42,7 @@ stream_admission::others(const stream_config& config) const {
     }
   };
   add(catalog_.account(call_.account));
+  add(waiting_);
   return out;
 }
 
@@ -62,6 +65,15 @@ stream_registry::rules stream_admission::rules_for(const stream_config& config) 
   }
   by.in_cluster = sums;
   return by;
+}
+
+std::optional<api_error> stream_admission::check_reserved(const stream_config& config) const {
+  if (const auto at = waiting_.streams.find(call_.stream); at != waiting_.streams.end())
+    return explained_error(api_errc::cluster_not_avail,
+                           "a stream of this name exists: " + at->second->unsupported);
+  const stream_config* old = catalog_.account(call_.account).registry.find(call_.stream);
+  if (old != nullptr && old->subjects == config.subjects) return std::nullopt;
+  return waiting_.registry.check_others(config);
 }
 
 std::optional<api_error> stream_admission::check_scaling(const stream_config& next) const {

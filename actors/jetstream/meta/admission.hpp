@@ -14,10 +14,14 @@ namespace troupe::jetstream {
 
 class stream_admission {
 public:
-  stream_admission(const meta_catalog& catalog, const domain_view& view, const change_call& call)
-      : catalog_(catalog), view_(view), call_(call) {}
+  /// `waiting`: the account's streams that the catalog is going to adopt.
+  stream_admission(const meta_catalog& catalog, const domain_view& view,
+                   const catalog_account& waiting, const change_call& call)
+      : catalog_(catalog), view_(view), waiting_(waiting), call_(call) {}
 
   stream_registry::rules rules_for(const stream_config& config) const;
+  /// Against the streams that are on their way into the catalog.
+  std::optional<api_error> check_reserved(const stream_config& config) const;
   /// With other replicas a stream's messages count more often, or in another tier.
   std::optional<api_error> check_scaling(const stream_config& next) const;
 
@@ -34,6 +38,7 @@ private:
 
   const meta_catalog& catalog_;
   const domain_view& view_;
+  const catalog_account& waiting_;
   const change_call& call_;
 };
 

@@ -24,6 +24,23 @@ void fields(auto& io, stream_moves& x) { io(x.group, x.founder, x.leaving, x.cha
 void fields(auto& io, catalog_lists& x) { io(x.nodes, x.streams, x.tombstones); }
 void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
 
+void catalog_account::put(stream_assignment stream, const stream_config& config) {
+  registry.put(config);
+  assignment_ptr& slot = streams[stream.name];
+  slot = std::make_shared<const stream_assignment>(std::move(stream));
+}
+
+void catalog_account::erase(const std::string& name) {
+  registry.erase(name);
+  streams.erase(name);
+}
+
+const catalog_account& account_in(const catalog_accounts& all, std::string_view name) {
+  static const catalog_account none;
+  const auto at = all.find(name);
+  return at == all.end() ? none : at->second;
+}
+
 result<void> meta_catalog::apply(raft::log_index at, const catalog_command& command) {
   if (const auto* node = std::get_if<catalog_node>(&command)) {
     nodes_[node->id] = *node;
@@ -67,11 +84,10 @@ result<void> meta_catalog::put(stream_assignment stream) {
   if (stream.peers.empty() || config->name != stream.name)
     return error{errc::malformed, "a stream has no peers, or two names"};
   catalog_account& in = accounts_[stream.account];
-  assignment_ptr& slot = in.streams[stream.name];
-  if (slot) count(*slot, *in.registry.find(stream.name), -1);
+  if (const assignment_ptr before = find(stream.account, stream.name))
+    count(*before, *in.registry.find(stream.name), -1);
   count(stream, *config, 1);
-  in.registry.put(*config);
-  slot = std::make_shared<const stream_assignment>(std::move(stream));
+  in.put(std::move(stream), *config);
   return {};
 }
 
@@ -83,8 +99,7 @@ void meta_catalog::remove(const stream_removal& which) {
   stream_tombstone tombstone{stream->id, which.account, which.name, stream->peers};
   std::ranges::copy(stream->moves.leaving, std::back_inserter(tombstone.nodes));
   if (drop_gone_nodes(tombstone)) tombstones_[stream->id] = std::move(tombstone);
-  in.registry.erase(which.name);
-  in.streams.erase(which.name);
+  in.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
 }
 
@@ -140,12 +155,6 @@ void meta_catalog::count(const stream_assignment& stream, const stream_config& c
         config.storage == storage_type::memory ? load.reserved_memory : load.reserved_storage;
     sum = static_cast<std::int64_t>(static_cast<std::uint64_t>(sum) + reserved);
   }
-}
-
-const catalog_account& meta_catalog::account(std::string_view name) const {
-  static const catalog_account none;
-  const auto at = accounts_.find(name);
-  return at == accounts_.end() ? none : at->second;
 }
 
 assignment_ptr meta_catalog::find(std::string_view account_name, std::string_view stream) const {

@@ -130,7 +130,13 @@ struct node_load {
 struct catalog_account {
   stream_registry registry;
   std::map<std::string, assignment_ptr, std::less<>> streams;
+
+  void put(stream_assignment stream, const stream_config& config);
+  void erase(const std::string& name);
 };
+using catalog_accounts = std::map<std::string, catalog_account, std::less<>>; // none is empty
+/// An empty one if it is missing.
+const catalog_account& account_in(const catalog_accounts& all, std::string_view name);
 
 class meta_catalog {
 public:
@@ -140,10 +146,12 @@ public:
   result<void> check(const catalog_command& command) const;
 
   const std::map<raft::node_id, catalog_node>& nodes() const { return nodes_; }
-  const std::map<std::string, catalog_account, std::less<>>& accounts() const { return accounts_; }
+  const catalog_accounts& accounts() const { return accounts_; }
   const std::map<std::uint64_t, stream_tombstone>& tombstones() const { return tombstones_; }
   /// An empty one if it has no streams.
-  const catalog_account& account(std::string_view name) const;
+  const catalog_account& account(std::string_view name) const {
+    return account_in(accounts_, name);
+  }
   assignment_ptr find(std::string_view account, std::string_view stream) const;
   node_load load_of(raft::node_id node) const;
   const domain_state& domain() const { return domain_; }
@@ -172,7 +180,7 @@ private:
   void count(const stream_assignment& stream, const stream_config& config, std::int64_t sign);
 
   std::map<raft::node_id, catalog_node> nodes_;
-  std::map<std::string, catalog_account, std::less<>> accounts_; // none is empty
+  catalog_accounts accounts_;
   std::map<std::uint64_t, stream_tombstone> tombstones_;
   std::map<raft::node_id, node_load> loads_;
   domain_state domain_;

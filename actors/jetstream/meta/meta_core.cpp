@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/jetstream/members/level_core.hpp"
+#include "protocol/client/go_quote.hpp"
 #include "protocol/invariant.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
@@ -80,6 +81,7 @@ void meta_core::on_view(domain_view view) {
     if (node.has_offered) waited_.erase(node.id);
   }
   adopt();
+  end_waits();
   members_.on_view();
 }
 
@@ -116,9 +118,40 @@ void meta_core::on_removals_done(const removals_done& done) {
 void meta_core::on_offer(raft::node_id from, offer_call offer) {
   // A removed node has missed the tombstones of its streams.
   if (!catalog_.nodes().contains(from) || catalog_.role_of(from) != node_role::member) return;
-  held_[from] = offer.held;
+  note_waiting(from, offer);
   offers_[from] = std::move(offer);
   adopt();
+  end_waits();
+}
+
+void meta_core::note_waiting(raft::node_id from, offer_call& offer) {
+  std::vector<stream_assignment> waiting;
+  for (const stream_version& held : offer.held) {
+    if (catalog_.find(held.account, held.name)) continue;
+    stream_assignment& one = waiting.emplace_back();
+    one.account = held.account;
+    one.name = held.name;
+    one.unsupported = awaits_copies_text;
+  }
+  for (offered_stream& one : std::exchange(offer.streams, {})) {
+    one.stream.unsupported = obstacle_to_adoption(one.stream, catalog_.domain().level);
+    if (one.stream.unsupported.empty()) offer.streams.push_back(std::move(one));
+    else if (!catalog_.find(one.stream.account, one.stream.name))
+      waiting.push_back(std::move(one.stream));
+  }
+  if (!waiting_.set(from, waiting)) return;
+  for (const stream_assignment& one : waiting)
+    if (one.id != 0)
+      warnings_.push_back("Stream " + one.label()
+                          + " cannot join the cluster yet: " + go_quote(one.unsupported));
+}
+
+/// An imported copy, which has no id here, keeps its name also while its node is down.
+void meta_core::end_waits() {
+  waiting_.erase_if([this](raft::node_id node, const stream_assignment& one) {
+    return catalog_.find(one.account, one.name) || catalog_.is_gone(node)
+           || (one.id != 0 && !view_.is_up(node));
+  });
 }
 
 std::vector<raft::node_id> meta_core::awaited() const {
@@ -146,28 +179,23 @@ void meta_core::adopt() {
       if (!catalog_.find(one.stream.account, one.stream.name)
           && !catalog_.tombstones().contains(one.stream.id) && can_adopt(one.stream, from))
         copies[{one.stream.account, one.stream.name}].push_back(&one);
+  std::multimap<std::size_t, stream_assignment> chosen;
   for (const auto& [name, of_name] : copies) {
-    stream_assignment stream = best_copy(of_name).stream;
+    const stream_assignment& best = best_copy(of_name).stream;
+    chosen.emplace(adoption_rank(best), best);
+  }
+  for (auto& [rank, stream] : chosen) {
     // Its peers may have had it at any time. Sound and empty, they would outvote this copy.
     stream.assigned = assigned_long_ago;
+    if (const std::string dropped = drop_taken_subjects(catalog_, stream); !dropped.empty())
+      warnings_.push_back("Stream " + stream.label() + " joins the cluster without the subjects "
+                          + go_quote(dropped) + ", which overlap those of another stream");
     members_.propose_mended(std::move(stream));
   }
   for (const auto& [from, offer] : offers) {
     catalog_node node = catalog_.nodes().at(from);
     if (offer.held.empty() && !std::exchange(node.has_offered, true)) propose(node);
   }
-}
-
-std::optional<api_error> meta_core::check_held(const change_call& call) const {
-  if ((call.what != api_call::stream_create && call.what != api_call::stream_restore)
-      || catalog_.find(call.account, call.stream))
-    return std::nullopt;
-  for (const auto& [node, streams] : held_)
-    for (const stream_version& one : streams)
-      if (one.name == call.stream && one.account == call.account && !catalog_.is_gone(node))
-        return explained_error(api_errc::cluster_not_avail,
-                               "a stream of this name exists: " + std::string(awaits_copies_text));
-  return std::nullopt;
 }
 
 // Streams.
@@ -180,7 +208,6 @@ std::optional<api_error> meta_core::check_unsupported(const change_call& call) c
 }
 
 call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
-  if (const auto why = check_held(call)) return refusal_of(call, *why);
   if (const auto why = check_unsupported(call)) return refusal_of(call, *why);
   if (call.what == api_call::stream_create) return create(call, now, new_id);
   if (call.what == api_call::stream_restore) return check_restore(call);
@@ -193,7 +220,7 @@ call_reply meta_core::change(const change_call& call, std::int64_t now, std::uin
 }
 
 stream_admission meta_core::admission(const change_call& call) const {
-  return {catalog_, view_, call};
+  return {catalog_, view_, waiting_.account(call.account), call};
 }
 
 std::optional<api_error> meta_core::check_cancel(const change_call& call) const {
@@ -225,6 +252,7 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
                                             admission(call).rules_for(config), exists))
     return refusal_of(call, *why);
   if (exists) return confirm(call, false);
+  if (auto why = admission(call).check_reserved(config)) return refusal_of(call, *why);
   stream_assignment stream;
   if (auto why = place_stream(
           catalog_, {config, call.cluster, view_.unique_tag, view_.nodes, view_.max_ha_assets},
@@ -250,6 +278,7 @@ call_reply meta_core::check_restore(const change_call& call) const {
           catalog_.account(call.account)
               .registry.check_restore(call.stream, config, admission(call).rules_for(config)))
     return refusal_of(call, *why);
+  if (auto why = admission(call).check_reserved(config)) return refusal_of(call, *why);
   call_reply out;
   const placement_request request{config,      call.cluster,        view_.unique_tag,
                                   view_.nodes, view_.max_ha_assets, {call.favorite}};
@@ -268,6 +297,7 @@ call_reply meta_core::update(const change_call& call) {
   if (auto why = registry.check_update(call.stream, config, asked.pedantic,
                                        admission(call).rules_for(config)))
     return refusal_of(call, *why);
+  if (auto why = admission(call).check_reserved(config)) return refusal_of(call, *why);
   if (auto why = admission(call).check_scaling(config)) return refusal_of(call, *why);
   const stream_config& old = *registry.find(call.stream);
   stream_assignment stream = *catalog_.find(call.account, call.stream);

@@ -10,10 +10,12 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/jetstream/members/member_core.hpp"
 #include "actors/jetstream/meta/admission.hpp"
+#include "actors/jetstream/meta/adoption.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/meta/placement.hpp"
 
@@ -45,6 +47,8 @@ public:
   member_core& members() { return members_; }
   /// At once, as far as all members speak it. Returns the text for the operator.
   std::string raise_level();
+  /// For the server's log.
+  std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
 private:
   /// Keeps a command out of the log if it would fail there, on every node and at every start.
@@ -55,8 +59,9 @@ private:
   /// The nodes that are up, have made no offer, and are not overdue.
   std::vector<raft::node_id> awaited() const;
   void adopt();
-  /// The refusal of a new stream whose name an imported one is going to need.
-  std::optional<api_error> check_held(const change_call& call) const;
+  /// Takes the streams out of the offer that cannot be adopted yet.
+  void note_waiting(raft::node_id from, offer_call& offer);
+  void end_waits();
   /// The refusal of any change but the deletion of a stream that this release cannot read.
   std::optional<api_error> check_unsupported(const change_call& call) const;
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
@@ -74,8 +79,9 @@ private:
   domain_view view_;
   member_core members_;
   std::map<raft::node_id, offer_call> offers_;
-  std::map<raft::node_id, std::vector<stream_version>> held_; // as of their last offers
-  std::map<raft::node_id, std::chrono::nanoseconds> waited_;  // for their offers
+  waiting_streams waiting_;
+  std::vector<std::string> warnings_;
+  std::map<raft::node_id, std::chrono::nanoseconds> waited_; // for their offers
 };
 
 } // namespace troupe::jetstream

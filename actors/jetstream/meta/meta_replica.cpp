@@ -128,6 +128,8 @@ void meta_replica::check_leadership() {
     leader_->on_view(view_);
   }
   if (!leader_) return;
+  for (const std::string& line : leader_->take_warnings())
+    log::warn("{}", line);
   want_voters();
   for (; !held_.empty(); held_.pop_front()) {
     held_reply& oldest = held_.front();

@@ -1,0 +1,82 @@
+#include "actors/jetstream/meta/adoption.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "protocol/jetstream/level_rules.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+bool is_same_offer(const stream_assignment& a, const stream_assignment& b) {
+  return a.id == b.id && a.account == b.account && a.name == b.name && a.config == b.config;
+}
+
+} // namespace
+
+std::size_t adoption_rank(const stream_assignment& stream) {
+  std::size_t rank = std::string::npos;
+  for (const std::string& subject : outline_stream_config(stream.name, stream.config).subjects)
+    rank = std::min(rank, subject.find_first_of("*>"));
+  return rank;
+}
+
+std::string obstacle_to_adoption(const stream_assignment& stream, level_number level) {
+  const auto config = read_stream_config(stream.config);
+  if (!config) return unsupported_text(config.error().context);
+  const auto why = check_level(*config, level);
+  return why ? why->description : "";
+}
+
+std::string drop_taken_subjects(const meta_catalog& catalog, stream_assignment& stream) {
+  constexpr std::size_t longest_list = 1024;
+  stream_config config = outline_stream_config(stream.name, stream.config);
+  const stream_registry& listed = catalog.account(stream.account).registry;
+  std::string dropped;
+  for (std::string& subject : std::exchange(config.subjects, {})) {
+    if (listed.names(subject).empty()) config.subjects.push_back(std::move(subject));
+    else if (dropped.size() + subject.size() < longest_list) dropped.append(subject).append(" ");
+    else if (!dropped.ends_with("... ")) dropped.append("... ");
+  }
+  if (dropped.empty()) return {};
+  dropped.pop_back();
+  config.metadata[std::string(dropped_subjects_key)] = dropped;
+  stream.config = to_json(config);
+  return dropped;
+}
+
+bool waiting_streams::set(raft::node_id node, std::vector<stream_assignment> streams) {
+  if (std::ranges::equal(by_node_[node], streams, is_same_offer)) return false;
+  by_node_[node] = std::move(streams);
+  merge();
+  return true;
+}
+
+void waiting_streams::erase_if(
+    const std::function<bool(raft::node_id, const stream_assignment&)>& is_over) {
+  std::size_t erased = 0;
+  for (auto& of : by_node_)
+    erased += std::erase_if(of.second,
+                            [&](const stream_assignment& one) { return is_over(of.first, one); });
+  if (erased > 0) merge();
+}
+
+void waiting_streams::merge() {
+  std::map<std::pair<std::string_view, std::string_view>, const stream_assignment*> added;
+  for (const auto& [node, streams] : by_node_)
+    for (const stream_assignment& one : streams)
+      added.try_emplace({one.account, one.name}, &one);
+  for (auto& [account, in] : merged_)
+    for (auto at = in.streams.begin(); at != in.streams.end();) {
+      const assignment_ptr old = (at++)->second;
+      const auto now = added.find({account, old->name});
+      if (now != added.end() && is_same_offer(*now->second, *old)) added.erase(now);
+      else in.erase(old->name);
+    }
+  for (const auto& [name, one] : added)
+    merged_[one->account].put(*one, outline_stream_config(one->name, one->config));
+  std::erase_if(merged_, [](const auto& one) { return one.second.streams.empty(); });
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,44 @@
+// The rules for streams that exist before the catalog has them. Pure. Part of `meta_core`.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/jetstream/meta/meta_catalog.hpp"
+
+namespace troupe::jetstream {
+
+/// Why the cluster cannot take the stream before an upgrade; empty if it can.
+std::string obstacle_to_adoption(const stream_assignment& stream, level_number level);
+
+/// Lower for wider subjects. Such a stream goes first, and so keeps those that contain another's.
+std::size_t adoption_rank(const stream_assignment& stream);
+
+/// The metadata key that lists the subjects which a stream has lost at its adoption.
+inline constexpr std::string_view dropped_subjects_key = "_troupe.dropped_subjects";
+
+/// Takes from the stream the subjects that other streams have, since each publish would be stored
+/// and confirmed twice. Returns the value for `dropped_subjects_key`; empty if it keeps all.
+std::string drop_taken_subjects(const meta_catalog& catalog, stream_assignment& stream);
+
+/// The streams that wait on their nodes, as of the last offers. Each has the reason in
+/// `unsupported`.
+class waiting_streams {
+public:
+  /// False: the node had just these before.
+  bool set(raft::node_id node, std::vector<stream_assignment> streams);
+  void erase_if(const std::function<bool(raft::node_id, const stream_assignment&)>& is_over);
+  const catalog_account& account(std::string_view name) const { return account_in(merged_, name); }
+
+private:
+  void merge();
+
+  std::map<raft::node_id, std::vector<stream_assignment>> by_node_;
+  catalog_accounts merged_;
+};
+
+} // namespace troupe::jetstream
