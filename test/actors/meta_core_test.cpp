@@ -313,3 +313,34 @@ TEST_CASE("meta core: an adopted stream leaves the subjects of other streams to 
                     {assignment(12, "ORDERS", nodes({1}), R"(,"subjects":["o.>"])"), 5}}});
   CHECK(f.catalog.account("A").registry.names("o.>") == std::vector<std::string>{"ORDERS"});
 }
+
+TEST_CASE("meta core: the configurations of an account are bounded, and may always shrink") {
+  meta_leader f(1);
+  const auto with_text = [](std::size_t bytes) {
+    return R"(,"metadata":{"k":")" + std::string(bytes, 'x') + "\"}";
+  };
+  f.caller.limits.max_memory = f.caller.limits.max_storage = 1;
+  for (int n = 0; n < 32; ++n)
+    REQUIRE(f.create("S" + std::to_string(n), with_text(129'000)) == 0);
+  CHECK(f.create("T", with_text(129'000)) == 10002);
+  REQUIRE(f.create("T") == 0);
+  CHECK(f.update("T", with_text(129'000)) == 10002);
+  f.caller.limits.max_storage = 5 << 20;
+  CHECK(f.update("T", with_text(129'000)) == 0);
+  f.caller.limits.max_storage = 1;
+  CHECK(f.update("T", with_text(128'000)) == 0);
+}
+
+TEST_CASE("meta core: an account without limits has a bound too, with its tombstones") {
+  meta_leader f(1);
+  REQUIRE(f.create("S") == 0);
+  const std::uint64_t id = f.stream("S").id;
+  REQUIRE(f.change(api_call::stream_delete, "S") == 0);
+  const catalog_account none;
+  const stream_admission admission(f.catalog, f.view, none, f.caller);
+  constexpr std::size_t most = stream_admission::most_share - catalog_weight(0);
+  CHECK(admission.check_share({}, most));
+  f.core.on_removals_done({raft::node_id{1}, {id}});
+  CHECK_FALSE(admission.check_share({}, most));
+  CHECK(admission.check_share({}, most + 1));
+}

@@ -76,3 +76,9 @@ class Tenant(ReplicaCase):
             wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1], "the size")
         config = a.api("STREAM.INFO.S")["config"]
         self.assertEqual([code(a.api("STREAM.UPDATE.S", {**config, "num_replicas": n})) for n in (3, 2)], [10047, None])
+
+    def test_a_large_catalog(self) -> None:
+        nodes = self.form(self.config)
+        a = self.at(nodes[0])
+        text = {"k": "\x01" * 125_000}  # six bytes each in JSON
+        self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(6)], [None] * 5 + [10002])

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <string>
+#include <utility>
 
 #include "protocol/jetstream/cluster_requests.hpp"
 
@@ -101,6 +103,29 @@ std::optional<api_error> stream_admission::check_scaling(const stream_config& ne
       next.storage == storage_type::memory ? limits.max_memory : limits.max_storage;
   if (limit < 0 || std::max(used, reserved) <= limit) return std::nullopt;
   return lack_of_room(next.storage);
+}
+
+std::optional<api_error> stream_admission::check_share(const stream_config& config,
+                                                       std::size_t bytes) const {
+  const assignment_ptr old = catalog_.find(call_.account, call_.stream);
+  if (old && bytes <= old->config.size()) return std::nullopt;
+  const auto exceeded = [](std::int64_t share) {
+    return explained_error(api_errc::account_resources_exceeded,
+                           "the configurations of its streams may have "
+                               + std::to_string(share >> 20) + " MiB in all");
+  };
+  std::uint64_t all = catalog_weight(bytes) + catalog_.weight_of_deleted(call_.account);
+  all += catalog_.account(call_.account).weight - (old ? catalog_weight(old->config.size()) : 0);
+  if (std::cmp_greater(all, most_share)) return exceeded(most_share);
+  const jetstream_limits& limits = call_.limits;
+  if (limits.max_memory < 0 || limits.max_storage < 0) return std::nullopt;
+  const std::int64_t share =
+      std::max(saturated_sum(limits.max_memory, limits.max_storage, 1), least_share);
+  std::uint64_t used = catalog_weight(bytes);
+  for (const counted_stream& other : others(config))
+    used += catalog_weight(other.entry->config.size());
+  if (std::cmp_greater(used, share)) return exceeded(share);
+  return std::nullopt;
 }
 
 } // namespace troupe::jetstream

@@ -3,6 +3,7 @@
 // Pure. Part of `meta_core`; lives no longer than the decision on that call.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -14,6 +15,10 @@ namespace troupe::jetstream {
 
 class stream_admission {
 public:
+  /// An account's part of the catalog, which each node keeps in memory: as much as it may store,
+  /// within these bounds.
+  static constexpr std::int64_t least_share = 4 << 20, most_share = 128 << 20;
+
   /// `waiting`: the account's streams that the catalog is going to adopt.
   stream_admission(const meta_catalog& catalog, const domain_view& view,
                    const catalog_account& waiting, const change_call& call)
@@ -24,6 +29,8 @@ public:
   std::optional<api_error> check_reserved(const stream_config& config) const;
   /// With other replicas a stream's messages count more often, or in another tier.
   std::optional<api_error> check_scaling(const stream_config& next) const;
+  /// For that configuration with so many bytes of JSON.
+  std::optional<api_error> check_share(const stream_config& config, std::size_t bytes) const;
 
 private:
   struct counted_stream {

@@ -27,10 +27,13 @@ void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.cat
 void catalog_account::put(stream_assignment stream, const stream_config& config) {
   registry.put(config);
   assignment_ptr& slot = streams[stream.name];
+  if (slot) weight -= catalog_weight(slot->config.size());
+  weight += catalog_weight(stream.config.size());
   slot = std::make_shared<const stream_assignment>(std::move(stream));
 }
 
 void catalog_account::erase(const std::string& name) {
+  weight -= catalog_weight(streams.at(name)->config.size());
   registry.erase(name);
   streams.erase(name);
 }
@@ -98,9 +101,26 @@ void meta_catalog::remove(const stream_removal& which) {
   count(*stream, *in.registry.find(which.name), -1);
   stream_tombstone tombstone{stream->id, which.account, which.name, stream->peers};
   std::ranges::copy(stream->moves.leaving, std::back_inserter(tombstone.nodes));
-  if (drop_gone_nodes(tombstone)) tombstones_[stream->id] = std::move(tombstone);
+  if (drop_gone_nodes(tombstone)) add_tombstone(std::move(tombstone));
   in.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
+}
+
+void meta_catalog::add_tombstone(stream_tombstone tombstone) {
+  const std::uint64_t id = tombstone.id;
+  erase_tombstone(id);
+  ++deleted_[tombstone.account];
+  tombstones_[id] = std::move(tombstone);
+}
+
+void meta_catalog::erase_tombstone(std::uint64_t id) {
+  const auto gone = tombstones_.extract(id);
+  if (gone && --deleted_.at(gone.mapped().account) == 0) deleted_.erase(gone.mapped().account);
+}
+
+std::uint64_t meta_catalog::weight_of_deleted(const std::string& account) const {
+  const auto at = deleted_.find(account);
+  return at == deleted_.end() ? 0 : at->second * catalog_weight(0);
 }
 
 bool meta_catalog::drop_gone_nodes(stream_tombstone& tombstone) const {
@@ -112,7 +132,7 @@ result<void> meta_catalog::set_domain(const domain_state& next) {
   if (!speaks_level(next.level)) return error{errc::unavailable, later_level_text(next.level)};
   domain_ = next;
   for (auto at = tombstones_.begin(); at != tombstones_.end();)
-    at = drop_gone_nodes(at->second) ? std::next(at) : tombstones_.erase(at);
+    if (stream_tombstone& one = (at++)->second; !drop_gone_nodes(one)) erase_tombstone(one.id);
   return {};
 }
 
@@ -135,7 +155,7 @@ void meta_catalog::confirm(const removals_done& done) {
     const auto at = tombstones_.find(id);
     if (at == tombstones_.end()) continue;
     std::erase(at->second.nodes, done.node);
-    if (at->second.nodes.empty()) tombstones_.erase(at);
+    if (at->second.nodes.empty()) erase_tombstone(id);
   }
 }
 
@@ -204,7 +224,7 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
   for (stream_assignment& stream : lists.streams)
     if (auto ok = out.put(std::move(stream)); !ok) return ok.error();
   for (const stream_tombstone& tombstone : lists.tombstones)
-    out.tombstones_[tombstone.id] = tombstone;
+    out.add_tombstone(tombstone);
   return out;
 }
 

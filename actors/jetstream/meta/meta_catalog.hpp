@@ -127,9 +127,13 @@ struct node_load {
   std::int64_t reserved_memory = 0, reserved_storage = 0;
 };
 
+/// The bytes that an entry counts with. The constant stands for its other fields.
+constexpr std::uint64_t catalog_weight(std::size_t config_bytes) { return config_bytes + 512; }
+
 struct catalog_account {
   stream_registry registry;
   std::map<std::string, assignment_ptr, std::less<>> streams;
+  std::uint64_t weight = 0;
 
   void put(stream_assignment stream, const stream_config& config);
   void erase(const std::string& name);
@@ -154,6 +158,8 @@ public:
   }
   assignment_ptr find(std::string_view account, std::string_view stream) const;
   node_load load_of(raft::node_id node) const;
+  /// Of the account's tombstones, which pile up while a node is down.
+  std::uint64_t weight_of_deleted(const std::string& account) const;
   const domain_state& domain() const { return domain_; }
   /// By name or peer id; nullptr if there is none.
   const catalog_node* find_node(std::string_view name) const;
@@ -176,12 +182,15 @@ private:
   result<void> set_domain(const domain_state& next);
   /// False: no node is left to confirm it.
   bool drop_gone_nodes(stream_tombstone& tombstone) const;
+  void add_tombstone(stream_tombstone tombstone);
+  void erase_tombstone(std::uint64_t id);
   void confirm(const removals_done& done);
   void count(const stream_assignment& stream, const stream_config& config, std::int64_t sign);
 
   std::map<raft::node_id, catalog_node> nodes_;
   catalog_accounts accounts_;
   std::map<std::uint64_t, stream_tombstone> tombstones_;
+  std::map<std::string, std::uint64_t> deleted_; // the number of tombstones, by account
   std::map<raft::node_id, node_load> loads_;
   domain_state domain_;
 };

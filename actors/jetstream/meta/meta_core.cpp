@@ -263,6 +263,8 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
   stream.name = call.stream;
   stream.config = to_json(config);
   stream.created = now;
+  if (auto why = admission(call).check_share(config, stream.config.size()))
+    return refusal_of(call, *why);
   if (auto why = propose_for_client(stream)) return refusal_of(call, *why);
   return confirm(call, true);
 }
@@ -279,6 +281,8 @@ call_reply meta_core::check_restore(const change_call& call) const {
               .registry.check_restore(call.stream, config, admission(call).rules_for(config)))
     return refusal_of(call, *why);
   if (auto why = admission(call).check_reserved(config)) return refusal_of(call, *why);
+  if (auto why = admission(call).check_share(config, to_json(config).size()))
+    return refusal_of(call, *why);
   call_reply out;
   const placement_request request{config,      call.cluster,        view_.unique_tag,
                                   view_.nodes, view_.max_ha_assets, {call.favorite}};
@@ -310,6 +314,8 @@ call_reply meta_core::update(const change_call& call) {
   if (auto why = members_.planner().update(stream, config, call.favorite))
     return refusal_of(call, *why);
   stream.config = to_json(config);
+  if (auto why = admission(call).check_share(config, stream.config.size()))
+    return refusal_of(call, *why);
   if (auto why = propose_for_client(stream)) return refusal_of(call, *why);
   return confirm(call, true);
 }
