@@ -1,5 +1,6 @@
 #include "actors/jetstream/meta/meta_catalog.hpp"
 
+#include "actors/jetstream/meta/save_schedule.hpp"
 #include "test/actors/meta_fixture.hpp"
 
 using namespace troupe;
@@ -111,4 +112,16 @@ TEST_CASE("meta catalog: the bytes of commands and snapshots stay as they are") 
   CHECK(decode_snapshot(encode_snapshot(snapshot, first_level)));
   snapshot.members.voters = nodes({5, 4});
   CHECK_FALSE(decode_snapshot(encode_snapshot(snapshot, first_level)));
+}
+
+TEST_CASE("meta catalog: the file of a large one waits until its changes outweigh the write") {
+  using std::chrono::seconds;
+  constexpr std::uint64_t large = 100 * save_schedule::bytes_per_second;
+  save_schedule saves;
+  saves.on_change(1, large, seconds(0));
+  saves.on_change(large / 2 - 2, large, seconds(5));
+  CHECK(saves.due() == seconds(101));
+  SECTION("half of it has changed") { saves.on_change(1, large, seconds(7)); }
+  SECTION("it has shrunk") { saves.on_change(0, 1000, seconds(7)); }
+  CHECK(saves.due() == seconds(8));
 }

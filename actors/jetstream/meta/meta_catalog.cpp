@@ -188,21 +188,37 @@ node_load meta_catalog::load_of(raft::node_id node) const {
   return at == loads_.end() ? node_load{} : at->second;
 }
 
+std::uint64_t meta_catalog::weight() const {
+  std::uint64_t sum = tombstones_.size() * catalog_weight(0);
+  for (const auto& [name, in] : accounts_)
+    sum += in.weight;
+  return sum;
+}
+
 // Bytes.
 
-std::string meta_catalog::encode() const {
-  catalog_lists lists;
+catalog_image meta_catalog::image() const {
+  catalog_image out;
   for (const auto& [id, node] : nodes_)
-    lists.nodes.push_back(node);
+    out.nodes.push_back(node);
   for (const auto& [name, in] : accounts_)
     for (const auto& [stream_name, stream] : in.streams)
-      lists.streams.push_back(*stream);
+      out.streams.push_back(stream);
   for (const auto& [id, tombstone] : tombstones_)
-    lists.tombstones.push_back(tombstone);
-  auto out = field_writer::marked(domain_.level);
-  out(lists, domain_);
-  for (const stream_assignment& stream : lists.streams)
-    out(stream.moves);
+    out.tombstones.push_back(tombstone);
+  out.domain = domain_;
+  return out;
+}
+
+/// Begins with the bytes of `catalog_lists`.
+std::string catalog_image::encode() const {
+  auto out = field_writer::marked(domain.level);
+  out(nodes, streams.size());
+  for (const assignment_ptr& stream : streams)
+    out(*stream);
+  out(tombstones, domain);
+  for (const assignment_ptr& stream : streams)
+    out(stream->moves);
   return out.take();
 }
 
@@ -246,7 +262,10 @@ std::optional<catalog_command> decode_command(std::string_view bytes) {
 }
 
 std::string encode_snapshot(const catalog_snapshot& snapshot, level_number level) {
-  return encode_fields(snapshot, level);
+  if (!snapshot.image) return encode_fields(snapshot, level);
+  return encode_fields(
+      catalog_snapshot{snapshot.domain, snapshot.at, snapshot.members, snapshot.image->encode()},
+      level);
 }
 
 std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes) {

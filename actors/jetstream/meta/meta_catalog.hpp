@@ -142,6 +142,17 @@ using catalog_accounts = std::map<std::string, catalog_account, std::less<>>; //
 /// An empty one if it is missing.
 const catalog_account& account_in(const catalog_accounts& all, std::string_view name);
 
+/// The content of a catalog. It shares the assignments, so it is cheap to make. Any thread.
+struct catalog_image {
+  std::vector<catalog_node> nodes;
+  std::vector<assignment_ptr> streams;
+  std::vector<stream_tombstone> tombstones;
+  domain_state domain;
+
+  /// At the level of its domain.
+  std::string encode() const;
+};
+
 class meta_catalog {
 public:
   /// Errors: a stream has no peers, or this release does not speak the domain's level.
@@ -171,8 +182,10 @@ public:
     return role_of(node) == node_role::removed && load_of(node).streams > 0;
   }
 
-  /// At the level of its domain.
-  std::string encode() const;
+  /// Of all streams and tombstones.
+  std::uint64_t weight() const;
+  catalog_image image() const;
+  std::string encode() const { return image().encode(); }
   /// Safe on any bytes.
   static result<meta_catalog> decode(std::string_view bytes);
 
@@ -204,6 +217,8 @@ struct catalog_snapshot {
   raft::log_position at;
   raft::membership members;
   std::string catalog;
+  /// In place of `catalog`, so that the thread which writes the file also encodes it.
+  std::shared_ptr<const catalog_image> image{};
 };
 
 std::string encode_snapshot(const catalog_snapshot& snapshot, level_number level);

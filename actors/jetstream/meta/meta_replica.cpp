@@ -9,14 +9,14 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-/// A start without a meta leader routes requests by the file alone.
-constexpr std::chrono::seconds save_catalog_after{1}, ask_for_catalog_after{1};
-constexpr std::size_t most_held_replies = 64 * 1024, commands_per_turn = 256;
+constexpr std::chrono::seconds checkpoint_after{1}, save_again_after{10}, ask_for_catalog_after{1};
+constexpr std::size_t most_held_replies = 64 * 1024, applied_weight_per_turn = 256 * 1024;
 
 raft::member_setup meta_member_setup(const meta_context& context, storage::stored_group stored) {
   raft::member_setup out;
@@ -58,6 +58,8 @@ void meta_replica::load(const std::optional<catalog_snapshot>& snapshot) {
   } else if (snapshot) {
     member_.note_committed(snapshot->at);
   }
+  if (const auto applied = decode_fields<raft::log_position>(member_.checkpoint_state()))
+    member_.note_committed(*applied);
 }
 
 raft::log_index meta_replica::applied() const {
@@ -66,7 +68,8 @@ raft::log_index meta_replica::applied() const {
 
 nanos meta_replica::next_due() const {
   const bool asks = member_.is_receiving() && member_.leader() != raft::node_id{};
-  return is_saving_ ? nanos::max() : std::min(save_at_, asks ? ask_at_ : nanos::max());
+  if (is_saving_) return checkpoint_at_;
+  return std::min({checkpoint_at_, saves_.due(), asks ? ask_at_ : nanos::max()});
 }
 
 void meta_replica::advance() {
@@ -78,30 +81,44 @@ void meta_replica::advance() {
   check_leadership();
   exchange_catalog();
   save_if_due();
+  if (context_.now() >= checkpoint_at_) checkpoint(member_.last_checkpoint().at);
   has_been_current_ = has_been_current_ || member_.is_current();
   member_.advance();
 }
 
 void meta_replica::apply_commands() {
-  for (std::size_t n = 0; const raft::log_entry* entry = member_.next_command(); ++n) {
-    if (n == commands_per_turn) return context_.wake();
+  std::uint64_t weight = 0;
+  while (const raft::log_entry* entry = member_.next_command()) {
+    if (weight >= applied_weight_per_turn) {
+      context_.wake();
+      break;
+    }
     if (entry->at.index > loaded_) {
-      const auto command = entry->body ? decode_command(*entry->body) : std::nullopt;
-      if (!command) throw std::runtime_error("its log has an entry of a later release");
-      if (auto ok = catalog_.apply(entry->at.index, *command); !ok)
-        throw std::runtime_error("an entry cannot be applied: " + ok.error().context);
-      if (const auto* node = std::get_if<catalog_node>(&*command))
-        context_.tools.set_name(node->id, node->name);
-      if (const auto* stream = std::get_if<stream_assignment>(&*command))
-        changes_.streams.emplace(stream->account, stream->name);
-      if (const auto* removal = std::get_if<stream_removal>(&*command))
-        changes_.streams.emplace(removal->account, removal->name);
-      save_at_ = std::min(save_at_, context_.now() + save_catalog_after);
-      // The node writes at a new level once its store has it.
-      if (catalog_.domain().level > context_.port.level()) save_at_ = context_.now();
+      apply(*entry);
+      weight += catalog_weight(entry->body->size());
     }
     member_.pop_command();
   }
+  if (weight == 0) return;
+  const nanos now = context_.now();
+  saves_.on_change(weight, catalog_.weight(), now);
+  // The node writes at a new level once its store has it.
+  if (catalog_.domain().level > context_.port.level()) saves_.not_after(now);
+  if (saves_.due() > now + checkpoint_after)
+    checkpoint_at_ = std::min(checkpoint_at_, now + checkpoint_after);
+}
+
+void meta_replica::apply(const raft::log_entry& entry) {
+  const auto command = entry.body ? decode_command(*entry.body) : std::nullopt;
+  if (!command) throw std::runtime_error("its log has an entry of a later release");
+  if (auto ok = catalog_.apply(entry.at.index, *command); !ok)
+    throw std::runtime_error("an entry cannot be applied: " + ok.error().context);
+  if (const auto* node = std::get_if<catalog_node>(&*command))
+    context_.tools.set_name(node->id, node->name);
+  if (const auto* stream = std::get_if<stream_assignment>(&*command))
+    changes_.streams.emplace(stream->account, stream->name);
+  if (const auto* removal = std::get_if<stream_removal>(&*command))
+    changes_.streams.emplace(removal->account, removal->name);
 }
 
 // Leading.
@@ -267,7 +284,11 @@ std::string meta_replica::step_down(const step_down_call& call) {
 
 catalog_snapshot meta_replica::snapshot() const {
   const raft::log_position at = member_.applied();
-  return {domain_, at, member_.members_at(at.index), catalog_.encode()};
+  return {domain_,
+          at,
+          member_.members_at(at.index),
+          {},
+          std::make_shared<const catalog_image>(catalog_.image())};
 }
 
 void meta_replica::exchange_catalog() {
@@ -314,22 +335,30 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
 }
 
 void meta_replica::save_if_due() {
-  if (is_saving_ || context_.now() < save_at_) return;
-  save_at_ = nanos::max();
+  if (is_saving_ || context_.now() < saves_.due()) return;
+  saves_ = {};
   if (member_.is_receiving() || member_.needs_transfer()) return;
   is_saving_ = true;
   const auto then = [this, at = member_.applied()](const result<void>& how) {
     is_saving_ = false;
     if (!how) {
       log::error("JetStream cannot store its catalog: {}", how.error().context);
-      save_at_ = context_.now() + 10 * save_catalog_after;
+      saves_ = {};
+      saves_.not_after(context_.now() + save_again_after);
       return;
     }
     loaded_ = at.index;
-    if (!member_.is_receiving()) member_.checkpoint(at, {});
+    checkpoint(at);
   };
   context_.order(save_catalog{snapshot(), catalog_.domain().level,
                               context_.back_to<result<void>>(alive_, then)});
+}
+
+/// Its state is the last applied entry. A start applies the log up to there, and so routes requests
+/// without a meta leader.
+void meta_replica::checkpoint(raft::log_position saved) {
+  checkpoint_at_ = nanos::max();
+  if (!member_.is_receiving()) member_.checkpoint(saved, encode_fields(member_.applied()));
 }
 
 } // namespace troupe::jetstream

@@ -16,6 +16,7 @@
 #include "actors/jetstream/handover/succession.hpp"
 #include "actors/jetstream/meta/call_port.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
+#include "actors/jetstream/meta/save_schedule.hpp"
 #include "actors/raft/group_member.hpp"
 
 namespace troupe::jetstream {
@@ -64,6 +65,7 @@ private:
 
   void load(const std::optional<catalog_snapshot>& snapshot);
   void apply_commands();
+  void apply(const raft::log_entry& entry);
   void consider_handover();
   void check_leadership();
   void stop_leading();
@@ -76,6 +78,7 @@ private:
   void exchange_catalog();
   void install(const catalog_snapshot& snapshot);
   void save_if_due();
+  void checkpoint(raft::log_position saved);
   catalog_snapshot snapshot() const;
 
   const meta_context& context_;
@@ -95,7 +98,8 @@ private:
   disk_pace pace_;
   nanos hand_over_at_{}; // the earliest that nobody has asked for
 
-  nanos save_at_ = nanos::max(), ask_at_{};
+  save_schedule saves_;
+  nanos checkpoint_at_ = nanos::max(), ask_at_{};
   bool is_saving_ = false, has_been_current_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
