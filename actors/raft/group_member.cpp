@@ -207,6 +207,14 @@ void group_member::stand_in(log_position at, std::string state) {
 }
 
 bool group_member::send_note(node_id to, std::string_view body) {
+  // Its receiver asks again for any other note that is dropped.
+  if (body.size() > group_limits{}.entry) {
+    if (!std::exchange(has_reported_note_, true))
+      log::error("{} cannot send its state of {} MiB to peer {} in one message, so that peer stays "
+                 "behind",
+                 label_, body.size() >> 20, to_text(to));
+    return false;
+  }
   return failure_.empty() && send(core_.note(to, body));
 }
 

@@ -204,6 +204,7 @@ private:
   std::vector<group_note> notes_;
   std::size_t note_bytes_ = 0;
   std::string failure_;
+  bool has_reported_note_ = false; // that was too large
 };
 
 } // namespace troupe::raft
