@@ -2,6 +2,7 @@
 // docs/architecture-releases.md has the rules for a new level. Any thread.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -34,7 +35,10 @@ struct release_info {
   std::span<const level_feature> features{};
 };
 
-inline constexpr release_info built_release{own_version, first_level, {}};
+inline constexpr level_feature reserved_restores{
+    2, "restores, migrations and imports reserve their subjects and limits"};
+inline constexpr std::array built_features{reserved_restores};
+inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.
 const release_info& own_release();

@@ -15,6 +15,7 @@ using namespace troupe::jetstream;
 using raft::log_index;
 using raft::node_id;
 using raft::term_number;
+using troupe::test::recorded::codec_of_level_2;
 using troupe::test::recorded::recording;
 
 namespace {
@@ -56,7 +57,8 @@ call_reply reply(const std::string& on) {
           .has_changed = on == "has_changed",
           .report = report,
           .standings = {standing},
-          .has_empty_store = on == "has_empty_store"};
+          .has_empty_store = on == "has_empty_store",
+          .restoring = {node_id{14}}};
 }
 
 change_call stream_change() {
@@ -77,7 +79,8 @@ change_call stream_change() {
                      .max_request_batch = 10,
                      .duplicate_window = std::chrono::seconds(11)},
           .cluster = "cluster",
-          .favorite = node_id{12}};
+          .favorite = node_id{12},
+          .restore = 13};
 }
 
 held_copy imported_copy(const std::string& on) {
@@ -97,7 +100,7 @@ held_copy imported_copy(const std::string& on) {
 
 TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
   recording r("calls.txt");
-  static_assert(std::variant_size_v<call_body> == 16, "record the new call");
+  static_assert(std::variant_size_v<call_body> == 18, "record the new call");
   const auto call = [&r](const std::string& name, const call_body& body) {
     r.check(name, call_message{.id = 300, .body = body});
   };
@@ -120,14 +123,27 @@ TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
   call("standings_call", standings_call{});
   call("seize_call", seize_call{.survivors = {node_id{3}, node_id{4}}});
   call("dismissal_call", dismissal_call{.as_of = log_index{2}, .is_final = true});
-  call("partial_offer", partial_offer{.offer = {.streams = {offered}, .held = {version}}});
+  const held_stream held{
+      .account = "account", .name = "name", .version = log_index{2}, .config = "config"};
+  call("partial_offer", partial_offer{.offer = {.streams = {offered}, .held = {held}}});
   call("copies_call", copies_call{});
   call("consumers_call", consumers_call{.heir = imported_copy("has_heir"), .after = "after"});
+
+  const auto call_2 = [&r](const std::string& name, const call_body& body) {
+    r.check(name + ".2", call_message{.id = 300, .body = body},
+            codec_of_level_2<call_message, encode_call>{});
+  };
+  call_2("call_reply", reply("has_changed"));
+  call_2("change_call", stream_change());
+  call_2("partial_offer", partial_offer{.offer = {.streams = {offered}, .held = {held}}});
+  call_2("ended_restores",
+         ended_restores{.restores = {{.id = 2, .account = "account", .name = "name"}}});
+  call_2("restores_call", restores_call{});
 }
 
 TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "[bytes]") {
   recording r("catalog.txt");
-  static_assert(std::variant_size_v<catalog_command> == 5, "record the new command");
+  static_assert(std::variant_size_v<catalog_command> == 7, "record the new command");
   const catalog_node node{.id = node_id{2},
                           .name = "name",
                           .cluster = "cluster",
@@ -158,6 +174,13 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
   r.check("catalog_snapshot",
           catalog_snapshot{
               .domain = raft::domain_id{2}, .at = at, .members = members, .catalog = "catalog"});
+
+  const codec_of_level_2<catalog_command, encode_command> level_2;
+  restore_begin begin{.stream = assignment()};
+  begin.stream.account = "other";
+  r.check<catalog_command>("restore_begin.2", begin, level_2);
+  r.check<catalog_command>("restore_end.2", restore_end{.id = 2, .account = "account", .name = "S"},
+                           level_2);
 }
 
 TEST_CASE("bytes: forwarded requests and figures are as recorded", "[bytes]") {

@@ -344,3 +344,69 @@ TEST_CASE("meta core: an account without limits has a bound too, with its tombst
   CHECK_FALSE(admission.check_share({}, most));
   CHECK(admission.check_share({}, most + 1));
 }
+
+TEST_CASE("meta core: a restore reserves name, subjects and limits until it ends") {
+  meta_leader f(3);
+  for (heard_node& node : f.view.nodes)
+    node.disk_room = 100;
+  f.use_built_level();
+  const std::string config = sized(3, 100) + R"(,"subjects":["s"])";
+  f.caller.favorite = raft::node_id{2};
+  f.caller.restore = 7;
+  REQUIRE(f.change(api_call::stream_restore, "S", config) == 0);
+  CHECK(f.change(api_call::stream_restore, "S", config) == 0);
+  CHECK(meta_catalog::decode(f.catalog.encode())->find_restore("A", "S"));
+  f.caller.restore = 8;
+  f.core.on_ended({{{8, "A", "S"}}});
+  CHECK(f.change(api_call::stream_restore, "S") == 10130);
+  CHECK(f.reply.restoring == nodes({2}));
+  CHECK(f.create("S") == 10058);
+  CHECK(f.create("T", R"(,"subjects":["s"])") == 10065);
+  CHECK(f.create("T", sized(1, 1)) == 10005);
+  f.caller.limits.max_storage = 300;
+  CHECK(f.create("T", sized(1, 1)) == no_storage);
+  f.caller.limits.max_streams = 1;
+  CHECK(f.create("T") == too_many_streams);
+
+  SECTION("it fails") {
+    f.core.on_ended({{{7, "A", "S"}}});
+    CHECK(f.create("S", config) == 0);
+  }
+  SECTION("a stream with its subject waits for the outcome") {
+    const offer_call other{{{assignment(11, "T", nodes({1}), R"(,"subjects":["s"])"), 5}}};
+    f.core.on_offer(raft::node_id{1}, other);
+    CHECK(f.catalog.accounts().empty());
+    f.core.on_offer(raft::node_id{2}, {{{assignment(10, "S", nodes({2}), config), 5}}});
+    f.core.on_offer(raft::node_id{1}, other);
+    CHECK(f.stream("T").id == 11);
+  }
+  SECTION("its node goes down") {
+    f.view.nodes[1].is_up = false;
+    f.core.on_view(f.view);
+    CHECK(f.create("S", config) == 0);
+  }
+  SECTION("it is adopted") {
+    f.core.on_offer(raft::node_id{2}, {{{assignment(10, "S", nodes({2}), config), 5}}});
+  }
+  CHECK(f.stream("S").goal().size() == 3);
+  CHECK(f.catalog.account("A").registry.names("s").size() == 1);
+  CHECK(f.catalog.restores().empty());
+  CHECK(f.catalog.load_of(raft::node_id{1}).reserved_storage == 100);
+}
+
+TEST_CASE("meta core: at the first level a restore is only checked") {
+  meta_leader f(1);
+  f.caller.favorite = raft::node_id{1};
+  f.caller.restore = 7;
+  const raft::log_index before = f.last;
+  CHECK(f.change(api_call::stream_restore, "S") == 0);
+  CHECK(f.last == before);
+}
+
+TEST_CASE("meta core: an imported copy that waits keeps its subjects") {
+  meta_leader f(1);
+  f.core.on_offer(raft::node_id{1},
+                  {{}, {{"A", "S", {}, config_text("S", R"(,"subjects":["s"])")}}});
+  REQUIRE(f.create("T") == 0);
+  CHECK(f.update("T", R"(,"subjects":["s"])") == 10065);
+}

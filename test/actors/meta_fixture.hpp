@@ -53,11 +53,19 @@ struct meta_leader {
     return last;
   }
 
+  void use_built_level() {
+    view.level = built_release.level;
+    for (heard_node& node : view.nodes)
+      node.level = view.level;
+    core.on_view(view);
+  }
+
   /// The `err_code`, or 0.
   int change(api_call what, const std::string& name, const std::string& more = {}) {
     caller.what = what;
     caller.stream = name;
     caller.body = config_text(name, more);
+    if (what == api_call::stream_restore) caller.body = R"({"config":)" + caller.body + '}';
     const raft::log_index before = last;
     reply = core.change(caller, 1000, ++next_id);
     const std::size_t at = reply.response.find(R"("err_code":)");

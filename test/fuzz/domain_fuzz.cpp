@@ -74,6 +74,7 @@ void lead(meta_catalog catalog, const call_body& call) {
   }
   if (const auto* offer = std::get_if<offer_call>(&call)) core.on_offer(raft::node_id{1}, *offer);
   if (const auto* done = std::get_if<removals_done>(&call)) core.on_removals_done(*done);
+  if (const auto* ended = std::get_if<ended_restores>(&call)) core.on_ended(*ended);
   if (const auto* report = std::get_if<peers_report>(&call))
     core.members().on_report(raft::node_id{1}, *report);
   if (const auto* rescue = std::get_if<rescue_call>(&call)) core.members().rescue(*rescue);

@@ -35,7 +35,7 @@ TEST_CASE("raft envelope: has a fixed layout", "[raft]") {
 TEST_CASE("raft envelope: a piece lies within its message and the bounds", "[raft]") {
   CHECK(read_envelope(enveloped({}, 0)));
   CHECK(!read_envelope(enveloped({}, 0).substr(1)));
-  CHECK(!read_envelope('\2' + enveloped({}, 0).substr(1)));
+  CHECK(!read_envelope(char{troupe::built_release.level + 1} + enveloped({}, 0).substr(1)));
   CHECK(!read_envelope(enveloped({.kind = envelope_kind{3}}, 0)));
   CHECK(!read_envelope(enveloped({.reactor = max_reactors}, 0)));
   CHECK(!read_envelope(enveloped({.total = 5, .offset = 3}, 3)));

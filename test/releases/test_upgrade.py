@@ -62,7 +62,7 @@ class Upgrade(ReleaseCase):
         self.assertEqual(done.stdout.count(" 0 failed; read from n1, n2, n3"), 2)
         self.wait_releases(older=[])
         self.assertEqual("troupe cluster upgrade" in done.stdout, "upgrade" in self.page("n1", "statusz")["jetstream"]["releases"])
-        self.assertIn("protocol level 1", self.cluster_upgrade("n1", code=0))
+        self.assertIn("protocol level 2 now", self.cluster_upgrade("n1", code=0))
         self.add_stream(at="n1")
         self.wait_recovered()
         self.audit()

@@ -82,3 +82,21 @@ class Tenant(ReplicaCase):
         a = self.at(nodes[0])
         text = {"k": "\x01" * 125_000}  # six bytes each in JSON
         self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(6)], [None] * 5 + [10002])
+
+    def test_a_restore_reserves_until_it_ends(self) -> None:
+        nodes = self.plan([self.config, self.config, self.config + "server_tags: [far]"])
+        self.cluster.start()
+        a, other = self.at(nodes[0]), self.at(nodes[1])
+        config = {"name": "S", "subjects": ["s"], "storage": "file", "max_bytes": 800_000, "placement": {"tags": ["far"]}}
+        rivals = [{"name": "S"}, {"name": "T", "subjects": ["s"]}, {"name": "U", "max_bytes": 800_000}]
+
+        def codes() -> list[int | None]:
+            return [code(other.insist(f"$JS.API.STREAM.CREATE.{one['name']}", one)) for one in rivals]
+
+        for _ in range(3):  # each follows the failure of the last at once
+            subject = a.api("STREAM.RESTORE.S", {"config": config, "state": {}})["deliver_subject"]
+            self.assertEqual(codes(), [10058, 10065, 10047])
+            self.assertEqual(code(a.publish(subject)), 10062)
+        self.assertNotIn("error", a.api("STREAM.RESTORE.S", {"config": config, "state": {}}))
+        self.kill(nodes[2])
+        wait_until(lambda: codes() == [None] * 3, "the end of the reservation")

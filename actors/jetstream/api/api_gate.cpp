@@ -401,6 +401,7 @@ void api_gate::record(const api_request_ptr& request, std::string_view response)
   const auto in = accounts_.find(request->account->name());
   if (in == accounts_.end()) return;
   const bool failed = is_error_response(response);
+  if (failed) request->route.close_restore();
   // As in nats-server: an audit would copy the message.
   if (!failed && request->subject.starts_with("$JS.API.STREAM.MSG.GET.")) return;
   if (in->second.counters)

@@ -8,6 +8,7 @@
 
 #include <caf/allowed_unsafe_message_type.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -21,12 +22,23 @@
 
 namespace troupe::jetstream {
 
+/// Keeps the reservation of a restore in the cluster's catalog, until it is closed or dropped.
+struct restore_ticket {
+  std::atomic<bool> is_closed{false};
+};
+
 /// How far a request has come on its way through a cluster.
 struct request_route {
   request_purpose purpose = request_purpose::as_asked;
   std::uint64_t version = 0;           // of the configuration that it has created or updated
   std::chrono::nanoseconds deadline{}; // steady; zero: it has not been routed
   std::string requester{};             // JSON, if the account audits
+  std::shared_ptr<restore_ticket> restore{};
+
+  /// Call it before a restore's last answer, so that its client finds the reservation gone.
+  void close_restore() const {
+    if (restore) restore->is_closed = true;
+  }
 };
 
 /// A request to the API, as a client has published it.

@@ -232,6 +232,7 @@ void backup_service::stop() {
 
 void backup_service::answer(const restore_job& job, const stream_info_ptr& info) {
   const transfer& of = job.of;
+  of.request->route.close_restore();
   if (of.request->route.purpose == request_purpose::migration) {
     if (job.failure)
       log::warn("Stream {}: its copy from nats-server has ended: {}", of.label(),

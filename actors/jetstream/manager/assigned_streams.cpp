@@ -362,7 +362,7 @@ offer_call assigned_streams::unlisted(raft::domain_id domain) {
   for (auto& [account, of] : catalog_.accounts)
     for (auto& [name, stream] : of.streams) {
       const storage::stream_meta& meta = stream.meta;
-      if (stream.held) out.held.push_back({account, name, {}});
+      if (stream.held) out.held.push_back({account, name, {}, meta.config});
       if (stream.held || stream.restoring || stream.is_listed) continue;
       if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
       const auto config = read_stream_config(meta.config);

@@ -45,6 +45,7 @@ stream_admission::others(const stream_config& config) const {
   };
   add(catalog_.account(call_.account));
   add(waiting_);
+  add(restores_);
   return out;
 }
 
@@ -73,8 +74,13 @@ std::optional<api_error> stream_admission::check_reserved(const stream_config& c
   if (const auto at = waiting_.streams.find(call_.stream); at != waiting_.streams.end())
     return explained_error(api_errc::cluster_not_avail,
                            "a stream of this name exists: " + at->second->unsupported);
+  if (restores_.streams.contains(call_.stream))
+    return make_api_error(call_.what == api_call::stream_restore
+                              ? api_errc::stream_name_exist_restore_failed
+                              : api_errc::stream_name_exist);
   const stream_config* old = catalog_.account(call_.account).registry.find(call_.stream);
   if (old != nullptr && old->subjects == config.subjects) return std::nullopt;
+  if (auto why = restores_.registry.check_others(config)) return why;
   return waiting_.registry.check_others(config);
 }
 
@@ -114,7 +120,8 @@ std::optional<api_error> stream_admission::check_share(const stream_config& conf
                            "the configurations of its streams may have "
                                + std::to_string(share >> 20) + " MiB in all");
   };
-  std::uint64_t all = catalog_weight(bytes) + catalog_.weight_of_deleted(call_.account);
+  std::uint64_t all =
+      catalog_weight(bytes) + restores_.weight + catalog_.weight_of_deleted(call_.account);
   all += catalog_.account(call_.account).weight - (old ? catalog_weight(old->config.size()) : 0);
   if (std::cmp_greater(all, most_share)) return exceeded(most_share);
   const jetstream_limits& limits = call_.limits;

@@ -22,7 +22,8 @@ public:
   /// `waiting`: the account's streams that the catalog is going to adopt.
   stream_admission(const meta_catalog& catalog, const domain_view& view,
                    const catalog_account& waiting, const change_call& call)
-      : catalog_(catalog), view_(view), waiting_(waiting), call_(call) {}
+      : catalog_(catalog), view_(view), waiting_(waiting),
+        restores_(account_in(catalog.restores(), call.account)), call_(call) {}
 
   stream_registry::rules rules_for(const stream_config& config) const;
   /// Against the streams that are on their way into the catalog.
@@ -46,6 +47,7 @@ private:
   const meta_catalog& catalog_;
   const domain_view& view_;
   const catalog_account& waiting_;
+  const catalog_account& restores_;
   const change_call& call_;
 };
 

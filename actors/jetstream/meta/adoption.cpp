@@ -13,6 +13,13 @@ bool is_same_offer(const stream_assignment& a, const stream_assignment& b) {
   return a.id == b.id && a.account == b.account && a.name == b.name && a.config == b.config;
 }
 
+bool is_reserved_as(const meta_catalog& catalog, const stream_assignment& stream,
+                    const stream_config& config) {
+  const stream_config* own =
+      account_in(catalog.restores(), stream.account).registry.find(stream.name);
+  return own != nullptr && own->subjects == config.subjects;
+}
+
 } // namespace
 
 std::size_t adoption_rank(const stream_assignment& stream) {
@@ -22,22 +29,24 @@ std::size_t adoption_rank(const stream_assignment& stream) {
   return rank;
 }
 
-std::string obstacle_to_adoption(const stream_assignment& stream, level_number level) {
+std::string obstacle_to_adoption(const meta_catalog& catalog, const stream_assignment& stream) {
   const auto config = read_stream_config(stream.config);
   if (!config) return unsupported_text(config.error().context);
-  const auto why = check_level(*config, level);
-  return why ? why->description : "";
+  if (const auto why = check_level(*config, catalog.domain().level)) return why->description;
+  if (!is_reserved_as(catalog, stream, *config)
+      && account_in(catalog.restores(), stream.account).registry.check_others(*config))
+    return "a restore has reserved one of its subjects";
+  return {};
 }
 
 std::string drop_taken_subjects(const meta_catalog& catalog, stream_assignment& stream) {
-  constexpr std::size_t longest_list = 1024;
   stream_config config = outline_stream_config(stream.name, stream.config);
   const stream_registry& listed = catalog.account(stream.account).registry;
+  if (is_reserved_as(catalog, stream, config) || !listed.check_others(config)) return {};
   std::string dropped;
   for (std::string& subject : std::exchange(config.subjects, {})) {
     if (listed.names(subject).empty()) config.subjects.push_back(std::move(subject));
-    else if (dropped.size() + subject.size() < longest_list) dropped.append(subject).append(" ");
-    else if (!dropped.ends_with("... ")) dropped.append("... ");
+    else dropped.append(subject).append(" ");
   }
   if (dropped.empty()) return {};
   dropped.pop_back();

@@ -12,8 +12,8 @@
 
 namespace troupe::jetstream {
 
-/// Why the cluster cannot take the stream before an upgrade; empty if it can.
-std::string obstacle_to_adoption(const stream_assignment& stream, level_number level);
+/// Why the cluster cannot take the stream yet; empty if it can.
+std::string obstacle_to_adoption(const meta_catalog& catalog, const stream_assignment& stream);
 
 /// Lower for wider subjects. Such a stream goes first, and so keeps those that contain another's.
 std::size_t adoption_rank(const stream_assignment& stream);

@@ -73,7 +73,8 @@ public:
   void await(const routed_ptr& r, std::function<bool()> attempt, std::function<void()> give_up);
   void pass(const routed_ptr& r, raft::node_id to, request_purpose purpose);
 
-  /// Only in a `then` of `ask_leader`.
+  raft::node_id meta_leader() const { return meta_ ? meta_->member().leader() : raft::node_id{}; }
+  /// Only in a `then` of `ask_leader`, or while there is a `meta_leader`.
   const meta_catalog& catalog() const { return meta_->catalog(); }
   /// nullptr also while the node has no catalog.
   assignment_ptr find(std::string_view account, std::string_view stream) const {
@@ -132,7 +133,6 @@ private:
   void give_up_stream(const routed_ptr& r);
   void call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,
                    bool may_repeat, const call_port::on_reply& then);
-  raft::node_id meta_leader() const { return meta_ ? meta_->member().leader() : raft::node_id{}; }
 
   const meta_context& context_;
   const std::optional<meta_replica>& meta_;

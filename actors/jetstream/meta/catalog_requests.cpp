@@ -11,6 +11,7 @@
 #include "actors/jetstream/api/common_answers.hpp"
 #include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "config/version.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
@@ -19,7 +20,7 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::seconds report_patience{2};
+constexpr std::chrono::seconds report_patience{2}, restores_timeout{1};
 
 } // namespace
 
@@ -36,7 +37,8 @@ catalog_requests::caller catalog_requests::caller_of(routed_request& r) const {
 void catalog_requests::serve(const routed_ptr& r) {
   const api_call asked = r->what.call;
   const caller of = caller_of(*r);
-  if (r->route.deadline == r->request->route.deadline) return router_.to_stream(r); // it is back
+  const bool is_back = r->route.deadline == r->request->route.deadline;
+  if (is_back && asked != api_call::stream_restore) return router_.to_stream(r);
   if (r->request->account->is_system()) return serve_system(r);
   if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
     return r->respond(*response);
@@ -145,10 +147,24 @@ void catalog_requests::check_consumers(const routed_ptr& r, const change_call& c
          });
 }
 
+void catalog_requests::ask_for_change(const routed_ptr& r, const change_call& call,
+                                      const call_port::on_reply& then) {
+  const bool may_repeat = call.what != api_call::stream_update;
+  router_.ask_leader(r, call, may_repeat, [=, this](const call_reply& reply) {
+    if (reply.restoring.empty()) return then(reply);
+    const auto left = std::make_shared<std::size_t>(reply.restoring.size());
+    for (const raft::node_id node : reply.restoring)
+      calls_.call(node, restores_call{}, context_.now() + restores_timeout,
+                  [=, this](const call_reply&) {
+                    if (--*left == 0) router_.ask_leader(r, call, may_repeat, then);
+                  });
+  });
+}
+
 /// The stream's leader gives the answer, behind its interest in the stream's subjects.
 void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
   const bool creates = call.what == api_call::stream_create;
-  router_.ask_leader(r, call, creates, [this, r, creates](const call_reply& reply) {
+  ask_for_change(r, call, [this, r, creates](const call_reply& reply) {
     if (reply.streams.size() != 1) return r->respond(reply.response);
     if (reply.has_changed)
       r->front.advise_action(r->request->account, reply.streams[0].name,
@@ -192,7 +208,8 @@ void catalog_requests::cancel_change(const routed_ptr& r, const caller& of) {
   });
 }
 
-/// One node restores the stream. The catalog adopts it, and adds the other replicas.
+/// One node reserves the stream and restores it. The catalog adopts it, and adds the other
+/// replicas.
 void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
@@ -200,15 +217,21 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   auto call = call_for(*r, of, asked.config.num_replicas);
   if (!call) return r->refuse(api_errc::no_limits);
   const bool migrates = r->route.purpose == request_purpose::migration;
-  if (migrates) call->favorite = {}; // the node of the command would get all streams
-  router_.ask_leader(r, *call, true, [this, r, migrates](const call_reply& reply) {
+  // Otherwise the node of the command would get all streams.
+  const bool may_stay = !migrates || r->request->route.deadline != nanos{};
+  if (may_stay) call->restore = random_seed() | 1;
+  else call->favorite = {};
+  const auto ticket = may_stay ? restores_.open(call->restore) : nullptr;
+  ask_for_change(r, *call, [this, r, migrates, ticket, sent = *call](const call_reply& reply) {
     if (reply.streams.size() != 1 || reply.streams[0].peers.empty())
       return r->respond(reply.response);
     const std::vector<raft::node_id>& peers = reply.streams[0].peers;
     if (migrates && r->route.version == 0) return r->respond(restore_response({})); // a dry run
-    if (migrates) return router_.pass(r, peers.front(), request_purpose::migration);
     const raft::node_id self = context_.port.self();
-    router_.pass(r, has_node(peers, self) ? self : peers.front(), request_purpose::alone);
+    r->route.restore = has_node(peers, self) ? ticket : nullptr;
+    if (r->route.restore) restores_.on_granted(sent);
+    router_.pass(r, r->route.restore ? self : peers.front(),
+                 migrates ? request_purpose::migration : request_purpose::alone);
   });
 }
 

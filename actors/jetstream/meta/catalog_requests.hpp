@@ -14,6 +14,7 @@
 #include "actors/jetstream/members/cluster_rescue.hpp"
 #include "actors/jetstream/members/member_requests.hpp"
 #include "actors/jetstream/meta/api_router.hpp"
+#include "actors/jetstream/meta/restore_tickets.hpp"
 #include "actors/jetstream/migrate/foreign_requests.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
@@ -24,9 +25,11 @@ public:
   catalog_requests(const meta_context& context, api_router& router, call_port& calls,
                    const stream_catalog& local, cluster_rescue& rescue, migration_node& migration)
       : context_(context), router_(router), calls_(calls), local_(local),
-        members_(router, calls, local), rescue_(rescue), foreign_(context, router, migration) {}
+        members_(router, calls, local), rescue_(rescue), foreign_(context, router, migration),
+        restores_(context, router, calls) {}
 
   void serve(const routed_ptr& r);
+  restore_tickets& restores() { return restores_; }
 
 private:
   /// The limits of the caller's account, from the configuration or its claims.
@@ -45,6 +48,9 @@ private:
                                       std::int64_t replicas) const;
   void configure(const routed_ptr& r, const caller& of);
   void check_consumers(const routed_ptr& r, const change_call& call, const stream_config& next);
+  /// Asks once more after a refusal that a restore which has ended may have caused.
+  void ask_for_change(const routed_ptr& r, const change_call& call,
+                      const call_port::on_reply& then);
   void propose(const routed_ptr& r, const change_call& call);
   void remove(const routed_ptr& r, const change_call& call, const std::string& response);
   void cancel_change(const routed_ptr& r, const caller& of);
@@ -67,6 +73,7 @@ private:
   member_requests members_;
   cluster_rescue& rescue_;
   foreign_requests foreign_;
+  restore_tickets restores_;
 };
 
 } // namespace troupe::jetstream

@@ -246,6 +246,7 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
         report_node{std::move(*wanted), context_.back_to<node_report>(alive_, then)});
   }
   if (to_manager_ && copies_->serve(call, reply)) return;
+  if (std::holds_alternative<restores_call>(call)) return requests_->restores().report_ended(reply);
   if (std::holds_alternative<standings_call>(call)) return reply(rescue_->own_standings());
   if (const auto* notice = std::get_if<dismissal_call>(&call); notice != nullptr && dismissal_) {
     router_->confirm_own_removal();
@@ -275,6 +276,7 @@ void meta_actor::survey() {
   if (meta_) meta_->set_view(view_of());
   if (meta_) setup_.set_members(meta_->member().members());
   upgrade_->on_view();
+  requests_->restores().survey();
   if (dismissal_) dismissal_->call_removed();
   if (meta_ && reconciler_->has_applied_catalog()) copies_->survey(domain_);
   if (!is_opening_) follow(founding_->step(founding_of(), home().now()));

@@ -12,6 +12,7 @@ void fields(auto& io, change_call& x) {
   io(a.max_memory, a.max_storage, a.max_streams, a.max_consumers, a.max_ack_pending,
      a.memory_max_stream_bytes, a.storage_max_stream_bytes, a.max_bytes_required);
   io(x.server.max_ack_pending, x.server.max_request_batch, x.server.duplicate_window);
+  io.since(reserved_restores.since, x.restore);
 }
 void fields(auto& io, offered_stream& x) { io(x.stream, x.stream.moves.group, x.last); }
 void fields(auto& io, offer_call& x) { io(x.streams); }
@@ -23,6 +24,12 @@ void fields(auto& io, node_report& x) {
   io(x.streams, x.usage, x.api_total, x.api_errors, x.consumers_beyond);
 }
 void fields(auto& io, stream_version& x) { io(x.account, x.name, x.version); }
+void fields(auto& io, held_stream& x) {
+  io(x.account, x.name, x.version);
+  io.since(reserved_restores.since, x.config);
+}
+void fields(auto& io, ended_restores& x) { io(x.restores); }
+void fields(auto& /*io*/, restores_call& /*x*/) {}
 void fields(auto& io, partial_offer& x) { io(x.offer, x.offer.held); }
 void fields(auto& io, peers_report& x) { io(x.streams); }
 void fields(auto& io, stream_rescue& x) { io(x.stream, x.survivor); }
@@ -37,6 +44,7 @@ void fields(auto& io, dismissal_call& x) { io(x.as_of, x.is_final); }
 void fields(auto& io, call_reply& x) {
   io(x.outcome, x.index, x.response, x.streams, x.has_changed, x.report, x.standings,
      x.has_empty_store);
+  io.since(reserved_restores.since, x.restoring);
 }
 void fields(auto& io, call_message& x) { io(x.id, x.body); }
 

@@ -32,6 +32,8 @@ struct change_call {
   jetstream_server_limits server;
   std::string cluster;      // of the caller
   raft::node_id favorite{}; // the stream's leader, or the node of a restore
+  /// The id for a `restore_begin`, if `favorite` is among the chosen peers. 0: it only checks.
+  std::uint64_t restore = 0;
 };
 
 struct stream_version {
@@ -44,11 +46,16 @@ struct offered_stream {
   stream_assignment stream;
   std::uint64_t last = 0; // its last sequence
 };
+struct held_stream {
+  std::string account, name;
+  raft::log_index version{}; // unused
+  std::string config{};
+};
 /// All such streams of the caller.
 struct offer_call {
   std::vector<offered_stream> streams;
-  /// Imported streams that it may offer later; their versions are 0. Only in a `partial_offer`.
-  std::vector<stream_version> held{};
+  /// Imported streams that it may offer later. Only in a `partial_offer`.
+  std::vector<held_stream> held{};
 
   bool is_empty() const { return streams.empty() && held.empty(); }
 };
@@ -78,7 +85,14 @@ struct rescue_call {
 /// Raises the domain's protocol level as far as all members speak it.
 struct level_call {};
 
+struct ended_restores {
+  std::vector<restore_end> restores;
+};
+
 // To any node.
+
+/// The receiver replies once the meta leader has its `ended_restores`.
+struct restores_call {};
 
 struct standings_call {};
 
@@ -139,12 +153,14 @@ struct call_reply {
   node_report report;
   std::vector<group_standing> standings{};
   bool has_empty_store = false;
+  /// With a refusal: the nodes that have reserved something for restores of the account.
+  std::vector<raft::node_id> restoring{};
 };
 
-using call_body =
-    std::variant<call_reply, barrier_call, change_call, offer_call, removals_done, step_down_call,
-                 report_call, peers_report, rescue_call, level_call, standings_call, seize_call,
-                 dismissal_call, partial_offer, copies_call, consumers_call>;
+using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
+                               step_down_call, report_call, peers_report, rescue_call, level_call,
+                               standings_call, seize_call, dismissal_call, partial_offer,
+                               copies_call, consumers_call, ended_restores, restores_call>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

@@ -17,6 +17,7 @@ struct catalog_lists {
 void fields(auto& io, catalog_node& x) { io(x.id, x.name, x.cluster, x.tags, x.has_offered); }
 void fields(auto& io, stream_tombstone& x) { io(x.id, x.account, x.name, x.nodes); }
 void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
+void fields(auto& io, restore_begin& x) { io(x.stream); }
 void fields(auto& io, node_departure& x) { io(x.node, x.role); }
 void fields(auto& io, domain_state& x) { io(x.level, x.rescues, x.departures); }
 void fields(auto& io, peer_change& x) { io(x.kind, x.wanted, x.origin, x.origin_config, x.began); }
@@ -53,6 +54,12 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     confirm(*done);
   } else if (const auto* state = std::get_if<domain_state>(&command)) {
     return set_domain(*state);
+  } else if (const auto* begin = std::get_if<restore_begin>(&command)) {
+    return begin_restore(begin->stream);
+  } else if (const auto* end = std::get_if<restore_end>(&command)) {
+    if (const assignment_ptr open = find_restore(end->account, end->name);
+        open && open->id == end->id)
+      end_restore(end->account, end->name);
   } else {
     stream_assignment stream = std::get<stream_assignment>(command);
     const assignment_ptr before = find(stream.account, stream.name);
@@ -70,6 +77,7 @@ result<void> meta_catalog::check(const catalog_command& command) const {
       state != nullptr && !speaks_level(state->level))
     return error{errc::unavailable, later_level_text(state->level)};
   const auto* stream = std::get_if<stream_assignment>(&command);
+  if (const auto* begin = std::get_if<restore_begin>(&command)) stream = &begin->stream;
   if (stream == nullptr) return {};
   if (stream->peers.empty()) return error{errc::malformed, "a stream has no peers"};
   const assignment_ptr before = find(stream->account, stream->name);
@@ -86,6 +94,7 @@ result<void> meta_catalog::put(stream_assignment stream) {
   if (!config) config = outline_stream_config(stream.name, stream.config);
   if (stream.peers.empty() || config->name != stream.name)
     return error{errc::malformed, "a stream has no peers, or two names"};
+  end_restore(stream.account, stream.name);
   catalog_account& in = accounts_[stream.account];
   if (const assignment_ptr before = find(stream.account, stream.name))
     count(*before, *in.registry.find(stream.name), -1);
@@ -104,6 +113,30 @@ void meta_catalog::remove(const stream_removal& which) {
   if (drop_gone_nodes(tombstone)) add_tombstone(std::move(tombstone));
   in.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
+}
+
+result<void> meta_catalog::begin_restore(const stream_assignment& stream) {
+  if (stream.peers.empty()) return error{errc::malformed, "a stream has no peers"};
+  end_restore(stream.account, stream.name);
+  const stream_config config = outline_stream_config(stream.name, stream.config);
+  count_bytes(stream, config, 1);
+  restores_[stream.account].put(stream, config);
+  return {};
+}
+
+void meta_catalog::end_restore(const std::string& account, const std::string& name) {
+  const assignment_ptr stream = find_restore(account, name);
+  if (!stream) return;
+  catalog_account& in = restores_.at(account);
+  count_bytes(*stream, *in.registry.find(name), -1);
+  in.erase(name);
+  if (in.streams.empty()) restores_.erase(account);
+}
+
+assignment_ptr meta_catalog::find_restore(std::string_view account, std::string_view stream) const {
+  const auto& streams = account_in(restores_, account).streams;
+  const auto at = streams.find(stream);
+  return at == streams.end() ? nullptr : at->second;
 }
 
 void meta_catalog::add_tombstone(stream_tombstone tombstone) {
@@ -161,9 +194,6 @@ void meta_catalog::confirm(const removals_done& done) {
 
 void meta_catalog::count(const stream_assignment& stream, const stream_config& config,
                          std::int64_t sign) {
-  // Wraps instead of overflowing, so that a removal undoes any addition.
-  const auto reserved = static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0))
-                        * static_cast<std::uint64_t>(sign);
   for (const raft::node_id node : stream.moves.leaving)
     loads_[node].leaving += sign;
   for (const raft::node_id peer : stream.peers) {
@@ -171,6 +201,17 @@ void meta_catalog::count(const stream_assignment& stream, const stream_config& c
     load.streams += sign;
     if (stream.peers.size() > 1) load.groups += sign;
     if (peer == stream.peers.front()) load.first_peer_of += sign;
+  }
+  count_bytes(stream, config, sign);
+}
+
+void meta_catalog::count_bytes(const stream_assignment& stream, const stream_config& config,
+                               std::int64_t sign) {
+  // Wraps instead of overflowing, so that a removal undoes any addition.
+  const auto reserved = static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0))
+                        * static_cast<std::uint64_t>(sign);
+  for (const raft::node_id peer : stream.peers) {
+    node_load& load = loads_[peer];
     std::int64_t& sum =
         config.storage == storage_type::memory ? load.reserved_memory : load.reserved_storage;
     sum = static_cast<std::int64_t>(static_cast<std::uint64_t>(sum) + reserved);
@@ -207,6 +248,9 @@ catalog_image meta_catalog::image() const {
   for (const auto& [id, tombstone] : tombstones_)
     out.tombstones.push_back(tombstone);
   out.domain = domain_;
+  for (const auto& [name, in] : restores_)
+    for (const auto& [stream_name, stream] : in.streams)
+      out.restores.push_back(stream);
   return out;
 }
 
@@ -219,18 +263,23 @@ std::string catalog_image::encode() const {
   out(tombstones, domain);
   for (const assignment_ptr& stream : streams)
     out(stream->moves);
+  out.since(reserved_restores.since, restores.size());
+  for (const assignment_ptr& stream : restores)
+    out.since(reserved_restores.since, *stream);
   return out.take();
 }
 
 result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
   catalog_lists lists;
   domain_state state;
+  std::vector<stream_assignment> restores;
   auto in = field_reader::marked(bytes);
   in(lists);
   if (!in.is_done()) {
     in(state);
     for (stream_assignment& stream : lists.streams)
       in(stream.moves);
+    in.since(reserved_restores.since, restores);
   }
   if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   meta_catalog out;
@@ -241,6 +290,8 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
     if (auto ok = out.put(std::move(stream)); !ok) return ok.error();
   for (const stream_tombstone& tombstone : lists.tombstones)
     out.add_tombstone(tombstone);
+  for (const stream_assignment& stream : restores)
+    if (auto ok = out.begin_restore(stream); !ok) return ok.error();
   return out;
 }
 

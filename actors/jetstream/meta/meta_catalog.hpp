@@ -118,8 +118,17 @@ struct removals_done {
   raft::node_id node{};
   std::vector<std::uint64_t> ids;
 };
-using catalog_command =
-    std::variant<catalog_node, stream_assignment, stream_removal, removals_done, domain_state>;
+/// Reserves name, subjects and limits until a stream of that name is adopted. The first peer
+/// restores it, and has chosen the id, which is not that of the stream.
+struct restore_begin {
+  stream_assignment stream;
+};
+struct restore_end {
+  std::uint64_t id = 0;
+  std::string account, name;
+};
+using catalog_command = std::variant<catalog_node, stream_assignment, stream_removal, removals_done,
+                                     domain_state, restore_begin, restore_end>;
 
 /// The replicas and reservations of one node.
 struct node_load {
@@ -148,6 +157,7 @@ struct catalog_image {
   std::vector<assignment_ptr> streams;
   std::vector<stream_tombstone> tombstones;
   domain_state domain;
+  std::vector<assignment_ptr> restores;
 
   /// At the level of its domain.
   std::string encode() const;
@@ -159,6 +169,8 @@ public:
   result<void> apply(raft::log_index at, const catalog_command& command);
   /// The errors of `apply`, and a new configuration that cannot be read back.
   result<void> check(const catalog_command& command) const;
+  /// An assignment of that name does this too.
+  void end_restore(const std::string& account, const std::string& name);
 
   const std::map<raft::node_id, catalog_node>& nodes() const { return nodes_; }
   const catalog_accounts& accounts() const { return accounts_; }
@@ -168,6 +180,9 @@ public:
     return account_in(accounts_, name);
   }
   assignment_ptr find(std::string_view account, std::string_view stream) const;
+  /// The streams of `restore_begin`. No other lookup finds them.
+  const catalog_accounts& restores() const { return restores_; }
+  assignment_ptr find_restore(std::string_view account, std::string_view stream) const;
   node_load load_of(raft::node_id node) const;
   /// Of the account's tombstones, which pile up while a node is down.
   std::uint64_t weight_of_deleted(const std::string& account) const;
@@ -195,13 +210,15 @@ private:
   result<void> set_domain(const domain_state& next);
   /// False: no node is left to confirm it.
   bool drop_gone_nodes(stream_tombstone& tombstone) const;
+  result<void> begin_restore(const stream_assignment& stream);
   void add_tombstone(stream_tombstone tombstone);
   void erase_tombstone(std::uint64_t id);
   void confirm(const removals_done& done);
   void count(const stream_assignment& stream, const stream_config& config, std::int64_t sign);
+  void count_bytes(const stream_assignment& stream, const stream_config& config, std::int64_t sign);
 
   std::map<raft::node_id, catalog_node> nodes_;
-  catalog_accounts accounts_;
+  catalog_accounts accounts_, restores_;
   std::map<std::uint64_t, stream_tombstone> tombstones_;
   std::map<std::string, std::uint64_t> deleted_; // the number of tombstones, by account
   std::map<raft::node_id, node_load> loads_;
@@ -229,5 +246,6 @@ void fields(auto& io, stream_assignment& x) {
   io(x.id, x.account, x.name, x.config, x.created, x.peers, x.assigned, x.version);
 }
 void fields(auto& io, removals_done& x) { io(x.node, x.ids); }
+void fields(auto& io, restore_end& x) { io(x.id, x.account, x.name); }
 
 } // namespace troupe::jetstream

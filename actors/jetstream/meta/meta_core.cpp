@@ -19,12 +19,6 @@ constexpr std::chrono::seconds wait_for_offer{30};
 /// Nodes without replication created their copies of a stream on the same request.
 constexpr std::uint64_t same_creation_ns = 60'000'000'000;
 
-call_reply refusal_of(const change_call& call, const api_error& why) {
-  call_reply out;
-  out.response = error_response(call.what, why);
-  return out;
-}
-
 /// The latest creation wins; among copies of that one, the highest last sequence.
 const offered_stream& best_copy(const std::vector<const offered_stream*>& copies) {
   const auto created = [](const offered_stream* one) { return one->stream.created; };
@@ -82,6 +76,7 @@ void meta_core::on_view(domain_view view) {
   }
   adopt();
   end_waits();
+  end_restores_of_absent_nodes();
   members_.on_view();
 }
 
@@ -126,15 +121,16 @@ void meta_core::on_offer(raft::node_id from, offer_call offer) {
 
 void meta_core::note_waiting(raft::node_id from, offer_call& offer) {
   std::vector<stream_assignment> waiting;
-  for (const stream_version& held : offer.held) {
+  for (const held_stream& held : offer.held) {
     if (catalog_.find(held.account, held.name)) continue;
     stream_assignment& one = waiting.emplace_back();
     one.account = held.account;
     one.name = held.name;
+    one.config = held.config;
     one.unsupported = awaits_copies_text;
   }
   for (offered_stream& one : std::exchange(offer.streams, {})) {
-    one.stream.unsupported = obstacle_to_adoption(one.stream, catalog_.domain().level);
+    one.stream.unsupported = obstacle_to_adoption(catalog_, one.stream);
     if (one.stream.unsupported.empty()) offer.streams.push_back(std::move(one));
     else if (!catalog_.find(one.stream.account, one.stream.name))
       waiting.push_back(std::move(one.stream));
@@ -190,6 +186,9 @@ void meta_core::adopt() {
     if (const std::string dropped = drop_taken_subjects(catalog_, stream); !dropped.empty())
       warnings_.push_back("Stream " + stream.label() + " joins the cluster without the subjects "
                           + go_quote(dropped) + ", which overlap those of another stream");
+    // Its replicas need the room that its restore has reserved. On the other nodes the stream's
+    // entry ends that reservation, so that no change of the leader can come between the two.
+    catalog_.end_restore(stream.account, stream.name);
     members_.propose_mended(std::move(stream));
   }
   for (const auto& [from, offer] : offers) {
@@ -210,7 +209,7 @@ std::optional<api_error> meta_core::check_unsupported(const change_call& call) c
 call_reply meta_core::change(const change_call& call, std::int64_t now, std::uint64_t new_id) {
   if (const auto why = check_unsupported(call)) return refusal_of(call, *why);
   if (call.what == api_call::stream_create) return create(call, now, new_id);
-  if (call.what == api_call::stream_restore) return check_restore(call);
+  if (call.what == api_call::stream_restore) return restore(call);
   if (changes_members(call.what)) {
     if (const auto why = check_cancel(call)) return refusal_of(call, *why);
     if (const auto why = members_.order(call)) return refusal_of(call, *why);
@@ -230,6 +229,15 @@ std::optional<api_error> meta_core::check_cancel(const change_call& call) const 
   stream_config config = *catalog_.account(call.account).registry.find(call.stream);
   config.num_replicas = stream->origin_replicas();
   return admission(call).check_scaling(config);
+}
+
+call_reply meta_core::refusal_of(const change_call& call, const api_error& why) const {
+  call_reply out;
+  out.response = error_response(call.what, why);
+  for (const auto& [name, stream] : account_in(catalog_.restores(), call.account).streams)
+    if (!has_node(out.restoring, stream->peers.front()))
+      out.restoring.push_back(stream->peers.front());
+  return out;
 }
 
 call_reply meta_core::confirm(const change_call& call, bool has_changed) const {
@@ -270,7 +278,13 @@ call_reply meta_core::create(const change_call& call, std::int64_t now, std::uin
 }
 
 /// The reply's stream has the peers that can take it.
-call_reply meta_core::check_restore(const change_call& call) const {
+call_reply meta_core::restore(const change_call& call) {
+  call_reply out;
+  if (const assignment_ptr open = catalog_.find_restore(call.account, call.stream);
+      open && open->id == call.restore) {
+    out.streams.emplace_back().peers = open->peers; // the call is repeated
+    return out;
+  }
   restore_request asked;
   if (auto why = read_request(call.body, unknown_fields::ignored, asked))
     return refusal_of(call, *why);
@@ -281,14 +295,40 @@ call_reply meta_core::check_restore(const change_call& call) const {
               .registry.check_restore(call.stream, config, admission(call).rules_for(config)))
     return refusal_of(call, *why);
   if (auto why = admission(call).check_reserved(config)) return refusal_of(call, *why);
-  if (auto why = admission(call).check_share(config, to_json(config).size()))
+  stream_assignment stream{call.restore, call.account, call.stream, to_json(config), 0, {}, {}, {}};
+  if (auto why = admission(call).check_share(config, stream.config.size()))
     return refusal_of(call, *why);
-  call_reply out;
   const placement_request request{config,      call.cluster,        view_.unique_tag,
                                   view_.nodes, view_.max_ha_assets, {call.favorite}};
-  if (auto why = place_stream(catalog_, request, out.streams.emplace_back().peers))
+  if (auto why = place_stream(catalog_, request, stream.peers)) return refusal_of(call, *why);
+  out.streams.emplace_back().peers = stream.peers;
+  const auto own = std::ranges::find(stream.peers, call.favorite);
+  if (call.restore == 0 || own == stream.peers.end()
+      || catalog_.domain().level < reserved_restores.since)
+    return out;
+  std::iter_swap(stream.peers.begin(), own);
+  if (auto why = propose_for_client(restore_begin{std::move(stream)}))
     return refusal_of(call, *why);
   return out;
+}
+
+void meta_core::on_ended(const ended_restores& ended) {
+  for (const restore_end& one : ended.restores)
+    if (const assignment_ptr open = catalog_.find_restore(one.account, one.name);
+        open && open->id == one.id)
+      propose(one);
+}
+
+/// A client repeats such a restore elsewhere. If the node goes on after all, the adoption checks
+/// name and subjects.
+void meta_core::end_restores_of_absent_nodes() {
+  ended_restores ended;
+  for (const auto& [account, in] : catalog_.restores())
+    for (const auto& [name, stream] : in.streams)
+      if (const raft::node_id node = stream->peers.front();
+          !view_.is_up(node) || catalog_.is_gone(node))
+        ended.restores.push_back({stream->id, account, name});
+  on_ended(ended);
 }
 
 call_reply meta_core::update(const change_call& call) {

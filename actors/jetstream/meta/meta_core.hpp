@@ -37,6 +37,7 @@ public:
   void on_view(domain_view view);
   void on_offer(raft::node_id from, offer_call offer);
   void on_removals_done(const removals_done& done);
+  void on_ended(const ended_restores& ended);
   /// False while a node that is up may have streams that the catalog lacks. An answer could then
   /// deny such a stream, or give its name to another one. One sick node must not stop the API, so
   /// each is awaited for 30 s in all, however often it restarts.
@@ -65,13 +66,15 @@ private:
   /// The refusal of any change but the deletion of a stream that this release cannot read.
   std::optional<api_error> check_unsupported(const change_call& call) const;
   call_reply create(const change_call& call, std::int64_t now, std::uint64_t new_id);
-  call_reply check_restore(const change_call& call) const;
+  call_reply restore(const change_call& call);
+  void end_restores_of_absent_nodes();
   void set_level(level_number level);
   call_reply update(const change_call& call);
   call_reply remove(const change_call& call);
   stream_admission admission(const change_call& call) const;
   /// The cancellation of a scaling is a scaling too.
   std::optional<api_error> check_cancel(const change_call& call) const;
+  call_reply refusal_of(const change_call& call, const api_error& why) const;
   call_reply confirm(const change_call& call, bool has_changed) const;
 
   meta_catalog catalog_;

@@ -254,6 +254,8 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
     leader_->on_offer(from, std::move(part->offer));
   } else if (const auto* done = std::get_if<removals_done>(&call)) {
     leader_->on_removals_done({from, done->ids});
+  } else if (const auto* ended = std::get_if<ended_restores>(&call)) {
+    leader_->on_ended(*ended);
   } else if (const auto* order = std::get_if<step_down_call>(&call)) {
     out.response = step_down(*order);
   } else if (const auto* report = std::get_if<peers_report>(&call)) {

@@ -9,6 +9,8 @@ using namespace std::chrono_literals;
 
 namespace troupe::test {
 
+constexpr release_info first_release{"0.1.0", first_level, {}};
+
 release_operator::release_operator(cluster_simulation& world, fault_injector& faults,
                                    const jetstream_shape& shape)
     : world_(world), faults_(faults), is_on_(shape.changes_releases),
@@ -17,20 +19,21 @@ release_operator::release_operator(cluster_simulation& world, fault_injector& fa
   is_raised_ = world.below(8) == 0;
   if (is_raised_) ++world.paths[rare_path::founded_at_next_level];
   else last_node_ = world.below(shape.nodes);
+  if (world.below(2) == 0) older_ = &first_release;
   for (simulated_host& host : world.hosts)
-    if (is_raised_ || (host.node != last_node_ && world.below(2) == 0))
-      host.release = &next_release;
+    host.release =
+        is_raised_ || (host.node != last_node_ && world.below(2) == 0) ? &next_release : older_;
 }
 
 void release_operator::burst() {
   if (!is_on_) return;
   if (is_raised_) return expect_level(next_level);
-  if (last_node_) expect_level(built_release.level);
+  if (last_node_) expect_level(older_->level);
   if (world_.below(3) == 0) finish_rollout();
   if (const size_t node = world_.below(world_.hosts.size()); last_node_ && node != last_node_) {
     const bool goes_back = world_.hosts[node].release == &next_release;
     if (goes_back) ++world_.paths[rare_path::way_back];
-    install(node, goes_back ? built_release : next_release);
+    install(node, goes_back ? *older_ : next_release);
   }
   // The faults of a burst come within its first 20 ms.
   for (const nanos within : {20ms, 1000ms})

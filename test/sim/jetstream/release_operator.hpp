@@ -34,6 +34,7 @@ private:
   /// Keeps the earlier release until no server goes back any more.
   std::optional<size_t> last_node_;
   bool is_raised_ = false;
+  const release_info* older_ = &built_release;
 };
 
 } // namespace troupe::test
