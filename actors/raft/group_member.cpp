@@ -211,7 +211,7 @@ bool group_member::send_note(node_id to, std::string_view body) {
   if (body.size() > group_limits{}.entry) {
     if (!std::exchange(has_reported_note_, true))
       log::error("{} cannot send its state of {} MiB to peer {} in one message, so that peer stays "
-                 "behind",
+                 "behind until `troupe cluster upgrade`",
                  label_, body.size() >> 20, to_text(to));
     return false;
   }

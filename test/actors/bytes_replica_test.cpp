@@ -67,12 +67,17 @@ struct effect_codec {
 
 } // namespace
 
-static_assert(std::variant_size_v<replica_note> == 12, "record the new note");
+static_assert(std::variant_size_v<replica_note> == 13, "record the new note");
 
 TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]") {
   recording r("transfer_notes.txt");
   const auto note = [&r](const std::string& name, const replica_note& x) { r.check(name, x); };
   note("head_request", head_request{.transfer = 2});
+  const troupe::test::recorded::codec_of_level_2<replica_note, encode_note> level_2;
+  r.check<replica_note>("head_request.2", head_request{.transfer = 2, .note = 3, .offset = 4},
+                        level_2);
+  r.check<replica_note>("note_piece.2",
+                        note_piece{.note = 2, .total = 3, .offset = 4, .bytes = "bytes"}, level_2);
   note("head_note",
        head_note{.transfer = 2,
                  .at = {.index = log_index{3}, .term = term_number{4}},

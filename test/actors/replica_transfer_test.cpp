@@ -81,19 +81,23 @@ struct transfer_pair {
   /// False: the follower has no request now.
   bool ask() {
     const auto request = receiver.take_request(follower.core->store(), now);
-    if (request) sender.on_request(receiving_node, decoded(encode_note(*request, first_level)));
+    if (request) sender.on_request(receiving_node, decoded(encode_note(*request, level)));
     return request.has_value();
   }
   void answer(std::size_t applied) {
-    REQUIRE(sender.answer(
-        {*leader.core, *leader.files, entry_at(applied), {}, raft::log_index{entries.size()}},
-        now));
+    REQUIRE(sender.answer({*leader.core,
+                           *leader.files,
+                           entry_at(applied),
+                           {},
+                           raft::log_index{entries.size()},
+                           level},
+                          now));
   }
   /// The leader's answer to the request that is due.
   replica_note exchange() {
     REQUIRE(ask());
     answer(entries.size());
-    const auto notes = sender.take_ready(raft::log_index{entries.size()}, first_level);
+    const auto notes = sender.take_ready(raft::log_index{entries.size()}, level);
     REQUIRE(notes.size() == 1);
     CHECK(notes[0].first == receiving_node);
     replica_note note = decoded(notes[0].second);
@@ -101,7 +105,9 @@ struct transfer_pair {
     return note;
   }
   void receive(const replica_note& note) {
-    receiver.on_note(note, follower.core->store());
+    const auto* piece = std::get_if<note_piece>(&note);
+    if (const auto whole = piece != nullptr ? receiver.on_piece(*piece) : note)
+      receiver.on_note(*whole, follower.core->store());
     REQUIRE(receiver.advance(*follower.files, listener));
   }
   /// Ends the transfer, and applies the entries behind it.
@@ -126,6 +132,7 @@ struct transfer_pair {
       [this](std::string_view id, stream_seq seq, std::int64_t) { ids[std::string(id)] = seq; }};
   std::chrono::nanoseconds now = 1s;
   std::size_t sent_bytes = 0;
+  level_number level = first_level;
 };
 
 } // namespace
@@ -142,6 +149,30 @@ TEST_CASE("transfer: an empty replica gets messages, consumers and the ids of re
   CHECK(f.follower.files->marks() == storage::file_marks{entry_at(7), entry_at(7)});
   f.now += 1h;
   CHECK_FALSE(f.ask());
+}
+
+TEST_CASE("transfer: large consumers travel in pieces of one state") {
+  transfer_pair f;
+  f.leader.log->create("large", std::string(3 * piece_sender::piece_bytes, 'x'), 0);
+  f.seal();
+  CHECK(std::holds_alternative<head_note>(f.exchange()));
+  f.level = pieced_transfers.since;
+  f.now = f.receiver.next_due();
+  const auto first = std::get<note_piece>(f.exchange());
+  CHECK(first.bytes.size() == piece_sender::piece_bytes);
+  f.receive(first);
+  f.leader.log->create("later", "{}", 0);
+  f.seal();
+  const replica_note late = f.exchange();
+  f.now = f.receiver.next_due();
+  std::size_t entry = 8;
+  SECTION("a piece is lost") { entry = 7; }
+  SECTION("the leader drops its staged state") { f.sender.drop_answers(); }
+  SECTION("the follower was silent") { f.sender.expire(f.now + piece_sender::timeout); }
+  f.receive(f.exchange());
+  f.receive(late);
+  f.catch_up();
+  CHECK(f.receiver.head().at == entry_at(entry));
 }
 
 TEST_CASE("transfer: a stream without messages ends with its head") {

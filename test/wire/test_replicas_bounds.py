@@ -83,6 +83,26 @@ class Tenant(ReplicaCase):
         text = {"k": "\x01" * 125_000}  # six bytes each in JSON
         self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(6)], [None] * 5 + [10002])
 
+        catalog = pathlib.Path(nodes[2].store, "troupe", "catalog")
+        wait_until(catalog.exists, "the file")
+        self.stream("S", 1)
+        for name in "CD":
+            a.consumer(name, metadata=text)
+        a.insist("$JS.API.STREAM.UPDATE.S", {**a.api("STREAM.INFO.S")["config"], "num_replicas": 3})
+        wait_until(lambda: self.cluster.log().count("this replica has copied") >= 2, "the transfers of the consumers")
+        nodes[2].stop()
+        catalog.unlink()
+        self.cluster.start(nodes[2])
+        nodes[2].server.wait_log("has copied the catalog")
+        self.assertEqual(len(self.at(nodes[2]).api("STREAM.NAMES")["streams"]), 6)
+
+        copied = catalog.read_bytes()
+        self.at(self.stream("LATE", max_age=2 * 10**9)).store("late.a")
+        for count in (1, 0):  # a small catalog is written before the message expires
+            wait_until(lambda c=count: nodes[2].server.json("/jsz")["messages"] == c, "the message to come and go")
+        self.cluster.stop()
+        self.assertTrue(catalog.read_bytes() == copied)
+
     def test_a_restore_reserves_until_it_ends(self) -> None:
         nodes = self.plan([self.config, self.config, self.config + "server_tags: [far]"])
         self.cluster.start()

@@ -282,7 +282,8 @@ std::string meta_replica::step_down(const step_down_call& call) {
   return success_response(what);
 }
 
-// The file and its transfer. An empty note asks for the snapshot.
+// The file and its transfer. An empty note asks for the snapshot, and a `head_request` for its next
+// piece.
 
 catalog_snapshot meta_replica::snapshot() const {
   const raft::log_position at = member_.applied();
@@ -294,22 +295,61 @@ catalog_snapshot meta_replica::snapshot() const {
 }
 
 void meta_replica::exchange_catalog() {
-  std::set<raft::node_id> asking;
-  for (const raft::group_note& note : member_.take_notes()) {
-    if (note.body.empty()) asking.insert(note.from);
-    else if (note.from != member_.leader() || !member_.is_receiving() || is_saving_) continue;
-    else if (const auto theirs = decode_snapshot(note.body); theirs && theirs->domain == domain_)
-      install(*theirs);
+  if (copy_.term != member_.term()) pieces_ = {};
+  if (copy_.term != member_.term() || !member_.is_receiving())
+    copy_ = {member_.term(), {}, context_.now(), {}};
+  pieces_.expire(context_.now());
+  std::map<raft::node_id, head_request> asking;
+  for (const raft::group_note& one : member_.take_notes()) {
+    const replica_note note =
+        one.body.empty() ? head_request{} : decode_note(one.body).value_or(replica_note{});
+    if (const auto* asked = std::get_if<head_request>(&note)) asking[one.from] = *asked;
+    else if (one.from != member_.leader() || !member_.is_receiving() || is_saving_) continue;
+    else if (const auto* piece = std::get_if<note_piece>(&note)) on_piece(*piece);
+    else on_snapshot(one.body);
   }
   if (member_.is_leader() && member_.applied().index >= loaded_)
-    for (const raft::node_id to : asking)
-      member_.send_note(to, encode_snapshot(snapshot(), catalog_.domain().level));
+    for (const auto& [to, asked] : asking)
+      send_catalog(to, asked);
   if (member_.needs_transfer() && !member_.is_receiving()) member_.begin_receiving();
+  ask_for_catalog();
+}
+
+/// The follower asks again for a note that the port drops.
+void meta_replica::send_catalog(raft::node_id to, const head_request& asked) {
+  const level_number level = catalog_.domain().level;
+  if (level < pieced_transfers.since) {
+    member_.send_note(to, encode_snapshot(snapshot(), level));
+    return;
+  }
+  auto piece = pieces_.next(to, asked, context_.now());
+  if (!piece)
+    piece = pieces_.begin(to, asked.transfer, encode_snapshot(snapshot(), level), context_.now());
+  member_.send_note(to, encode_note(std::move(*piece), level));
+}
+
+void meta_replica::ask_for_catalog() {
   if (!member_.is_receiving() || member_.leader() == raft::node_id{} || is_saving_
       || context_.now() < ask_at_)
     return;
-  ask_at_ = context_.now() + ask_for_catalog_after;
-  member_.send_note(member_.leader(), {});
+  ask_at_ = context_.now()
+            + std::clamp<nanos>(copy_.timeout, ask_for_catalog_after, piece_sender::timeout / 3);
+  // This node may learn the level only from that catalog; the sender of a piece speaks it.
+  member_.send_note(
+      member_.leader(),
+      copy_.pieces.has_begun() ? encode_note(copy_.pieces.request(0), pieced_transfers.since) : "");
+}
+
+void meta_replica::on_piece(const note_piece& piece) {
+  if (!copy_.pieces.add(piece)) return;
+  if (const auto whole = copy_.pieces.take()) return on_snapshot(*whole);
+  ask_at_ = context_.now();
+  copy_.timeout = 2 * (ask_at_ - std::exchange(copy_.began, ask_at_));
+}
+
+void meta_replica::on_snapshot(std::string_view bytes) {
+  if (const auto theirs = decode_snapshot(bytes); theirs && theirs->domain == domain_)
+    install(*theirs);
 }
 
 void meta_replica::install(const catalog_snapshot& snapshot) {

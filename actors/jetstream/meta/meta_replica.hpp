@@ -17,6 +17,7 @@
 #include "actors/jetstream/meta/call_port.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
 #include "actors/jetstream/meta/save_schedule.hpp"
+#include "actors/jetstream/replica/note_pieces.hpp"
 #include "actors/raft/group_member.hpp"
 
 namespace troupe::jetstream {
@@ -76,6 +77,10 @@ private:
   call_reply decide(raft::node_id from, call_body call);
   std::string step_down(const step_down_call& call);
   void exchange_catalog();
+  void send_catalog(raft::node_id to, const head_request& asked);
+  void ask_for_catalog();
+  void on_piece(const note_piece& piece);
+  void on_snapshot(std::string_view bytes);
   void install(const catalog_snapshot& snapshot);
   void save_if_due();
   void checkpoint(raft::log_position saved);
@@ -98,6 +103,14 @@ private:
   disk_pace pace_;
   nanos hand_over_at_{}; // the earliest that nobody has asked for
 
+  /// The copying of the catalog from one leader.
+  struct catalog_copy {
+    raft::term_number term{};
+    piece_receiver pieces{};
+    nanos began{}, timeout{}; // of the piece under way
+  };
+  catalog_copy copy_;
+  piece_sender pieces_;
   save_schedule saves_;
   nanos checkpoint_at_ = nanos::max(), ask_at_{};
   bool is_saving_ = false, has_been_current_ = false;

@@ -89,11 +89,16 @@ void replica_follower::on_entry(std::size_t bytes) {
 // Transfers.
 
 void replica_follower::on_note(raft::node_id from, replica_note note) {
+  if (!transfer_ || from != transfer_->leader()) return;
+  if (const auto* piece = std::get_if<note_piece>(&note)) {
+    auto whole = transfer_->on_piece(*piece);
+    if (!whole) return;
+    note = std::move(*whole);
+  }
   // A new leader may not have applied all that this replica has.
   const auto* head = std::get_if<head_note>(&note);
   if (head != nullptr && head->at.index < p_.member.applied().index) return;
-  if (transfer_ && from == transfer_->leader())
-    transfer_->on_note(std::move(note), p_.core.store());
+  transfer_->on_note(std::move(note), p_.core.store());
 }
 
 result<void> replica_follower::receive() {

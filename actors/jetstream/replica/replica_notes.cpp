@@ -15,7 +15,11 @@ namespace troupe::jetstream {
 
 void fields(auto& io, known_id& x) { io(x.id, x.seq, x.time); }
 void fields(auto& io, pulls_note& x) { io(x.is_complete, x.replies); }
-void fields(auto& io, head_request& x) { io(x.transfer); }
+void fields(auto& io, head_request& x) {
+  io(x.transfer);
+  io.since(pieced_transfers.since, x.note, x.offset);
+}
+void fields(auto& io, note_piece& x) { io(x.note, x.total, x.offset, x.bytes); }
 void fields(auto& io, head_note& x) {
   io(x.transfer, x.at, x.members, x.last, x.log_end, x.snapshot, x.ids);
 }

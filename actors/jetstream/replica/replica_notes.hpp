@@ -31,6 +31,12 @@ struct pulls_note {
 
 struct head_request {
   std::uint64_t transfer = 0;
+  std::uint64_t note = 0, offset = 0; // of the next piece
+};
+/// Of a large `head_note`, or of the catalog: `note_pieces.hpp`.
+struct note_piece {
+  std::uint64_t note = 0, total = 0, offset = 0;
+  std::string bytes;
 };
 struct head_note {
   std::uint64_t transfer = 0;
@@ -110,9 +116,9 @@ struct commit_note {
   raft::log_index upper{}; // no client has seen a later entry
 };
 
-using replica_note =
-    std::variant<pulls_note, head_request, head_note, slice_request, slice_note, ids_request,
-                 ids_note, patch_request, patch_note, relay_note, commit_request, commit_note>;
+using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note,
+                                  ids_request, ids_note, patch_request, patch_note, relay_note,
+                                  commit_request, commit_note, note_piece>;
 
 std::string encode_note(const replica_note& note, level_number level);
 std::optional<replica_note> decode_note(std::string_view bytes);

@@ -275,12 +275,14 @@ void stream_replica::recall_ids() {
 
 void stream_replica::answer_transfers() {
   if (!member_.is_leader()) sender_ = {};
+  sender_.expire(now());
   if (!sender_.has_requests() || is_reading_ || !follower_->is_consistent()
       || files_->has_message_changes())
     return;
   const raft::log_position at = member_.applied();
   const auto missing = sender_.answer(
-      {s_.core, *files_, at, member_.members_at(at.index), member_.last().index}, now());
+      {s_.core, *files_, at, member_.members_at(at.index), member_.last().index, member_.level()},
+      now());
   if (missing) read_for_peer(*missing); // otherwise the store has noted its damage
 }
 

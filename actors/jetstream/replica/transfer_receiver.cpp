@@ -31,12 +31,20 @@ std::optional<replica_note> transfer_receiver::take_request(const storage::strea
     patience_ = was_slice_large_
                     ? std::clamp(2 * (now - first_asked_), least_patience, most_patience)
                     : least_patience;
-    if (was_slice_large_) mebibytes_ = next_slice_size(mebibytes_, now - first_asked_);
+    if (was_slice_large_ && head_) mebibytes_ = next_slice_size(mebibytes_, now - first_asked_);
     first_asked_ = now;
   }
   ask_at_ = now + patience_;
-  if (!head_) return head_request{id_};
+  if (!head_) return pieces_.request(id_);
   return slice_request{id_, head_->at.index, next_, store.totals().last, head_->last, mebibytes_};
+}
+
+std::optional<replica_note> transfer_receiver::on_piece(const note_piece& piece) {
+  if (head_ || !pieces_.add(piece)) return std::nullopt;
+  if (const auto whole = pieces_.take()) return decode_note(*whole);
+  was_slice_large_ = true;
+  ask_at_ = nanos::min();
+  return std::nullopt;
 }
 
 void transfer_receiver::on_note(replica_note note, const storage::stream_store& store) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "actors/jetstream/replica/note_pieces.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
 
 namespace troupe::jetstream {
@@ -24,6 +25,8 @@ public:
   /// The request that is due: a new one, or the last one again after a while without an answer.
   std::optional<replica_note> take_request(const storage::stream_store& store, nanos now);
   nanos next_due() const { return ask_at_; }
+  /// Returns the note for `on_note` with its last piece.
+  std::optional<replica_note> on_piece(const note_piece& piece);
   void on_note(replica_note note, const storage::stream_store& store);
 
   /// A bounded step, as replica_files::apply_slice. `found`: the files have all, with the marks of
@@ -39,6 +42,7 @@ public:
 private:
   raft::node_id leader_;
   std::uint64_t id_;
+  piece_receiver pieces_;
   std::optional<head_note> head_;
   std::optional<slice_note> slice_;
   std::uint64_t progress_ = 0; // in the slice

@@ -12,18 +12,29 @@ constexpr std::size_t transferred_id_bytes = 1 << 20;
 
 } // namespace
 
+replica_note transfer_sender::head_for(raft::node_id follower, const head_request& asked,
+                                       const transfer_source& from, nanos now) {
+  if (auto piece = pieces_.next(follower, asked, now)) return std::move(*piece);
+  const stream_seq last = from.core.store().totals().last;
+  head_note head{asked.transfer,
+                 from.at,
+                 from.members,
+                 last,
+                 from.log_end,
+                 from.files.snapshot(),
+                 from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids};
+  if (from.level < pieced_transfers.since || head.snapshot.size() <= piece_sender::piece_bytes)
+    return head;
+  return pieces_.begin(follower, asked.transfer, encode_note(std::move(head), from.level), now);
+}
+
 result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source& from, nanos now) {
   const stream_seq last = from.core.store().totals().last;
   std::optional<stream_seq> missing;
   for (auto at = requests_.begin(); at != requests_.end();) {
     const auto& [follower, request] = *at;
     if (const auto* head = std::get_if<head_request>(&request)) {
-      answers_.hold(
-          follower,
-          head_note{head->transfer, from.at, from.members, last, from.log_end,
-                    from.files.snapshot(),
-                    from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids},
-          from.at.index, now);
+      answers_.hold(follower, head_for(follower, *head, from, now), from.at.index, now);
     } else if (const auto& asked = std::get<slice_request>(request);
                asked.at <= from.at.index && asked.from <= asked.last && asked.last <= last) {
       const std::size_t mebibytes = std::clamp(asked.mebibytes, 1U, slice_request::most_mebibytes);

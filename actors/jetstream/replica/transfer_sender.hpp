@@ -1,5 +1,6 @@
 // The leader's side of transfers: answers each follower's latest request from the stream as it is
-// now, and holds the answer until that state is committed. It keeps nothing between two requests.
+// now, and holds the answer until that state is committed. Between two requests it keeps only a
+// head that travels in pieces.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "actors/jetstream/replica/held_notes.hpp"
+#include "actors/jetstream/replica/note_pieces.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 
 namespace troupe::jetstream {
@@ -23,6 +25,7 @@ struct transfer_source {
   raft::log_position at;
   raft::membership members;
   raft::log_index log_end{};
+  level_number level = first_level;
 };
 
 class transfer_sender {
@@ -42,11 +45,19 @@ public:
   /// Of the oldest answer that is held; nanos::max() if there is none.
   nanos held_since() const { return answers_.held_since(); }
   /// The state that the held answers show may never be committed.
-  void drop_answers() { answers_ = {}; }
+  void drop_answers() {
+    answers_ = {};
+    pieces_ = {};
+  }
+  void expire(nanos now) { pieces_.expire(now); }
 
 private:
+  replica_note head_for(raft::node_id follower, const head_request& asked,
+                        const transfer_source& from, nanos now);
+
   std::map<raft::node_id, replica_note> requests_;
   held_notes answers_;
+  piece_sender pieces_;
 };
 
 } // namespace troupe::jetstream
