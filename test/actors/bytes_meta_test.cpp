@@ -34,8 +34,11 @@ stream_assignment assignment() {
           .peers = {node_id{26}, node_id{27}},
           .assigned = log_index{28},
           .version = log_index{29},
-          .moves = stream_moves{
-              .group = 30, .founder = node_id{31}, .leaving = {node_id{32}}, .change = change}};
+          .moves = stream_moves{.group = 30,
+                                .founder = node_id{31},
+                                .leaving = {node_id{32}},
+                                .change = change,
+                                .evacuated = {node_id{34}}}};
 }
 
 call_reply reply(const std::string& on) {
@@ -178,6 +181,10 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
   const codec_of_level_2<catalog_command, encode_command> level_2;
   restore_begin begin{.stream = assignment()};
   begin.stream.account = "other";
+  REQUIRE(catalog.apply(log_index{7}, domain_state{.level = 2, .rescues = 4, .departures = {}}));
+  REQUIRE(catalog.apply(log_index{8}, begin));
+  r.check("meta_catalog.2", catalog);
+  r.check<catalog_command>("stream_assignment.2", assignment(), level_2);
   r.check<catalog_command>("restore_begin.2", begin, level_2);
   r.check<catalog_command>("restore_end.2", restore_end{.id = 2, .account = "account", .name = "S"},
                            level_2);

@@ -131,6 +131,46 @@ TEST_CASE("members: a stream moves to another cluster only on an order") {
   CHECK(f.stream("S").goal() == nodes({2}));
 }
 
+TEST_CASE("members: without a replacement an evacuation leaves a stream one replica less") {
+  changing_cluster f(3);
+  REQUIRE(f.create("S", with_replicas(3)) == 0);
+  CHECK(f.order(api_call::server_evacuate, "n3") == 10075);
+  f.use_built_level();
+  f.set_up(2, false);
+  CHECK(f.order(api_call::server_evacuate, "n3") == 10075);
+  f.set_up(2, true);
+  REQUIRE(f.order(api_call::server_evacuate, "n3") == 0);
+  f.report(1);
+  f.report(3);
+  f.view.now += std::chrono::minutes(1);
+  f.core.on_view(f.view);
+  CHECK(f.stream("S").goal() == nodes({1, 2}));
+  std::uint64_t third = 3;
+  SECTION("a server joins") {
+    third = 4;
+    f.view.nodes.push_back(node_up(third));
+    f.use_built_level();
+  }
+  SECTION("the next server is evacuated, and restarts") {
+    REQUIRE(f.order(api_call::server_evacuate, "n2") == 0);
+    CHECK(f.stream("S").goal() == nodes({1, 3}));
+    f.set_up(2, false);
+    CHECK(f.order(api_call::server_evacuate, "n1") == 10075);
+    f.set_up(2, true);
+  }
+  SECTION("it is scaled") {
+    REQUIRE(f.update("S", with_replicas(2)) == 0);
+    REQUIRE(f.update("S", with_replicas(3)) == 0);
+  }
+  SECTION("the server is removed, and joins again") {
+    REQUIRE(f.order(api_call::server_remove, "n3") == 0);
+    f.core.on_view(f.view);
+    f.core.members().on_return(raft::node_id{3}, true);
+  }
+  CHECK(f.stream("S").goal() == nodes({1, 2, third}));
+  CHECK(f.stream("S").moves.evacuated.empty());
+}
+
 TEST_CASE("members: a dead server stays until it is removed, and an empty one takes its place") {
   changing_cluster f(3);
   REQUIRE(f.create("S", with_replicas(3)) == 0);

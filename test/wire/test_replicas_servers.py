@@ -185,14 +185,16 @@ class Removal(ServersCase):
     def test_an_evacuation_moves_what_it_can_and_names_the_rest(self) -> None:
         nodes = self.begin("", "", PINNED)
         self.pinned_stream("S", 1)
-        self.stream("T")
+        self.stream("T", 1, placement={"tags": ["pinned"]})
         self.assertEqual(code(self.a.api("SERVER.EVACUATE", {"peer": "n2"})), 10003)
         with self.load():
             self.assertIn("'A > T'", self.system.api("SERVER.EVACUATE", {"peer": "n2"})["error"]["description"])
             wait_until(lambda: self.settled(1) != {"n2"}, "the move")
         self.a.api("STREAM.DELETE.T")
+        self.stream("ALL")
         answer = self.system.api("SERVER.EVACUATE", {"peer": "n2"})
         self.assertEqual((answer["success"], answer["type"]), (True, "io.nats.jetstream.api.v1.meta_server_evacuate_response"))
+        self.assertEqual(self.settled(2, "ALL"), {"n0", "n1"})
         self.assertEqual(nodes[0].meta()["cluster_size"], 3)
 
 

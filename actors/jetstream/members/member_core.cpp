@@ -90,6 +90,9 @@ std::vector<stream_assignment> member_core::rescue(const rescue_call& call) {
 void member_core::forget_departed(stream_assignment& stream) const {
   std::erase_if(stream.moves.leaving,
                 [this](raft::node_id node) { return catalog_.is_gone(node); });
+  std::erase_if(stream.moves.evacuated, [this](raft::node_id node) {
+    return catalog_.is_gone(node) || !view_.is_up(node);
+  });
 }
 
 void member_core::propose_mended(stream_assignment stream) {
@@ -112,7 +115,9 @@ void member_core::mend_all() {
       forget_departed(stream);
       const bool is_mended = planner_.mend(stream, config);
       if (planner_.needs_mending(stream, config)) mend_at_ = view_.now + mend_again_after;
-      if (is_mended || stream.moves.leaving != entry->moves.leaving) propose_(stream);
+      if (is_mended || stream.moves.leaving != entry->moves.leaving
+          || stream.moves.evacuated != entry->moves.evacuated)
+        propose_(stream);
     }
 }
 
@@ -175,10 +180,11 @@ std::optional<api_error> member_core::evacuate(raft::node_id node) {
     for (const auto& [name, entry] : in.streams) {
       if (!has_node(entry->goal(), node)) continue;
       stream_assignment stream = *entry;
-      const auto why = planner_.replace(stream, node, change_kind::scaling);
+      const auto why = planner_.evacuate(stream, node);
       if (!why) propose_(stream);
       else if (staying++ == 0) example = stream.label() + ": " + why->description;
     }
+  mend_at_ = std::min(mend_at_, view_.now + mend_again_after);
   if (staying == 0) return std::nullopt;
   return explained_error(api_errc::peer_remap, std::to_string(staying)
                                                    + " of its streams stay, and any others move; "

@@ -72,6 +72,7 @@ bool peer_planner::wish(stream_assignment& stream, const stream_config& config,
   for (const raft::node_id node : wanted)
     if (needs_ && !has_node(stream.peers, node))
       (*needs_)[{node, config.storage}] += need_of(stream, config);
+  std::erase_if(stream.moves.evacuated, [&](raft::node_id node) { return has_node(wanted, node); });
   wish_peers(stream, std::move(wanted), kind, view_.wall,
              std::max<std::uint64_t>(random_(), value(raft::calls_group) + 1));
   return true;
@@ -85,6 +86,7 @@ peer_planner::outcome peer_planner::update(stream_assignment& stream, const stre
   if (!scales && !moves) return std::nullopt;
   if (auto why = check_other_change(stream, moves)) return why;
   if (scales && moves) return make_api_error(api_errc::stream_move_and_scale);
+  stream.moves.evacuated.clear();
   placement_request request = request_for(stream, next);
   request.is_move = moves;
   std::ranges::stable_sort(request.kept, {}, [&](raft::node_id node) {
@@ -105,7 +107,7 @@ peer_planner::outcome peer_planner::replace(stream_assignment& stream, raft::nod
   if (!config.placement) config.placement.emplace();
   config.placement->tags.insert(config.placement->tags.end(), tags.begin(), tags.end());
   placement_request request = request_for(stream, config);
-  request.barred = node;
+  request.barred.push_back(node);
   request.adds_only_up = true;
   std::vector<raft::node_id> wanted;
   outcome why = place_stream(catalog_, request, wanted);
@@ -113,6 +115,26 @@ peer_planner::outcome peer_planner::replace(stream_assignment& stream, raft::nod
   request.is_move = true;
   if (why && (kind != change_kind::move || place_stream(catalog_, request, wanted))) return why;
   wish(stream, config, std::move(wanted), stream.is_changing() ? stream.moves.change.kind : kind);
+  return std::nullopt;
+}
+
+peer_planner::outcome peer_planner::evacuate(stream_assignment& stream, raft::node_id node) {
+  const stream_config& config = config_of(stream);
+  if (outcome why = replace(stream, node, change_kind::scaling)) {
+    std::vector<raft::node_id> rest = stream.goal();
+    std::erase(rest, node);
+    const auto up =
+        std::ranges::count_if(rest, [this](raft::node_id one) { return view_.is_up(one); });
+    if (up <= config.num_replicas / 2 || up <= std::ssize(rest) / 2) return why;
+    if (catalog_.domain().level < shrinking_evacuation.since) {
+      why->description += "; after `troupe cluster upgrade` it can go on with one replica less";
+      return why;
+    }
+    wish(stream, config, std::move(rest), stream.moves.change.kind);
+  }
+  if (catalog_.domain().level >= shrinking_evacuation.since
+      && std::ssize(stream.goal()) < config.num_replicas)
+    stream.moves.evacuated.push_back(node);
   return std::nullopt;
 }
 
@@ -161,9 +183,13 @@ bool peer_planner::mend(stream_assignment& stream, stream_config config) {
   });
   config.num_replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
   const std::int64_t least = std::clamp<std::int64_t>(staying, 1, config.num_replicas);
-  for (std::vector<raft::node_id> wanted; config.num_replicas >= least; --config.num_replicas)
-    if (!place_stream(catalog_, request, wanted))
-      return wish(stream, config, std::move(wanted), stream.moves.change.kind);
+  const std::int64_t all = config.num_replicas;
+  if (staying > all / 2) request.barred = stream.moves.evacuated;
+  for (std::vector<raft::node_id> wanted; config.num_replicas >= least; --config.num_replicas) {
+    if (place_stream(catalog_, request, wanted)) continue;
+    if (config.num_replicas == all) stream.moves.evacuated.clear();
+    return wish(stream, config, std::move(wanted), stream.moves.change.kind);
+  }
   return false;
 }
 

@@ -29,6 +29,9 @@ public:
   /// Gives the replica of `node` to a server that is up and has the further `tags`.
   outcome replace(stream_assignment& stream, raft::node_id node, change_kind kind,
                   const std::vector<std::string>& tags = {});
+  /// As `replace`; where no server fits, the stream goes on with one replica less, if it keeps a
+  /// majority.
+  outcome evacuate(stream_assignment& stream, raft::node_id node);
   /// ACCOUNT.STREAM.MOVE.
   outcome move(stream_assignment& stream, const move_request& asked);
   outcome cancel(stream_assignment& stream);

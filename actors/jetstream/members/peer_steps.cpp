@@ -44,6 +44,7 @@ void confirm_leaving(stream_assignment& stream, raft::node_id node) {
 void rescue_on(stream_assignment& stream, raft::node_id survivor) {
   stream.peers = {survivor};
   stream.moves.change = {};
+  stream.moves.evacuated.clear();
   stream.assigned = assigned_long_ago;
 }
 

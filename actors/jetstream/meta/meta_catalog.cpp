@@ -21,7 +21,10 @@ void fields(auto& io, restore_begin& x) { io(x.stream); }
 void fields(auto& io, node_departure& x) { io(x.node, x.role); }
 void fields(auto& io, domain_state& x) { io(x.level, x.rescues, x.departures); }
 void fields(auto& io, peer_change& x) { io(x.kind, x.wanted, x.origin, x.origin_config, x.began); }
-void fields(auto& io, stream_moves& x) { io(x.group, x.founder, x.leaving, x.change); }
+void fields(auto& io, stream_moves& x) {
+  io(x.group, x.founder, x.leaving, x.change);
+  io.since(shrinking_evacuation.since, x.evacuated);
+}
 void fields(auto& io, catalog_lists& x) { io(x.nodes, x.streams, x.tombstones); }
 void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
 

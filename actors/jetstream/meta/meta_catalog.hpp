@@ -69,6 +69,8 @@ struct stream_moves {
   /// The group has removed these nodes: the order to delete their replicas, until they confirm it.
   std::vector<raft::node_id> leaving;
   peer_change change;
+  /// The replica that the stream lacks does not go back to these nodes, until they have been down.
+  std::vector<raft::node_id> evacuated{};
 };
 
 /// As `assigned`: any node may have had the stream before, so a new replica starts in doubt.

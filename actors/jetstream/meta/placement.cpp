@@ -85,7 +85,7 @@ std::vector<placement_candidate> candidates_in(const meta_catalog& catalog,
   const stream_config& config = request.config;
   std::vector<placement_candidate> out;
   for (const auto& [id, node] : catalog.nodes()) {
-    if (id == request.barred || catalog.role_of(id) != node_role::member) continue;
+    if (has_node(request.barred, id) || catalog.role_of(id) != node_role::member) continue;
     const auto heard = std::ranges::find(request.heard, id, &heard_node::id);
     const placement_candidate one{&node, heard != request.heard.end() && heard->is_up,
                                   catalog.load_of(id), has_node(request.kept, id)};

@@ -53,7 +53,7 @@ struct placement_request {
   std::int64_t max_ha_assets = 0;
   std::vector<raft::node_id> kept{};    // come before all others, in this order
   std::vector<raft::node_id> holders{}; // need no room
-  raft::node_id barred{};
+  std::vector<raft::node_id> barred{};
   bool is_move = true; // false: it stays in `client_cluster`, and `kept` need not fit the tags
   bool adds_only_up = false;              // false: a majority has to be up
   std::vector<raft::node_id> too_small{}; // for the messages that the stream has

@@ -151,6 +151,10 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
   releases.finish_rollout();
   faults.end();
   members.restore();
+  if (members.has_evacuated_without_spare()) {
+    await_clients(world, clients, world.time + 2min);
+    members.undo_evacuation();
+  }
   releases.finish_upgrade();
   kept.check(world, clients, faults, shape);
 }

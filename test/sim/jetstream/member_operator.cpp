@@ -58,8 +58,13 @@ void member_operator::burst() {
   if (!admin_.is_busy() && shape_.changes != member_changes::regions && world_.below(4) == 0)
     admin_.start([this] {
       if (world_.below(2) == 0) ask_api(admin_, "ACCOUNT.STREAM.MOVE.B.log", "{}");
-      else ask_api(admin_, "SERVER.EVACUATE", peer_body(world_.below(shape_.nodes)));
+      else evacuate();
     });
+}
+
+void member_operator::evacuate() {
+  has_evacuated_ = true;
+  ask_api(admin_, "SERVER.EVACUATE", peer_body(world_.below(shape_.nodes)));
 }
 
 void member_operator::change_stream(const std::string& stream) {
@@ -135,6 +140,15 @@ void member_operator::insist(simulated_connection& by, const std::string& what,
     }
   });
   world_.run_until([&] { return !by.is_busy(); }, nanos::max());
+}
+
+void member_operator::undo_evacuation() {
+  for (const std::string stream : {"log", "keys", "queue", "passing"})
+    for (const uint64_t replicas : {shape_.replicas - 1, shape_.replicas})
+      insist(user_, "the replicas of " + stream, [&] {
+        return scale(stream, replicas)
+               || mentions(ask_api(user_, "STREAM.INFO." + stream), R"("err_code":10059)");
+      });
 }
 
 void member_operator::restore() {

@@ -20,9 +20,15 @@ public:
   /// After the faults: lets the simulation run until all servers are members again, and each stream
   /// has the shape's replicas and no change under way. Also call it if the run has failed.
   void restore();
+  bool has_evacuated_without_spare() const {
+    return has_evacuated_ && shape_.nodes == shape_.replicas;
+  }
+  /// A scaling gives such a server its replicas back. No client may update a stream meanwhile.
+  void undo_evacuation();
 
 private:
   void change_stream(const std::string& stream);
+  void evacuate();
   void remove_under_partition();
   /// True if the stream has so many already, and no change is under way.
   bool scale(const std::string& stream, uint64_t replicas);
@@ -35,6 +41,7 @@ private:
   const jetstream_shape& shape_;
   simulated_connection user_, admin_;
   std::optional<size_t> removed_;
+  bool has_evacuated_ = false;
 };
 
 /// The shape that the faults go by: no node forgets while a stream may have only one other replica.
