@@ -45,6 +45,21 @@ class Released(ReplicaCase):
             wait_until(lambda s=stream: len(self.group(s).get("replicas", [])) == 2 and "desired" not in self.group(s), "the replicas")
         self.compare(nodes, expected)
 
+    def test_a_cluster_of_level_2(self) -> None:
+        """Its files have a restore of R on n1, and S and JOBS evacuated from n2. Only the logs have the stream LATE."""
+        nodes = self.plan(CONFIGS)
+        expected = self.unpack("level-2.tar.gz")
+        nodes[0].start()
+        self.assertNotIn("error", self.at(nodes[0]).api("STREAM.INFO.LATE"))
+        self.cluster.start(nodes[1])
+        self.cluster.start(nodes[2])
+        for stream in ("S", "JOBS"):
+            wait_until(lambda s=stream: len(self.group(s).get("replicas", [])) == 2 and "desired" not in self.group(s), "the replicas")
+        self.compare(nodes, expected)
+        self.assertEqual([node.server.json("/statusz")["jetstream"]["releases"]["level"] for node in nodes], [2] * 3)
+        self.assertNotIn("file of the catalog", self.cluster.log())
+        self.stream("R")
+
     def compare(self, nodes: list[Node], expected: Any) -> None:
         for node in nodes:
             for stream in ("S", "JOBS"):
