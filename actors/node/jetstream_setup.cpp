@@ -14,10 +14,10 @@
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
+#include "actors/jetstream/meta/remote_streams.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
-#include "actors/jetstream/report/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -220,19 +220,33 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
     if (resolver && is_public_nkey(name, nkey_role::account))
       resolver->fetch_later(name, [](const auto&) {});
   };
-  parts.operators = std::make_shared<jetstream::operator_bus>(jetstream::operator_bus::parts{
+  return parts;
+}
+
+struct operator_tools {
+  std::shared_ptr<jetstream::operator_bus> operators;
+  std::shared_ptr<jetstream::migration_node> migration; // nullptr: the node cannot join a cluster
+};
+
+operator_tools plug_in_tools(const jetstream_service::environment& env,
+                             jetstream::manager_parts& parts) {
+  node_context& node = *env.context;
+  operator_tools out;
+  out.operators = std::make_shared<jetstream::operator_bus>(jetstream::operator_bus::parts{
       parts.front, [context = env.context] { return client_id{context->next_client_id++}; },
       [context = env.context, fetch = parts.fetch_account](const std::string& name) {
         routing::account_ptr known = context->accounts->find(name);
         if (!known) fetch(name);
         return known;
       }});
-  if (cluster)
-    parts.migration = std::make_shared<jetstream::migration_node>(jetstream::migration_node::parts{
+  if (parts.tools->cluster)
+    out.migration = std::make_shared<jetstream::migration_node>(jetstream::migration_node::parts{
         {parts.front, parts.tools, node.roster.migration(), parts.fetch_account},
         parts.catalog,
         [context = env.context] { return context->census(); }});
-  return parts;
+  parts.migration = out.migration;
+  parts.stop_commands = [bus = out.operators] { bus->stop(); };
+  return out;
 }
 
 /// Sends without keeping the actor alive.
@@ -288,6 +302,7 @@ struct jetstream_service::engine {
   }
 
   jetstream::manager_parts parts;
+  operator_tools tools;
   jetstream::manager_handle manager;
   jetstream::meta_handle meta; // null: the node cannot join a JetStream cluster
   std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
@@ -341,6 +356,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   auto made = std::make_shared<engine>();
   made->directory = storage->directory->path();
   made->parts = make_manager_parts(env_, std::move(storage));
+  made->tools = plug_in_tools(env_, made->parts);
   if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
   const auto disable = [weak = std::weak_ptr(made), is_removed = is_removed_] {
@@ -423,12 +439,12 @@ bool jetstream_service::order_cluster(jetstream::operator_order order) const {
 
 std::shared_ptr<jetstream::migration_node> jetstream_service::migration() const {
   const auto now = running();
-  return now && !now->finishing ? now->parts.migration : nullptr;
+  return now && !now->finishing ? now->tools.migration : nullptr;
 }
 
 std::shared_ptr<jetstream::operator_bus> jetstream_service::operator_bus() const {
   const auto now = running();
-  return now && !now->finishing ? now->parts.operators : nullptr;
+  return now && !now->finishing ? now->tools.operators : nullptr;
 }
 
 bool jetstream_service::is_finished() const {

@@ -3,11 +3,11 @@
 #include <sstream>
 #include <string>
 
-#include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/meta/meta_catalog.hpp"
 #include "actors/jetstream/migrate/migration_calls.hpp"
 #include "actors/jetstream/operator/bus_socket.hpp"
+#include "actors/jetstream/requests/forwarded_request.hpp"
 #include "actors/mqtt/store/parcel.hpp"
 #include "actors/mqtt/store/store_records.hpp"
 #include "actors/mqtt/store/store_wire.hpp"

@@ -4,9 +4,9 @@
 #include <variant>
 #include <vector>
 
-#include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/report/stream_figures.hpp"
+#include "actors/jetstream/requests/forwarded_request.hpp"
 #include "test/actors/fixtures/recorded_bytes.hpp"
 #include "test/catch.hpp"
 

@@ -1,8 +1,8 @@
 // The subjects and queue groups on which nodes meet. raft_transport_test.cpp fixes Raft's.
 #include <string>
 
-#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/migrate/migration_calls.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/mqtt/store/parcel.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/mqtt/store_subjects.hpp"

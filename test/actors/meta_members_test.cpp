@@ -1,7 +1,7 @@
 #include "actors/jetstream/members/member_core.hpp"
 
 #include "actors/jetstream/members/rescue_core.hpp"
-#include "actors/jetstream/members/wish_core.hpp"
+#include "actors/jetstream/replica/wish_core.hpp"
 #include "test/actors/meta_fixture.hpp"
 
 using namespace troupe;

@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
-#include "actors/jetstream/api/forwarded_request.hpp"
 #include "actors/jetstream/meta/meta_core.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/report/stream_directory.hpp"
+#include "actors/jetstream/requests/forwarded_request.hpp"
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 

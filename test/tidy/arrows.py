@@ -39,14 +39,25 @@ ALLOWED = {
     "actors/gateway": ["actors/links"],
     "actors/leaf": ["actors/links"],
     "actors/cluster": ["actors/links", "actors/raft"],
-    "actors/jetstream": ["actors/session", "actors/raft"],
+    "JetStream's stream floor": ["actors/session", "actors/raft"],
+    "JetStream's replica floor": ["JetStream's stream floor"],
+    "JetStream's control floor": ["JetStream's replica floor"],
+    "JetStream's tools floor": ["JetStream's control floor"],
     "actors/system": ["actors/session"],
-    "actors/mqtt": ["actors/jetstream"],
-    "actors/node": ["actors/cluster", "actors/gateway", "actors/jetstream", "actors/leaf", "actors/mqtt",
+    "actors/mqtt": ["JetStream's control floor"],
+    "actors/node": ["actors/cluster", "actors/gateway", "JetStream's tools floor", "actors/leaf", "actors/mqtt",
                     "actors/system"],
     "actors/main": ["actors/node", "http"],
     # The window.
     "http": ["actors/observe", "actors/reactor"],
+}
+
+# The folders of actors/jetstream. Those of one floor are one part.
+FLOORS = {
+    "JetStream's tools floor": ("migrate", "operator"),
+    "JetStream's control floor": ("api", "manager", "meta", "members", "imported", "backup"),
+    "JetStream's replica floor": ("replica", "handover", "repair", "report"),
+    "JetStream's stream floor": ("stream", "commit", "space", "requests", "consumer", "source"),
 }
 
 # The composition root, the tests and the benchmarks see everything; nothing sees them.
@@ -57,6 +68,9 @@ FRAMEWORKS = ("caf/", "boost/asio", "boost/beast")
 
 def part_of(path):
     """The part a source file belongs to, or None."""
+    for floor, folders in FLOORS.items():
+        if path.startswith(tuple(f"actors/jetstream/{folder}/" for folder in folders)):
+            return floor
     parts = [p for p in ALLOWED if path.startswith(p + "/") or path.startswith(p + ".")]
     return max(parts, key=len, default=None)
 

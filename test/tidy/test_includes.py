@@ -69,6 +69,10 @@ class Includes(Rules):
         self.assertNotIn("actors/session", arrows.reachable("http"))
         self.assertNotIn("actors/cluster", arrows.reachable("actors/gateway") | arrows.reachable("actors/leaf"))
         self.assertEqual(arrows.part_of("actors/auth/auth_core.hpp"), "actors/auth")
+        floors = [arrows.part_of(f"actors/jetstream/{folder}/x.hpp") for folder in ("consumer", "repair", "meta", "migrate")]
+        for lower, upper in zip(floors, floors[1:]):
+            self.assertIn(lower, arrows.reachable(upper))
+            self.assertNotIn(upper, arrows.reachable(lower))
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "actors/jetstream/api/api_front.hpp"
-#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"

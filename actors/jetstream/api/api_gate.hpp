@@ -23,7 +23,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/routing/internal_client.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/json/writer.hpp"

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/stream/manager_link.hpp"
 #include "protocol/fair_share.hpp"
 
 namespace troupe::jetstream {

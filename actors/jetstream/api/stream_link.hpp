@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "actors/jetstream/api/api_front.hpp"
-#include "actors/jetstream/api/manager_link.hpp"
+#include "actors/jetstream/stream/manager_link.hpp"
 
 namespace troupe::jetstream {
 
@@ -40,6 +40,7 @@ public:
   void give_back(const api_request_ptr& request) override {
     gate_.post([request](api_gate& gate) { gate.dispatch(request); });
   }
+  bool may_repeat(const api_request& request) const override { return may_pass_again(request); }
   void set_consumers(std::size_t count) override {
     const auto now = static_cast<std::int64_t>(count);
     if (!ended_) *account_consumers_ += now - consumers_.exchange(now);

@@ -7,8 +7,7 @@
 #include "actors/jetstream/backup/snapshot_sender.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/jetstream/meta/adoption.hpp"
-#include "actors/jetstream/migrate/copy_worker.hpp"
-#include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -115,10 +114,9 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at((*stream)->replicas()),
                                               job->config.storage);
   const auto receive = [job, done = on_received_,
-                        listener =
-                            migrates ? parts_.migration->listener() : routing::internal_handle{}] {
+                        migration = migrates ? parts_.migration : nullptr] {
     try {
-      if (listener) copy_foreign_stream(*job, listener);
+      if (migration) migration->copy(*job);
       else receive_restore(*job);
     } catch (const std::exception& e) {
       job->failure = make_api_error(api_errc::stream_restore, e.what());

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 

@@ -44,8 +44,8 @@ bool ask_streams(caf::actor_system& system, std::span<const stream_handle> strea
 template <class Order>
 void order_streams(caf::actor_system& system, std::span<const stream_handle> streams,
                    const Order& order) {
-  ask_streams<caf::unit_t>(system, streams, order, caf::infinite,
-                           [](std::size_t, const caf::unit_t&) {});
+  ask_streams<order_done>(system, streams, order, caf::infinite,
+                          [](std::size_t, const order_done&) {});
 }
 
 /// Calls `on_report(index, stream_snapshot)`.

@@ -14,8 +14,7 @@
 
 #include "actors/jetstream/manager/assigned_streams.hpp"
 #include "actors/jetstream/manager/manager_requests.hpp"
-#include "actors/jetstream/migrate/migration_node.hpp"
-#include "actors/jetstream/operator/operator_bus.hpp"
+#include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/thread_name.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -111,7 +110,7 @@ public:
   }
 
   void finish() {
-    if (parts_.operators) contain_failure([this] { parts_.operators->stop(); });
+    contain_failure(parts_.stop_commands);
     contain_failure([this] { backups_.stop(); });
     if (parts_.migration) contain_failure([this] { parts_.migration->stop(); });
     std::vector<account_entry*> all;

@@ -10,6 +10,9 @@
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/jetstream/manager/in_parallel.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/jetstream/replica/stream_replica.hpp"
+#include "actors/jetstream/report/stream_tally.hpp"
+#include "actors/jetstream/stream/single_role.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -49,6 +52,20 @@ std::string obstacle_to(const stream_entry& stream, const stream_config& config,
   if (std::ranges::count(stream.meta.peers, value(tools.cluster->self)) == 0)
     return "it is the replica of another server";
   return {};
+}
+
+template <class Role>
+std::unique_ptr<stream_role> make_role(const role_parts& parts) {
+  return std::make_unique<Role>(parts);
+}
+
+void choose_role(stream_setup& setup) {
+  setup.make_role = setup.group ? make_role<stream_replica> : make_role<single_role>;
+  setup.make_observer = [](stream_setup& of) -> std::unique_ptr<stream_observer> {
+    return std::make_unique<stream_tally>(of);
+  };
+  if (setup.group && setup.group->stored.checkpoint)
+    setup.store.synced = promised_by(*setup.group->stored.checkpoint).last();
 }
 
 } // namespace
@@ -134,6 +151,7 @@ result<void> stream_supervisor::spawn(opening& what) const {
     p.group->peers = {parts_.tools->cluster->self};
     p.group->is_sound = true;
   }
+  choose_role(p);
   auto spawned = spawn_stream(link->gate().home(), std::move(p));
   if (!spawned) return spawned.error();
   what.open_now = std::move(spawned->open_now);

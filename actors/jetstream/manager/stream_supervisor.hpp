@@ -20,15 +20,13 @@
 
 namespace troupe::jetstream {
 
-class migration_node;
+class migration_port;
 
 /// The actor of a stream has ended with an error.
 struct stream_failed {
   std::string account, stream, reason;
   caf::actor_id actor = 0;
 };
-
-class operator_bus;
 
 /// Shared by the manager's components. Immutable once the manager runs.
 struct manager_parts {
@@ -38,8 +36,8 @@ struct manager_parts {
   std::shared_ptr<stream_catalog> catalog;
   std::shared_ptr<const stream_tools> tools;
   stream_facts facts;                        // common to all streams
-  std::shared_ptr<migration_node> migration; // nullptr: the node cannot join a JetStream cluster
-  std::shared_ptr<operator_bus> operators;
+  std::shared_ptr<migration_port> migration; // nullptr: the node cannot join a JetStream cluster
+  std::function<void()> stop_commands;       // of operators; waits for their threads
   /// Has an account of operator mode loaded, without waiting.
   std::function<void(const std::string&)> fetch_account;
   /// A stream was started that the catalog of a cluster may not have. May be empty.

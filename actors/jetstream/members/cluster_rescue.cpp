@@ -3,8 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "actors/jetstream/members/missing_peers.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
+#include "actors/jetstream/replica/missing_peers.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/jetstream/advisory.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "actors/jetstream/members/missing_peers.hpp"
-#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/replica/missing_peers.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/subject/subject.hpp"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "actors/jetstream/api/common_answers.hpp"
-#include "actors/jetstream/report/remote_streams.hpp"
+#include "actors/jetstream/meta/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "config/version.hpp"
@@ -42,9 +42,9 @@ void catalog_requests::serve(const routed_ptr& r) {
   if (r->request->account->is_system()) return serve_system(r);
   if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
     return r->respond(*response);
-  if (foreign_.is_on() && !r->what.stream.empty() && !is_system_call(asked)
+  if (foreign_->is_on() && !r->what.stream.empty() && !is_system_call(asked)
       && r->route.purpose == request_purpose::as_asked)
-    return foreign_.serve(r, [this, r, of] { serve_account(r, of); });
+    return foreign_->serve(r, [this, r, of] { serve_account(r, of); });
   serve_account(r, of);
 }
 
@@ -242,11 +242,13 @@ void catalog_requests::list(const routed_ptr& r) {
   if (auto why = read_list_request(r->what.call, r->request->body, r->strictness, asked))
     return r->refuse(*why);
   // Clients look a stream up by a subject, which only one side can have.
-  if (!foreign_.is_on() || router_.has_stream_for(r->account(), asked.subject))
+  if (!foreign_->is_on() || router_.has_stream_for(r->account(), asked.subject))
     return list_with(r, asked, {});
-  foreign_.names(r, asked.subject, [this, r, asked](std::vector<std::string> foreign) {
-    list_with(r, asked, std::move(foreign));
-  });
+  foreign_->names(r, asked.subject,
+                  [this, r, asked](std::vector<std::string> foreign) {
+                    list_with(r, asked, std::move(foreign));
+                  },
+                  {});
 }
 
 void catalog_requests::list_with(const routed_ptr& r, const stream_list_request& asked,
@@ -269,16 +271,16 @@ void catalog_requests::list_with(const routed_ptr& r, const stream_list_request&
         std::vector<std::string> own, theirs;
         std::ranges::partition_copy(names, std::back_inserter(theirs), std::back_inserter(own),
                                     is_foreign);
-        foreign_.infos(r, theirs,
-                       [this, r, own, page](const foreign_requests::stream_infos& infos) {
-                         list_infos(r, own, page, infos);
-                       });
+        foreign_->infos(r, theirs,
+                        [this, r, own, page](const unmoved_streams::stream_infos& infos) {
+                          list_infos(r, own, page, infos);
+                        });
       });
 }
 
 void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::string> names,
                                   const api_page& page,
-                                  const foreign_requests::stream_infos& foreign) {
+                                  const unmoved_streams::stream_infos& foreign) {
   std::map<raft::node_id, report_call> wanted;
   std::map<std::string, std::string> missing, known;
   for (const auto& [name, info] : foreign)

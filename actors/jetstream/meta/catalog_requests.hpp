@@ -14,8 +14,8 @@
 #include "actors/jetstream/members/cluster_rescue.hpp"
 #include "actors/jetstream/members/member_requests.hpp"
 #include "actors/jetstream/meta/api_router.hpp"
+#include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/jetstream/meta/restore_tickets.hpp"
-#include "actors/jetstream/migrate/foreign_requests.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
@@ -23,10 +23,10 @@ namespace troupe::jetstream {
 class catalog_requests {
 public:
   catalog_requests(const meta_context& context, api_router& router, call_port& calls,
-                   const stream_catalog& local, cluster_rescue& rescue, migration_node& migration)
+                   const stream_catalog& local, cluster_rescue& rescue, migration_port& migration)
       : context_(context), router_(router), calls_(calls), local_(local),
-        members_(router, calls, local), rescue_(rescue), foreign_(context, router, migration),
-        restores_(context, router, calls) {}
+        members_(router, calls, local), rescue_(rescue),
+        foreign_(migration.connect(context, router)), restores_(context, router, calls) {}
 
   void serve(const routed_ptr& r);
   restore_tickets& restores() { return restores_; }
@@ -60,7 +60,7 @@ private:
   void list_with(const routed_ptr& r, const stream_list_request& asked,
                  std::vector<std::string> foreign);
   void list_infos(const routed_ptr& r, std::span<const std::string> names, const api_page& page,
-                  const foreign_requests::stream_infos& foreign);
+                  const unmoved_streams::stream_infos& foreign);
   void account_info(const routed_ptr& r, jetstream_account_info info);
   /// Calls `then` with the reports of the nodes that answer in time.
   void gather(const routed_ptr& r, const std::map<raft::node_id, report_call>& wanted,
@@ -72,7 +72,7 @@ private:
   const stream_catalog& local_;
   member_requests members_;
   cluster_rescue& rescue_;
-  foreign_requests foreign_;
+  std::unique_ptr<unmoved_streams> foreign_;
   restore_tickets restores_;
 };
 

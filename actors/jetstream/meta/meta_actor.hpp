@@ -23,7 +23,7 @@
 
 namespace troupe::jetstream {
 
-class migration_node;
+class migration_port;
 
 /// The manager runs.
 struct start_meta {
@@ -63,7 +63,7 @@ struct meta_setup {
   std::shared_ptr<api_front> front;
   std::shared_ptr<const stream_catalog> local;
   std::shared_ptr<meta_board> board;
-  std::shared_ptr<migration_node> migration;
+  std::shared_ptr<migration_port> migration;
   std::function<link_census_ptr()> census;
   /// Tells the census the members of the meta group.
   std::function<void(const raft::membership&)> set_members;

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "actors/jetstream/imported/copy_calls.hpp"
-#include "actors/jetstream/members/peer_wish.hpp"
 #include "actors/jetstream/meta/meta_catalog.hpp"
+#include "actors/jetstream/stream/peer_wish.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 
 namespace troupe::jetstream {

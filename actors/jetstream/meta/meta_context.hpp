@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "actors/jetstream/meta/local_orders.hpp"
-#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/raft/raft_port.hpp"
 
 namespace troupe::jetstream {

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <stdexcept>
 
-#include "actors/jetstream/members/missing_peers.hpp"
 #include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/replica/missing_peers.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/machine_port.hpp"

@@ -11,11 +11,6 @@
 namespace troupe::jetstream {
 namespace {
 
-bool has_tag(std::span<const std::string> tags, std::string_view wanted) {
-  return std::ranges::any_of(
-      tags, [&](const std::string& tag) { return same_ignoring_case(tag, wanted); });
-}
-
 /// Why nodes were left out.
 struct placement_reasons {
   bool is_offline = false, is_excluded = false, lacks_room = false, is_not_unique = false;
@@ -45,10 +40,9 @@ struct placement_reasons {
 bool fits_tags(std::span<const std::string> tags, std::span<const std::string> wanted,
                placement_reasons& why) {
   for (const std::string& tag : wanted) {
-    const bool is_excluded = tag.starts_with('!');
-    const std::string name = tag.substr(is_excluded ? 1 : 0);
-    if (has_tag(tags, name) != is_excluded) continue;
-    (is_excluded ? why.excluded : why.unmatched).insert(name);
+    if (fits_tag(tags, tag)) continue;
+    if (tag.starts_with('!')) why.excluded.insert(tag.substr(1));
+    else why.unmatched.insert(tag);
     return false;
   }
   return true;
@@ -169,12 +163,6 @@ bool has_room(const meta_catalog& catalog, std::span<const heard_node> heard, ra
   const node_load load = catalog.load_of(node);
   const std::int64_t reserved = is_memory ? load.reserved_memory : load.reserved_storage;
   return room < 0 || (reserved >= 0 && bytes <= room - reserved);
-}
-
-bool fits_placement(std::string_view cluster, std::span<const std::string> tags,
-                    const stream_placement& wanted) {
-  placement_reasons why;
-  return (wanted.cluster.empty() || wanted.cluster == cluster) && fits_tags(tags, wanted.tags, why);
 }
 
 } // namespace troupe::jetstream

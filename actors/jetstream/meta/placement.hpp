@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/jetstream/meta/meta_catalog.hpp"
+#include "protocol/jetstream/placement_rules.hpp"
 
 namespace troupe::jetstream {
 
@@ -65,7 +66,5 @@ std::optional<api_error> place_stream(const meta_catalog& catalog, const placeme
 /// Whether the node can reserve so many bytes more.
 bool has_room(const meta_catalog& catalog, std::span<const heard_node> heard, raft::node_id node,
               storage_type kind, std::int64_t bytes);
-bool fits_placement(std::string_view cluster, std::span<const std::string> tags,
-                    const stream_placement& wanted);
 
 } // namespace troupe::jetstream

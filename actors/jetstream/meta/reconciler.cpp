@@ -13,6 +13,42 @@ namespace {
 constexpr std::chrono::seconds plan_again_after{5}, leader_patience{2};
 constexpr std::chrono::milliseconds tell_again_after{200};
 
+listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& stream) {
+  const stream_config& config = *catalog.account(stream.account).registry.find(stream.name);
+  listed_stream out;
+  out.id = stream.id;
+  out.account = stream.account;
+  out.name = stream.name;
+  if (config.mirror) out.origin = config.mirror->name;
+  out.subjects = config.subjects;
+  out.storage = config.storage;
+  out.replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
+  out.peers = stream.peers;
+  out.is_changing = stream.is_changing();
+  for (const raft::node_id peer : stream.peers)
+    if (const auto node = catalog.nodes().find(peer); node != catalog.nodes().end())
+      out.cluster = node->second.cluster;
+  return out;
+}
+
+void list_changes(stream_directory& directory, const meta_catalog& catalog,
+                  const catalog_changes& changes) {
+  if (!changes.is_all) {
+    for (const stream_directory::name& name : changes.streams) {
+      if (const assignment_ptr stream = catalog.find(name.first, name.second))
+        directory.put(listing_of(catalog, *stream));
+      else directory.erase(name);
+    }
+    return;
+  }
+  for (const stream_directory::entry& one : directory.entries())
+    if (!catalog.find(one.stream->account, one.stream->name))
+      directory.erase({one.stream->account, one.stream->name});
+  for (const auto& [account, in] : catalog.accounts())
+    for (const auto& [name, stream] : in.streams)
+      directory.put(listing_of(catalog, *stream));
+}
+
 } // namespace
 
 void reconciler::advance() {
@@ -32,7 +68,9 @@ void reconciler::plan() {
   const bool is_departing = catalog.role_of(context_.port.self()) != node_role::member;
   const bool has_new_role = std::exchange(is_departing_, is_departing) != is_departing;
   if (!changes.is_all && changes.streams.empty() && !wants_unlisted_ && !has_new_role) return;
-  context_.tools.board->follow(catalog, changes);
+  cluster_board& board = *context_.tools.board;
+  board.with_directory([&](stream_directory& all) { list_changes(all, catalog, changes); });
+  if (changes.is_all) board.on_catalog_listed();
   apply_plan next;
   next.domain = domain_;
   next.has_all_streams = changes.is_all;

@@ -10,28 +10,24 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/meta/api_router.hpp"
+#include "actors/jetstream/meta/migration_port.hpp"
 
 namespace troupe::jetstream {
 
 class migration_node;
 
-class foreign_requests {
+class foreign_requests final : public unmoved_streams {
 public:
-  using stream_infos = std::map<std::string, std::string>; // JSON by name; empty: no answer
-
   foreign_requests(const meta_context& context, api_router& router, migration_node& node)
       : context_(context), router_(router), node_(node) {}
 
-  bool is_on() const;
-  /// For a call that names a stream. Calls `here` if this cluster is to serve it.
-  void serve(const routed_ptr& r, const std::function<void()>& here);
-  /// Calls `then` with nats-server's streams that match, or answers the request with an error.
+  bool is_on() const override;
+  void serve(const routed_ptr& r, const std::function<void()>& here) override;
   void names(const routed_ptr& r, const std::string& subject,
              std::function<void(std::vector<std::string>)> then,
-             std::vector<std::string> found = {});
+             std::vector<std::string> found) override;
   void infos(const routed_ptr& r, const std::vector<std::string>& names,
-             std::function<void(stream_infos)> then);
+             std::function<void(stream_infos)> then) override;
 
 private:
   using on_answer = std::function<void(const routing::internal_message&)>;

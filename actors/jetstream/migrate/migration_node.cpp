@@ -4,6 +4,8 @@
 #include <exception>
 #include <utility>
 
+#include "actors/jetstream/migrate/copy_worker.hpp"
+#include "actors/jetstream/migrate/foreign_requests.hpp"
 #include "actors/jetstream/migrate/migration_run.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 
@@ -53,6 +55,13 @@ void migration_node::stop() {
   });
   parts_.front->at_all_gates(node_phase::running,
                              [desk = desk_](api_gate& gate) { desk->end_guards(gate); });
+}
+
+void migration_node::copy(restore_job& job) const { copy_foreign_stream(job, listener()); }
+
+std::unique_ptr<unmoved_streams> migration_node::connect(const meta_context& context,
+                                                         api_router& router) {
+  return std::make_unique<foreign_requests>(context, router, *this);
 }
 
 void migration_node::set_members(std::vector<cluster_member> members) {

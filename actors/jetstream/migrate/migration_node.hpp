@@ -1,7 +1,7 @@
 // The parts of a node that the option `jetstream.migrate` switches on, and the thread of `troupe
 // migrate`. Without the option it has no actor and no thread.
 //
-// Thread: any, except where a member names one.
+// Thread: see `migration_port`.
 #pragma once
 
 #include <atomic>
@@ -13,19 +13,15 @@
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/jetstream/migrate/run_journal.hpp"
 #include "actors/jetstream/migrate/traffic_desk.hpp"
 #include "actors/session/link_census.hpp"
 
 namespace troupe::jetstream {
 
-struct cluster_member {
-  raft::node_id id{};
-  std::string name;
-  bool is_up = false;
-};
-
-class migration_node : public std::enable_shared_from_this<migration_node> {
+class migration_node final : public migration_port,
+                             public std::enable_shared_from_this<migration_node> {
 public:
   struct parts : traffic_desk::parts {
     std::shared_ptr<const stream_catalog> local;
@@ -36,22 +32,23 @@ public:
       : parts_(std::move(own)), desk_(std::make_shared<traffic_desk>(parts_)) {}
 
   const parts& shared() const { return parts_; }
-  bool is_on() const { return is_on_; }
+  bool is_on() const override { return is_on_; }
   /// A route leads to a nats-server with JetStream.
   bool reaches_origin() const;
-  /// The manager's thread, before the gates hear of the accounts.
-  void switch_to(bool is_on);
-  /// The manager's thread. Waits for the command's thread.
-  void stop();
-  /// On the gate's reactor. nullptr: the account has no JetStream.
-  void guard(api_gate& gate, const std::string& name, const routing::account_ptr& account) const {
+  void switch_to(bool is_on) override;
+  void stop() override;
+  void copy(restore_job& job) const override;
+  std::unique_ptr<unmoved_streams> connect(const meta_context& context,
+                                           api_router& router) override;
+  void guard(api_gate& gate, const std::string& name,
+             const routing::account_ptr& account) const override {
     desk_->guard(gate, name, is_on_ ? account : nullptr);
   }
   traffic_desk& desk() const { return *desk_; }
   /// Null until the option has been on.
   routing::internal_handle listener() const;
 
-  void set_members(std::vector<cluster_member> members);
+  void set_members(std::vector<cluster_member> members) override;
   std::vector<cluster_member> members() const;
 
   /// The run ends soon after nobody reads its journal any more.

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <iterator>
 
-#include "actors/jetstream/meta/cluster_subjects.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/shard_actor.hpp"
 

@@ -24,9 +24,8 @@ constexpr std::size_t differences_per_hour = 3;
 } // namespace
 
 replica_repair::replica_repair(const replica_parts& stream, raft::group_member& member,
-                               const raft::raft_port& port, replica_report& report,
-                               file_worker worker)
-    : s_(stream), member_(member), port_(port), report_(report), worker_(std::move(worker)),
+                               const raft::raft_port& port, replica_report& report)
+    : s_(stream), member_(member), port_(port), report_(report),
       scrubber_(s_.setup.store.kind == storage::medium::disk ? s_.setup.tools->scrub_interval
                                                              : nanos{},
                 random_seed(), now()),
@@ -173,18 +172,19 @@ bool replica_repair::work_on_files(std::function<result<void>(const storage::str
     return false;
   }
   const auto how = std::make_shared<result<void>>();
-  is_working_ = worker_([how, work = std::move(work), files = s_.core.store().files(),
-                         disk = s_.setup.files] { *how = work(files); },
-                        [this, how, then = std::move(then), opening = opening_] {
-                          if (opening != opening_) return;
-                          is_working_ = false;
-                          if (!*how) {
-                            log::warn("{}: its repair has failed, and is tried again: {}",
-                                      label_of(s_.setup), how->error().context);
-                            paused_until_ = now() + repair_pause;
-                          }
-                          then(*how);
-                        });
+  is_working_ =
+      s_.host.work_on_files([how, work = std::move(work), files = s_.core.store().files(),
+                             disk = s_.setup.files] { *how = work(files); },
+                            [this, how, then = std::move(then), opening = opening_] {
+                              if (opening != opening_) return;
+                              is_working_ = false;
+                              if (!*how) {
+                                log::warn("{}: its repair has failed, and is tried again: {}",
+                                          label_of(s_.setup), how->error().context);
+                                paused_until_ = now() + repair_pause;
+                              }
+                              then(*how);
+                            });
   return is_working_;
 }
 

@@ -26,12 +26,8 @@ namespace troupe::jetstream {
 
 class replica_repair {
 public:
-  /// Runs `work` on another thread and `then` here; the files are neither opened again nor removed
-  /// meanwhile. False: other such work is under way, and a turn follows it.
-  using file_worker = std::function<bool(stream_turns::call work, stream_turns::call then)>;
-
   replica_repair(const replica_parts& stream, raft::group_member& member,
-                 const raft::raft_port& port, replica_report& report, file_worker worker);
+                 const raft::raft_port& port, replica_report& report);
 
   /// The files were opened, and nothing has changed them. `noted`: by their file `hole`.
   void examine(const storage::file_marks& marks, storage::hole_kind noted);
@@ -81,7 +77,6 @@ private:
   raft::group_member& member_;
   const raft::raft_port& port_;
   replica_report& report_;
-  file_worker worker_;
   scrubber scrubber_;
   restart_budget differences_;
 

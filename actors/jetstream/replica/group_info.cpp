@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "actors/jetstream/meta/placement.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/placement_rules.hpp"
 
 namespace troupe::jetstream {
 

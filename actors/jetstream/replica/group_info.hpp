@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/raft/group_member.hpp"
 #include "protocol/jetstream/api_error.hpp"
 #include "protocol/jetstream/cluster_info.hpp"

@@ -13,18 +13,11 @@
 #include "actors/jetstream/replica/replica_follower.hpp"
 #include "actors/jetstream/replica/replicated_log.hpp"
 #include "actors/jetstream/replica/waiting_pulls.hpp"
-#include "actors/jetstream/stream/stream_service.hpp"
+#include "actors/jetstream/stream/stream_role.hpp"
 
 namespace troupe::jetstream {
 
-struct replica_parts {
-  stream_setup& setup;
-  stream_bus& bus;
-  stream_turns& turns;
-  alarm_timer& alarm;
-  stream_service& service;
-  stream_core& core;
-};
+using replica_parts = role_parts;
 
 struct leader_parts {
   raft::group_member& member;

@@ -9,6 +9,7 @@
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "storage/disk_reserve.hpp"
 
@@ -50,12 +51,12 @@ raft::node_id source_of_ids(const raft::group_member& member) {
 
 } // namespace
 
-stream_replica::stream_replica(const replica_parts& parts, replica_repair::file_worker worker)
+stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
       member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
       recall_(s_.core.store().totals().last), report_(s_, {member_, port_, tools_}, files_),
-      repair_(s_, member_, port_, report_, std::move(worker)) {
+      repair_(s_, member_, port_, report_) {
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
 }
@@ -69,23 +70,33 @@ stream_replica::~stream_replica() {
 
 // The files.
 
-void stream_replica::use_files(storage::consumer_log& log, commit_core& commits,
-                               storage::hole_kind noted) {
-  log_ = &log;
-  commits_ = &commits;
+void stream_replica::use_files(const role_files& files) {
+  invariant(files.log != nullptr && !files_);
+  log_ = files.log;
+  commits_ = &files.commits;
   failure_ = raft::reluctance::none;
-  files_.emplace(s_.core.store(), log);
-  repair_.examine(files_->marks(), noted);
-  if (noted != storage::hole_kind::none) recall_ = id_recall(s_.core.store().totals().last);
+  files_.emplace(s_.core.store(), *log_);
+  repair_.examine(files_->marks(), files.hole);
+  if (files.hole != storage::hole_kind::none) recall_ = id_recall(s_.core.store().totals().last);
   if (repair_.has_flaws() || repair_.order()) return;
   follower_.emplace(
-      follower_parts{label_of(s_.setup), member_, s_.core, *files_, commits, s_.turns, s_.alarm},
+      follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_, s_.turns, s_.alarm},
       repair_.hole());
 }
 
 void stream_replica::on_failure(bool lacks_space) {
   failure_ = lacks_space ? raft::reluctance::full_disk : raft::reluctance::no_files;
   drop_files();
+}
+
+void stream_replica::on_reopened(const error* failure) {
+  if (failure != nullptr) on_failure(failure->code == errc::limit_exceeded);
+}
+
+void stream_replica::replace_store(opened_store next, storage::hole_kind hole) {
+  s_.service.unload();
+  // The table lacks the ids of mended messages; a peer has those of the removed ones.
+  s_.core.replace(std::move(next), hole == storage::hole_kind::none);
 }
 
 void stream_replica::check_files() {
@@ -123,6 +134,12 @@ std::optional<commit_unit> stream_replica::take_writable() {
   return follower_->take_writable();
 }
 
+void stream_replica::write(std::optional<commit_unit> due) {
+  if (due) follower_->hold(std::move(*due));
+  while (std::optional<commit_unit> unit = take_writable())
+    s_.host.submit(std::move(*unit));
+}
+
 void stream_replica::on_written(const commit_unit& unit) {
   if (follower_ && !follower_->on_written(unit)) drop_files();
   if (is_finishing_) member_.advance(); // no turn follows
@@ -154,6 +171,7 @@ void stream_replica::begin_turn() {
     recall_ids();
   }
   check_files();
+  if (files_) s_.host.check_disk();
 }
 
 void stream_replica::follow() {
@@ -453,6 +471,13 @@ std::int64_t stream_replica::consumer_count() const {
   return files_
              ? static_cast<std::int64_t>(files_->consumer_count()) - count_direct_consumers(*log_)
              : 0;
+}
+
+stream_report stream_replica::begin_report(stream_info info, const report_stream& wanted) const {
+  stream_report out(std::move(info), report_.snapshot(), wanted.only_busy);
+  if (wanted.with_consumers && !wanted.only_busy && s_.service.consumers() == nullptr)
+    out.add(report_.stored_consumers());
+  return out;
 }
 
 } // namespace troupe::jetstream

@@ -4,8 +4,7 @@
 //   leading   -> following  deposed, handed over or stalled; with staged changes that are not
 //                           committed it drops its files, and the actor opens them again
 //
-// It votes and acks in all states, also without files. Part of the stream's actor, which calls
-// `begin_turn`, has the files written, and calls `end_turn`.
+// It votes and acks in all states, also without files. Part of the stream's actor.
 #pragma once
 
 #include <chrono>
@@ -14,59 +13,57 @@
 
 #include "actors/jetstream/handover/handover_core.hpp"
 #include "actors/jetstream/handover/message_relay.hpp"
-#include "actors/jetstream/members/wish_follower.hpp"
 #include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
 #include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/read_gate.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
+#include "actors/jetstream/replica/wish_follower.hpp"
 #include "actors/jetstream/report/replica_report.hpp"
 
 namespace troupe::jetstream {
 
-class stream_replica {
+class stream_replica final : public stream_role {
 public:
-  /// The files are synced so often while they change; until then the node's log has the changes.
-  static constexpr std::chrono::seconds checkpoint_interval{1};
-
-  stream_replica(const replica_parts& parts, replica_repair::file_worker worker);
-  ~stream_replica();
+  explicit stream_replica(const replica_parts& parts);
+  ~stream_replica() override;
   stream_replica(const stream_replica&) = delete;
   stream_replica& operator=(const stream_replica&) = delete;
 
-  /// After the stream's store and these two were opened.
-  void use_files(storage::consumer_log& log, commit_core& commits, storage::hole_kind noted);
-  /// A write has failed. Another replica is to lead until `use_files`.
-  void on_failure(bool lacks_space);
-  /// False: the actor has to open them again, after the `mending`.
-  bool has_files() const { return files_.has_value(); }
-  std::optional<storage::mending_order> mending() const { return repair_.order(); }
-  bool may_write() const { return follower_.has_value(); }
-  /// The setup has a new configuration.
-  void on_change();
+  /// The files are synced so often while they change; until then the node's log has the changes.
+  commit_core::policy commit_policy() const override { return {std::chrono::seconds{1}}; }
+  bool logs_consumers() const override { return true; }
+  void use_files(const role_files& files) override;
+  bool has_files() const override { return files_.has_value(); }
+  /// Another replica is to lead until `use_files`.
+  void on_failure(bool lacks_space) override;
+  /// A replica that waited behind long compactions would be missed at the next election.
+  reopening plan_reopening() const override { return {s_.setup.tools->readers, repair_.order()}; }
+  void on_reopened(const error* failure) override;
+  void replace_store(opened_store next, storage::hole_kind hole) override;
+  bool is_log_full() const override { return is_log_full_; }
+  bool is_quorum_full() const override { return is_quorum_full_; }
 
-  /// Throws if this replica cannot go on.
-  void begin_turn();
-  void hold(commit_unit unit) { follower_->hold(std::move(unit)); }
-  std::optional<commit_unit> take_writable();
-  void end_turn();
-  void on_written(const commit_unit& unit);
+  void on_change() override;
+  void begin_turn() override;
+  bool may_write() const override { return follower_.has_value(); }
+  void write(std::optional<commit_unit> due) override;
+  void end_turn() override;
+  void on_written(const commit_unit& unit) override;
 
   /// A leader first hands over, or at least tries to commit what it has staged.
-  void finish(bool is_deleted);
-  bool has_finished() const { return is_finishing_ && !leader_ && !relay_.holds_messages(); }
-  /// No disk work waits for the node's log, so the files can be written to the end.
-  bool may_flush() const;
+  void finish(bool is_deleted) override;
+  bool has_finished() const override { return !leader_ && !relay_.holds_messages(); }
+  /// No disk work waits for the node's log.
+  bool may_flush() const override;
 
-  bool is_log_full() const { return is_log_full_; }
-  /// It leads, and the voters with room on their disks are no majority.
-  bool is_quorum_full() const { return is_quorum_full_; }
-  stream_seq committed() const;
-  std::int64_t consumer_count() const;
-  const replica_report& report() const { return report_; }
+  stream_seq committed() const override;
+  std::int64_t consumer_count() const override;
+  stream_report begin_report(stream_info info, const report_stream& wanted) const override;
 
 private:
+  std::optional<commit_unit> take_writable();
   void read_notes();
   void on_note(raft::node_id from, replica_note note);
   void on_note_for_files(raft::node_id from, replica_note note);

@@ -3,28 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/meta/meta_replica.hpp"
-
 namespace troupe::jetstream {
 namespace {
-
-listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& stream) {
-  const stream_config& config = *catalog.account(stream.account).registry.find(stream.name);
-  listed_stream out;
-  out.id = stream.id;
-  out.account = stream.account;
-  out.name = stream.name;
-  if (config.mirror) out.origin = config.mirror->name;
-  out.subjects = config.subjects;
-  out.storage = config.storage;
-  out.replicas = std::clamp<std::int64_t>(config.num_replicas, 1, 5);
-  out.peers = stream.peers;
-  out.is_changing = stream.is_changing();
-  for (const raft::node_id peer : stream.peers)
-    if (const auto node = catalog.nodes().find(peer); node != catalog.nodes().end())
-      out.cluster = node->second.cluster;
-  return out;
-}
 
 observe::cluster_stream shown_listing(const stream_directory::entry& one,
                                       const cluster_tools& tools) {
@@ -105,25 +85,6 @@ std::vector<stream_figures> cluster_board::take_posted() {
     slot->is_posted = false;
   }
   return out;
-}
-
-void cluster_board::follow(const meta_catalog& catalog, const catalog_changes& changes) {
-  const std::lock_guard lock(directory_mutex_);
-  if (!changes.is_all) {
-    for (const stream_directory::name& name : changes.streams) {
-      if (const assignment_ptr stream = catalog.find(name.first, name.second))
-        directory_.put(listing_of(catalog, *stream));
-      else directory_.erase(name);
-    }
-    return;
-  }
-  for (const stream_directory::entry& one : directory_.entries())
-    if (!catalog.find(one.stream->account, one.stream->name))
-      directory_.erase({one.stream->account, one.stream->name});
-  for (const auto& [account, in] : catalog.accounts())
-    for (const auto& [name, stream] : in.streams)
-      directory_.put(listing_of(catalog, *stream));
-  has_catalog_ = true;
 }
 
 std::shared_ptr<const observe::replication_snapshot>

@@ -12,15 +12,12 @@
 #include <mutex>
 #include <vector>
 
-#include "actors/jetstream/replica/cluster_tools.hpp"
 #include "actors/jetstream/report/stream_directory.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/observe/replication_snapshot.hpp"
 #include "actors/routing/account.hpp"
 
 namespace troupe::jetstream {
-
-class meta_catalog;
-struct catalog_changes;
 
 /// Of one stream. A busy stream takes only this lock, and the board's once for each `take_posted`.
 struct figure_slot {
@@ -49,7 +46,7 @@ public:
   void post(const std::shared_ptr<figure_slot>& slot, const stream_figures& figures);
   std::vector<stream_figures> take_posted();
 
-  void follow(const meta_catalog& catalog, const catalog_changes& changes);
+  void on_catalog_listed() { has_catalog_ = true; }
   /// This node's catalog has been current since its start.
   bool has_catalog() const { return has_catalog_; }
   /// nullptr: the catalog has no such stream.

@@ -7,19 +7,17 @@
 #include <memory>
 
 #include "actors/jetstream/report/stream_figures.hpp"
-#include "actors/jetstream/stream/stream_spawn.hpp"
+#include "actors/jetstream/stream/stream_role.hpp"
 
 namespace troupe::jetstream {
 
-class consumer_set;
 struct figure_slot;
 
-class stream_tally {
+class stream_tally final : public stream_observer {
 public:
   explicit stream_tally(stream_setup& setup);
 
-  /// At the end of each turn, and of the stream. nullptr: it is not served here.
-  void update(const consumer_set* consumers);
+  void update(const consumer_set* consumers) override;
 
 private:
   const stream_setup& setup_;

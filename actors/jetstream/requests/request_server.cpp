@@ -3,7 +3,6 @@
 #include <chrono>
 #include <utility>
 
-#include "actors/jetstream/api/awaited_answers.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
@@ -256,7 +255,7 @@ void request_server::on_held_response(std::string_view body) {
 
 void request_server::give_back_held() {
   for (const api_request_ptr& call : std::exchange(held_calls_, {})) {
-    if (may_pass_again(*call)) {
+    if (setup_.manager->may_repeat(*call)) {
       setup_.manager->give_back(call);
       continue;
     }

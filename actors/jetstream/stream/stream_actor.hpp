@@ -3,8 +3,8 @@
 //
 // Place in the flow: the shard delivers a message into the middle of a match; stream_intake checks
 // it and the store encodes it there. At the end of the turn the commit thread gets one unit with
-// all of them. When that is done, the PubAcks go out in order and the consumers deliver. With
-// replicas, `stream_replica` decides instead when the service runs and when a unit may be written.
+// all of them. When that is done, the PubAcks go out in order and the consumers deliver. Its
+// `stream_role` decides when the service runs and when a unit may be written.
 //
 // Lives on a reactor chosen by the hash of account and name. Supervised by the manager.
 #pragma once
@@ -14,22 +14,35 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "actors/jetstream/commit/commit_core.hpp"
-#include "actors/jetstream/report/stream_tally.hpp"
 #include "actors/jetstream/space/stream_upkeep.hpp"
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/jetstream/stream/stream_report.hpp"
-#include "actors/jetstream/stream/stream_service.hpp"
+#include "actors/jetstream/stream/stream_role.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 
 namespace troupe::jetstream {
 
-class stream_replica;
+struct unit_written {
+  commit_unit unit;
+  result<void> how;
+};
+struct compaction_ended {
+  std::shared_ptr<storage::compaction> copy;
+  result<void> how;
+};
+struct files_reopened {
+  result<stream_files> files;
+};
+struct file_outcome {
+  std::variant<unit_written, compaction_ended, files_reopened> what;
+};
 
-class stream_actor final : public pinned<stream_handle::base>, private service_host {
+class stream_actor final : public pinned<stream_handle::base>, private role_host {
 public:
   stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files);
   ~stream_actor() override;
@@ -60,19 +73,15 @@ private:
   void deliver_infos();
 
   void work();
-  void work_alone();
-  void work_as_replica();
-  void check_replica_files();
-  /// Takes the unit that is due, and hands over those that may be written.
+  void check_role_files();
   void write();
-  void submit(commit_unit unit);
+  void submit(commit_unit unit) override;
+  void take(const unit_written& what);
   void on_written(const commit_unit& unit, const result<void>& how);
-  void after_commit();
-  void send_answers(const held_answers& answers);
   void advance_upkeep();
   void compact();
-  /// See replica_repair::file_worker.
-  bool work_on_files(stream_turns::call work, stream_turns::call then);
+  void take(const compaction_ended& what);
+  bool work_on_files(stream_turns::call work, stream_turns::call then) override;
   bool may_write() const;
 
   void check_disk() override;
@@ -81,7 +90,7 @@ private:
   void report_disk();
   void on_failure(const error& why);
   void reopen_if_due();
-  void on_reopened(result<stream_files>& files);
+  void take(files_reopened& what);
   bool is_in_memory() const { return setup_.store.kind == storage::medium::memory; }
 
   stream_setup setup_;
@@ -90,11 +99,11 @@ private:
   stream_bus bus_;
   lifecycle_core life_;
   stream_service service_;
-  stream_tally tally_{setup_};
+  std::unique_ptr<stream_observer> observer_ = setup_.make_observer(setup_);
 
   // These end before the stream answers `finish_stream`.
   std::optional<stream_core> core_;
-  std::unique_ptr<stream_replica> replica_; // nullptr: the stream has one replica
+  std::unique_ptr<stream_role> role_; // from `open` on
   // These are made anew when the files are opened again.
   std::unique_ptr<storage::consumer_log> log_;
   storage::hole_kind noted_hole_;
@@ -104,11 +113,10 @@ private:
   std::uint64_t units_under_way_ = 0; // at the commit thread
 
   std::vector<caf::typed_response_promise<stream_info_ptr>> awaiting_info_;
-  std::uint64_t checkpoint_unit_ = 0;       // the last unit with a checkpoint of the sources
   std::optional<std::uint64_t> info_after_; // the unit that the infos wait for
   std::vector<std::pair<stream_report, caf::typed_response_promise<stream_snapshot_ptr>>> reports_;
   std::uint64_t report_turn_ = 0; // the last that has advanced one
-  std::optional<caf::typed_response_promise<caf::unit_t>> finishing_;
+  std::optional<caf::typed_response_promise<order_done>> finishing_;
 };
 
 } // namespace troupe::jetstream

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/mqtt/store_subjects.hpp"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "actors/jetstream/consumer/consumer_limits.hpp"
-#include "actors/jetstream/members/peer_wish.hpp"
+#include "actors/jetstream/stream/peer_wish.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "protocol/jetstream/stream_info.hpp"
 #include "storage/consumer_state.hpp"
@@ -21,6 +21,7 @@ class stream_store;
 
 namespace troupe::jetstream {
 
+struct file_outcome;
 struct stream_legacy;
 struct usage_meter;
 
@@ -59,10 +60,14 @@ struct stream_view {
 struct inspect_stream {
   std::function<void(const stream_view&)> call;
 };
+/// Continues a step of a part of the actor, after a read or a write of the log.
 struct work_done {
   std::function<void()> then;
 };
 
+struct order_done {};
+
+using file_outcome_ptr = std::shared_ptr<file_outcome>;
 using change_stream_ptr = std::shared_ptr<const change_stream>;
 using stream_info_ptr = std::shared_ptr<const stream_info>;
 using stream_snapshot_ptr = std::shared_ptr<const observe::stream_snapshot>;
@@ -76,11 +81,11 @@ using stream_handle = caf::typed_actor<
     // Hold for consumers that are created or updated from now on.
     caf::reacts_to<consumer_limits>,
     // For snapshots; answered after the call.
-    caf::replies_to<inspect_stream>::with<caf::unit_t>,
-    // The commit thread or a reader has finished work of this stream.
-    caf::reacts_to<work_done>,
+    caf::replies_to<inspect_stream>::with<order_done>,
+    // Another thread has finished work of this stream.
+    caf::reacts_to<file_outcome_ptr>, caf::reacts_to<work_done>,
     // The stream takes no more messages, writes what it has, answers and ends.
-    caf::replies_to<finish_stream>::with<caf::unit_t>>;
+    caf::replies_to<finish_stream>::with<order_done>>;
 
 } // namespace troupe::jetstream
 
@@ -90,6 +95,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::report_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::consumer_limits)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::inspect_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::work_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::file_outcome_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::order_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_info_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_snapshot_ptr)

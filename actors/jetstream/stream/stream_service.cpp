@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "actors/jetstream/meta/cluster_subjects.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/stream/stream_actor.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 
@@ -30,8 +29,6 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
 }
 
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
-  if (setup.group && setup.group->stored.checkpoint)
-    setup.store.synced = promised_by(*setup.group->stored.checkpoint).last();
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
                                  setup.group.has_value());
   if (!files) return files.error();

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/api/manager_link.hpp"
-#include "actors/jetstream/replica/cluster_tools.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
+#include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/stream_tenant.hpp"
@@ -32,6 +32,9 @@ class wait_pool;
 namespace troupe::jetstream {
 
 class commit_thread;
+class stream_observer;
+class stream_role;
+struct role_parts;
 
 /// Shared by all streams of the node.
 struct stream_tools {
@@ -83,6 +86,8 @@ struct stream_setup {
   catalog_place place;
   std::optional<group_setup> group;
   std::vector<known_id> inherited_ids; // of a `stream_legacy`
+  std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
+  std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
 };
 
 /// "Stream 'account > name'", for the log.
@@ -92,7 +97,7 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);
 
 struct spawned_stream {
-  stream_handle handle;
+  stream_handle handle; // its first order has to be `open_stream`
   /// Instead of the message `open_stream`, while no thread drives the reactor.
   std::function<void()> open_now;
 };

@@ -1,4 +1,4 @@
-#include "actors/jetstream/members/missing_peers.hpp"
+#include "actors/jetstream/replica/missing_peers.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "actors/jetstream/meta/meta_catalog.hpp"
-#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/raft/raft_port.hpp"
 

@@ -1,9 +1,9 @@
-#include "actors/jetstream/members/wish_follower.hpp"
+#include "actors/jetstream/replica/wish_follower.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/members/missing_peers.hpp"
+#include "actors/jetstream/replica/missing_peers.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {

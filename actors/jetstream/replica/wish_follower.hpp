@@ -10,9 +10,9 @@
 #include <memory>
 #include <optional>
 
-#include "actors/jetstream/members/peer_wish.hpp"
-#include "actors/jetstream/members/wish_core.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
+#include "actors/jetstream/replica/wish_core.hpp"
+#include "actors/jetstream/stream/peer_wish.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/raft/group_member.hpp"
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <string>
 
-#include "actors/jetstream/members/peer_wish.hpp"
-#include "actors/jetstream/replica/cluster_tools.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
+#include "actors/jetstream/stream/peer_wish.hpp"
 #include "actors/raft/group_member.hpp"
 
 namespace troupe::jetstream {

@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/jetstream/api/forwarded_request.hpp"
+#include "actors/jetstream/requests/forwarded_request.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/routing/message.hpp"
 
@@ -74,6 +74,8 @@ public:
   virtual void answered(const api_request_ptr& request, std::string_view response) = 0;
   /// Returns a request that the stream has taken and will not answer, because it ends.
   virtual void give_back(const api_request_ptr& request) = 0;
+  /// Serving it twice changes nothing, so it may be given back after it was served.
+  virtual bool may_repeat(const api_request& request) const = 0;
 
   virtual void set_consumers(std::size_t count) = 0;
   /// The reason why the stream cannot store messages, for /healthz; empty once it can again.

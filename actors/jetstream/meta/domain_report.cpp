@@ -1,4 +1,4 @@
-#include "actors/jetstream/report/domain_report.hpp"
+#include "actors/jetstream/meta/domain_report.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "actors/jetstream/members/wish_core.hpp"
+#include "actors/jetstream/replica/wish_core.hpp"
 
 #include <algorithm>
 

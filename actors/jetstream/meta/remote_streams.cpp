@@ -1,4 +1,4 @@
-#include "actors/jetstream/report/remote_streams.hpp"
+#include "actors/jetstream/meta/remote_streams.hpp"
 
 #include <algorithm>
 #include <cstdint>

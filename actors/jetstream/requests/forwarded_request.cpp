@@ -1,4 +1,4 @@
-#include "actors/jetstream/api/forwarded_request.hpp"
+#include "actors/jetstream/requests/forwarded_request.hpp"
 
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/api_subject.hpp"

@@ -1,0 +1,76 @@
+#include "actors/jetstream/stream/single_role.hpp"
+
+#include <utility>
+
+#include "actors/observe/logger.hpp"
+
+namespace troupe::jetstream {
+
+commit_core::policy single_role::commit_policy() const {
+  return {s_.setup.store.kind == storage::medium::disk ? s_.setup.tools->sync_interval : nanos{},
+          s_.core.config().persist == persist_mode::async};
+}
+
+void single_role::use_files(const role_files& files) {
+  const bool is_first = std::exchange(commits_, &files.commits) == nullptr;
+  checkpoint_unit_ = 0;
+  s_.service.load(s_.core, files.commits, files.log, files.consumers, files.is_whole);
+  if (is_first) return s_.service.open();
+  for (const storage::stored_consumer& one : std::exchange(carried_, {}))
+    if (one.number == storage::consumer_number{}) s_.service.consumers()->load(one);
+  log::info("{} goes on with message {}", label_of(s_.setup), value(committed()) + 1);
+}
+
+void single_role::on_failure(bool) {
+  s_.service.on_failure();
+  send_answers(commits_->give_up());
+}
+
+void single_role::replace_store(opened_store next, storage::hole_kind) {
+  carried_ = s_.service.consumers()->stored();
+  s_.service.unload();
+  s_.core.replace(std::move(next), false);
+}
+
+void single_role::begin_turn() {
+  has_staged_checkpoint_ = s_.life.is_sound() && s_.service.work();
+  if (s_.life.is_sound()) return;
+  s_.service.refuse_requests();
+  send_answers(commits_->give_up());
+}
+
+void single_role::write(std::optional<commit_unit> due) {
+  if (due) s_.host.submit(std::move(*due));
+  if (s_.life.is_sound()) after_commit();
+}
+
+void single_role::end_turn() {
+  if (has_staged_checkpoint_) checkpoint_unit_ = commits_->taken();
+  if (s_.life.is_sound()) s_.service.set_alarm();
+}
+
+void single_role::after_commit() {
+  if (s_.life.phase() == stream_phase::full) s_.host.check_disk();
+  send_answers(commits_->take_ready());
+  s_.service.on_committed(commits_->taken(), commits_->finished());
+}
+
+void single_role::send_answers(const held_answers& answers) {
+  s_.service.send(answers);
+  if (const held_answers refused = commits_->take_refused(); !refused.empty())
+    s_.service.refuse_calls(refused, s_.life.is_sound()
+                                         ? make_api_error(api_errc::insufficient_resources)
+                                         : s_.service.failure());
+}
+
+void single_role::finish(bool is_deleted) {
+  s_.service.end_requests(is_deleted);
+  s_.service.close();
+  if (s_.life.is_sound()) s_.service.save_progress();
+}
+
+stream_report single_role::begin_report(stream_info info, const report_stream& wanted) const {
+  return stream_report(std::move(info), nullptr, wanted.only_busy);
+}
+
+} // namespace troupe::jetstream
