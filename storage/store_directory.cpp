@@ -108,6 +108,7 @@ result<void> store_directory::check_store_meta() {
 
 result<void> store_directory::set_identity(store_identity identity) {
   auto done = replace_file(files_, path_ + "/store.meta", encode_store_meta({meta_.id, identity}));
+  const std::lock_guard lock(identity_mutex_);
   if (done) meta_.identity = identity;
   return done;
 }
@@ -186,6 +187,14 @@ result<void> store_directory::read_stream(const directory_entry& entry) {
 }
 
 result<void> store_directory::put_away(const std::string& path, std::string_view reason) {
+  auto moved = move_to_quarantine(path, reason);
+  if (!moved) return moved.error();
+  notes_.push_back(std::move(*moved));
+  return {};
+}
+
+result<std::string> store_directory::move_to_quarantine(const std::string& path,
+                                                        std::string_view reason) {
   const std::string folder = path_ + "/quarantine";
   const auto entries = files_.list(folder);
   if (!entries) return entries.error();
@@ -197,10 +206,11 @@ result<void> store_directory::put_away(const std::string& path, std::string_view
   std::string target = name;
   for (int i = 2; is_taken(target); ++i)
     target = name + "." + std::to_string(i);
-  notes_.push_back("moved " + path + " to " + folder + "/" + target + ": " + std::string{reason});
-  if (auto done = files_.rename(path, folder + "/" + target); !done) return done;
-  if (auto done = files_.sync_directory(folder); !done) return done;
-  return files_.sync_directory(path.substr(0, path.rfind('/')));
+  if (auto done = files_.rename(path, folder + "/" + target); !done) return done.error();
+  if (auto done = files_.sync_directory(folder); !done) return done.error();
+  if (auto done = files_.sync_directory(path.substr(0, path.rfind('/'))); !done)
+    return done.error();
+  return "moved " + path + " to " + folder + "/" + target + ": " + std::string{reason};
 }
 
 result<stream_meta> store_directory::create(std::string account, std::string name,
@@ -237,8 +247,8 @@ result<void> store_directory::remove(uint64_t id) {
   return remove_tree(files_, gone);
 }
 
-result<void> store_directory::quarantine(uint64_t id, std::string_view reason) {
-  return put_away(directory_of(id), reason);
+result<std::string> store_directory::quarantine(uint64_t id, std::string_view reason) {
+  return move_to_quarantine(directory_of(id), reason);
 }
 
 std::string store_directory::directory_of(uint64_t id) const {

@@ -8,11 +8,12 @@
 //   log/, catalog          of a node in a JetStream cluster; not touched here
 //   quarantine/            what is damaged or unknown, moved here and never deleted
 //
-// Waits for the disk; not for reactors. One thread at a time.
+// Waits for the disk; not for reactors. One thread at a time for each stream, and for the identity.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +39,10 @@ public:
   const std::vector<std::string>& notes() const { return notes_; }
 
   /// None in a new store, and after damage to store.meta.
-  store_identity identity() const { return meta_.identity; }
+  store_identity identity() const {
+    const std::lock_guard lock(identity_mutex_);
+    return meta_.identity;
+  }
   /// Durable when it returns.
   result<void> set_identity(store_identity identity);
 
@@ -51,8 +55,8 @@ public:
   result<void> update(const stream_meta& meta);
   /// After a crash the stream is there with all its files, or not at all.
   result<void> remove(uint64_t id);
-  /// For a stream that cannot be opened: moves it away as it is. The reason goes to notes().
-  result<void> quarantine(uint64_t id, std::string_view reason);
+  /// For a stream that cannot be opened: moves it away as it is. Returns a line for the log.
+  result<std::string> quarantine(uint64_t id, std::string_view reason);
 
   /// For the journal.
   const std::string& path() const { return path_; }
@@ -69,11 +73,13 @@ private:
   data_key_ptr new_key() const;
   result<void> read_streams();
   result<void> read_stream(const directory_entry& entry);
+  result<std::string> move_to_quarantine(const std::string& path, std::string_view reason);
   result<void> put_away(const std::string& path, std::string_view reason);
 
   file_system& files_;
   std::string path_;
   store_keys keys_;
+  mutable std::mutex identity_mutex_;
   store_meta meta_;
   std::shared_ptr<void> lock_;
   std::vector<stream_meta> streams_;

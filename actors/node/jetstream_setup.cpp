@@ -272,6 +272,7 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   setup.domain = raft::domain_id{parts.storage->directory->identity().domain};
   jetstream::meta_handle meta = jetstream::spawn_meta(env.drivers->at(0), std::move(setup));
   parts.front->connect_router(weak_sender(meta));
+  parts.to_meta = weak_sender(meta);
   parts.on_unlisted = [send = weak_sender(meta)] { send(jetstream::stream_unlisted{}); };
   parts.on_streams_closed = [send = weak_sender(meta)] { send(jetstream::finish_meta{}); };
   return meta;
@@ -283,7 +284,7 @@ void order_manager(caf::actor_system& system, const jetstream::manager_handle& m
   caf::scoped_actor self{system};
   auto answer = self->request(manager, patience, std::move(order));
   yield_until_answered(self, 1);
-  answer.receive([] {}, [](const caf::error&) {});
+  answer.receive([](jetstream::order_done) {}, [](const caf::error&) {});
 }
 
 result<void> check_system_account(const config::server_options& options) {
@@ -359,6 +360,8 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->tools = plug_in_tools(env_, made->parts);
   if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
+  if (phase == node_phase::running)
+    order_manager(*env_.system, made->manager, jetstream::policy_changed{}, caf::infinite);
   const auto disable = [weak = std::weak_ptr(made), is_removed = is_removed_] {
     *is_removed = true;
     if (const auto now = weak.lock()) now->finish();

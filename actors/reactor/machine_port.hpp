@@ -41,6 +41,8 @@ public:
   /// As epoll_wait, without waiting.
   virtual int ready(const socket_set& set, epoll_event* events, int room) = 0;
   virtual std::unique_ptr<machine_thread> make_thread(machine_thread::step step) = 0;
+  /// Runs `body` soon, where it may `wait_until`.
+  virtual void run_on_thread(std::function<void()> body) = 0;
   /// Runs everything else until the condition holds. Not on a reactor, and not under a lock.
   virtual void wait_until(const std::function<bool()>& is_ready) = 0;
 

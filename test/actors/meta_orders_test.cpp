@@ -65,25 +65,23 @@ struct ordered_manager : troupe::test::actor_fixture {
     parts.storage = *opened;
     parts.catalog = std::make_shared<stream_catalog>();
     parts.catalog->accounts["A"].share[""] = {};
+    parts.catalog->accounts["A"].is_open = true;
     parts.tools = tools;
     parts.fetch_account = [](const std::string&) {};
-    supervisor.emplace(parts, nullptr);
+    parts.to_meta = [this](order_result_ptr one) { results.push_back(std::move(one)); };
+    assigned.emplace(parts, supervisor.emplace(parts, nullptr),
+                     plan_listener{nullptr, [](const auto&...) {}, [](bool) {}});
   }
   ~ordered_manager() { parts.storage->close(); }
   ordered_manager(const ordered_manager&) = delete;
   ordered_manager& operator=(const ordered_manager&) = delete;
 
-  /// Returns the one outcome.
-  template <class Outcome, class Order>
-  Outcome carry_out(Order order) {
-    std::vector<Outcome> outcomes;
-    order.done = [&outcomes](Outcome one) { outcomes.push_back(std::move(one)); };
-    assigned_streams(parts, supervisor.value()).carry_out(order);
-    REQUIRE(outcomes.size() == 1);
-    return std::move(outcomes[0]);
+  template <class Outcome>
+  Outcome carry_out(const local_order& order) {
+    return std::get<Outcome>(domain_files(parts).carry_out(order));
   }
-  /// Entry 5 has assigned the streams.
-  plan_outcome apply(const std::vector<stream_assignment>& streams, bool has_all = true) {
+  /// Entry 5 has assigned the streams. Returns the names of those that have failed.
+  std::string apply(const std::vector<stream_assignment>& streams, bool has_all = true) {
     apply_plan plan;
     plan.domain = ordered_domain;
     plan.has_all_streams = has_all;
@@ -92,7 +90,14 @@ struct ordered_manager : troupe::test::actor_fixture {
       one.assigned = one.version = raft::log_index{5};
       plan.streams.push_back(std::make_shared<const stream_assignment>(std::move(one)));
     }
-    return carry_out<plan_outcome>(std::move(plan));
+    assigned.value().take(std::make_shared<const numbered_order>(numbered_order{1, plan}));
+    supervisor.value().complete_orders();
+    REQUIRE((!results.empty() && results.back()->number == 1));
+    results.pop_back();
+    std::string failed;
+    for (const order_result_ptr& one : std::exchange(results, {}))
+      failed += std::get<stream_outcome>(one->outcome).stream.name;
+    return failed;
   }
   bool was_opened(const std::string& name) const {
     return !parts.catalog->accounts.at("A").streams.at(name).offline.empty();
@@ -100,6 +105,8 @@ struct ordered_manager : troupe::test::actor_fixture {
 
   manager_parts parts;
   std::optional<stream_supervisor> supervisor;
+  std::optional<assigned_streams> assigned;
+  std::vector<order_result_ptr> results;
   raft::log_index sound_after{};
 };
 
@@ -117,10 +124,9 @@ TEST_CASE("manager orders: one that throws ends with an error, and can be repeat
   const auto disk = std::make_shared<throwing_disk>();
   ordered_manager f(disk);
   disk->trap = "store.meta";
-  CHECK_FALSE(
-      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}}));
+  CHECK_FALSE(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level}));
   disk->trap = "catalog";
-  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}}));
+  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level}));
   CHECK(f.parts.storage->directory->identity().domain == value(ordered_domain));
   CHECK_FALSE(f.carry_out<result<void>>(save_catalog{}));
   disk->trap.clear();
@@ -133,37 +139,58 @@ TEST_CASE("manager orders: a node that joins forgets a founding that a crash has
   begun.newest_members = {nodes({1}), {}};
   f.parts.storage->log->write(std::move(begun), nullptr);
   const auto joined =
-      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level, {}});
+      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level});
   REQUIRE(joined);
   CHECK_FALSE(joined->group.newest_members);
 }
 
-TEST_CASE("manager orders: the next plan opens the streams of one that has thrown") {
-  ordered_manager f(std::make_shared<throwing_disk>());
-  f.parts.fetch_account = [calls = 0](const std::string&) mutable {
-    if (++calls == 2) throw std::bad_alloc();
-  };
+TEST_CASE("manager orders: a disk job that throws fails only its stream, until the next plan") {
+  const auto disk = std::make_shared<throwing_disk>();
+  ordered_manager f(disk);
+  f.sound_after = raft::log_index{5};
+  disk->trap = "000a/started_empty";
   const std::vector streams{unable_stream(10, "S"), unable_stream(11, "T")};
-  CHECK(f.apply(streams).has_failed);
-  CHECK_FALSE(f.was_opened("S"));
-  CHECK_FALSE(f.apply(streams).has_failed);
-  CHECK(f.was_opened("S"));
+  CHECK(f.apply(streams) == "S");
+  CHECK(f.parts.catalog->find("A", "S")->meta.version == 0);
   CHECK(f.was_opened("T"));
+  disk->trap.clear();
+  CHECK(f.apply(streams).empty());
+  CHECK(f.parts.catalog->find("A", "S")->meta.version == 5);
+}
+
+TEST_CASE(
+    "manager orders: an offer leaves out a stream with a tombstone, and another one follows") {
+  const auto disk = std::make_shared<throwing_disk>();
+  REQUIRE(ordered_manager(disk).parts.storage->directory->create({10, "A", "S", config_text("S")}));
+  ordered_manager f(disk);
+  int reminders = 0;
+  f.parts.on_unlisted = [&reminders] { ++reminders; };
+  const auto offered = [&f] {
+    f.assigned.value().take(std::make_shared<numbered_order>(numbered_order{2, offer_streams{}}));
+    return std::get<offer_call>(f.results.back()->outcome).streams.size();
+  };
+  CHECK(offered() == 1);
+  const std::uint64_t removed = GENERATE(9U, 10U);
+  f.supervisor.value().submit("A", "S", stream_tombstone{removed, "A", "S", {}});
+  CHECK(offered() == 0);
+  f.supervisor.value().complete_orders();
+  CHECK(offered() == (removed == 9 ? 1U : 0U));
+  CHECK(reminders == 1);
 }
 
 TEST_CASE("manager orders: an empty start is recorded, also if the first attempt is cut short") {
   const auto disk = std::make_shared<throwing_disk>();
   {
     ordered_manager f(disk);
-    CHECK_FALSE(f.apply({unable_stream(10, "NEW")}).has_failed);
+    CHECK(f.apply({unable_stream(10, "NEW")}).empty());
     f.sound_after = raft::log_index{5};
     disk->trap = "started_empty";
-    CHECK(f.apply({unable_stream(11, "LOST")}).has_failed);
+    CHECK(f.apply({unable_stream(11, "LOST")}) == "LOST");
     disk->trap.clear();
   }
   {
     ordered_manager f(disk);
-    CHECK_FALSE(f.apply({unable_stream(10, "NEW"), unable_stream(11, "LOST")}).has_failed);
+    CHECK(f.apply({unable_stream(10, "NEW"), unable_stream(11, "LOST")}).empty());
   }
   const ordered_manager f(disk);
   const auto found = f.parts.storage->watch->latest();

@@ -19,6 +19,7 @@ public:
   /// Makes a call of the disk, if the process lives.
   template <class F>
   auto pass(F call) -> decltype(call()) {
+    if (hook) hook();
     if (is_dead_) return error{errc::io_failed, "the process is dead"};
     auto outcome = call();
     if (crash && files_->calls() > files_->stop_after) std::exchange(crash, nullptr)();
@@ -60,7 +61,7 @@ public:
     return std::shared_ptr<void>{std::make_shared<char>()};
   }
 
-  std::function<void()> crash;
+  std::function<void()> crash, hook;
 
 private:
   result<file_ptr> wrap(result<file_ptr> opened);
@@ -121,6 +122,8 @@ void simulated_disk::cut_power() {
   unmount();
   files_->crash();
 }
+
+void simulated_disk::intercept(std::function<void()> hook) { mounted_->hook = std::move(hook); }
 
 void simulated_disk::crash_after(uint64_t calls, std::function<void()> crash) {
   if (!mounted_) return;

@@ -27,6 +27,8 @@ public:
   /// Lets so many more calls succeed. The next one fails, a write after a part of its bytes, and
   /// calls `crash`, which has to unmount.
   void crash_after(uint64_t calls, std::function<void()> crash);
+  /// Precedes each call of the present process. It may wait or throw.
+  void intercept(std::function<void()> hook);
   /// For further faults, and for a look at the files.
   storage::test::faulty_file_system& files() { return *files_; }
 

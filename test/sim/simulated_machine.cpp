@@ -86,6 +86,10 @@ std::unique_ptr<machine_thread> simulated_machine::make_thread(machine_thread::s
   return running->make_thread(std::move(step));
 }
 
+void simulated_machine::run_on_thread(std::function<void()> body) {
+  running->spawn(std::move(body));
+}
+
 void simulated_machine::wait_until(const std::function<bool()>& is_ready) {
   running->wait_until(is_ready);
 }

@@ -104,6 +104,7 @@ private:
   void control(const socket_set& set, int op, int fd, const epoll_event* event) override;
   int ready(const socket_set& set, epoll_event* events, int room) override;
   std::unique_ptr<machine_thread> make_thread(machine_thread::step step) override;
+  void run_on_thread(std::function<void()> body) override;
   void wait_until(const std::function<bool()>& is_ready) override;
   nanos wall_clock() override;
 

@@ -1,8 +1,8 @@
 // One life of a server as its kernel sees it: everything that it does is an event of this process,
 // so it can be paused, and has a wall clock and a log of its own.
 //
-// Threads that work in steps (`machine_thread`) are events. An actor that has a thread of its own
-// in a server, as JetStream's manager has, handles each message on a fiber, where it can wait.
+// Threads that work in steps (`machine_thread`) are events. A disk job of JetStream's manager, and
+// each message of an actor with a thread of its own, runs on a fiber, where it can wait.
 #pragma once
 
 #include <caf/actor_system.hpp>

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import signal
 import time
 import unittest
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 from harness.client import pub
 from harness.consumers import LONG, ConsumerCase, seqs
 from harness.jetstream import Asker, header
+from harness.jetstream_accounts import next_json
 from harness.replica_case import ON, ReplicaCase
 from harness.server import Server, server_binary, wait_until
 
@@ -173,6 +175,42 @@ class DiskFaults(ConsumerCase):
         self.restart(kill=True)
         stored = {d.seq: d.body for d in self.reader().drain()}
         self.assertEqual([seq for seq, body in confirmed.items() if stored.get(seq) != body], [])
+
+
+@unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
+class HeldCreation(ConsumerCase):
+    config = """jetstream { max_file: 10MB }
+                accounts { A { jetstream: enabled, users: [{user: a, password: a}] }
+                           B { jetstream: enabled, users: [{user: b, password: b}] } }
+                no_auth_user: a\n"""
+    boot = DiskFaults.boot
+
+    def test_it_holds_up_only_its_account_and_keeps_its_space(self) -> None:
+        b = Asker(self, self.node, **{"user": "b", "pass": "b"})
+        os.mkfifo(gate := self.faults / "fsync")  # the next call waits for its writer to close
+        c = self.client(self.node).send(b"SUB r 1\r\n" + pub("$JS.API.STREAM.CREATE.S", '{"name":"S","max_bytes":6000000}', "r")
+                                        + pub("$JS.API.STREAM.NAMES", "", "r"))
+        with open(gate, "w"):
+            os.remove(gate)
+            self.assertEqual(b.api("STREAM.CREATE.T", {"name": "T", "max_bytes": 6_000_000})["error"]["err_code"], 10047)
+            b.create("T")
+            self.assertEqual((b.api("STREAM.NAMES")["streams"], b.api("INFO")["streams"]), (["T"], 1))
+            self.assertTrue(b.api("STREAM.DELETE.T")["success"])
+            self.assertEqual((self.node.http("/healthz")[0], c.read_to_fence()), (200, []))
+        self.assertEqual(next_json(c)[1]["config"]["name"], "S")
+        self.assertEqual(next_json(c)[1]["streams"], ["S"])
+
+    def test_a_stop_waits_for_it_and_answers_truly(self) -> None:
+        b = Asker(self, self.node, **{"user": "b", "pass": "b"})
+        os.mkfifo(gate := self.faults / "fsync")
+        c = self.client(self.node).send(b"SUB r 1\r\n" + pub("$JS.API.STREAM.CREATE.S", '{"name":"S"}', "r"))
+        with open(gate, "w"):
+            os.remove(gate)
+            self.node.signal(signal.SIGTERM)
+            wait_until(lambda: b.api("INFO").get("error", {}).get("err_code") == 10008, "the stop to begin")
+        self.assertEqual(next_json(c)[1]["error"]["err_code"], 10008)
+        self.node.wait_log("Server Exiting")
+        self.assertEqual(list(pathlib.Path(self.store).glob("troupe/streams/*")), [])
 
 
 @unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")

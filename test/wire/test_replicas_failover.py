@@ -330,7 +330,9 @@ class MissingNodes(LossCase):
         calls = {"STREAM.NAMES": "", "STREAM.CREATE.X": '{"name":"X"}', "STREAM.INFO.X": "", "STREAM.DELETE.S": "", "STREAM.PURGE.S": "",
                  "CONSUMER.INFO.S.X": "", "STREAM.INFO.S": ""}
         c = self.client(last.server).send(b"SUB r.> 1\r\n" + b"".join(pub(f"$JS.API.{k}", v, f"r.{k}") for k, v in calls.items()))
-        answers = dict(next_json(c) for _ in calls)
+        lists = {"subjects": '{"subjects_filter":">"}', "deleted": '{"deleted_details":true}'}
+        c.send(b"".join(pub("$JS.API.STREAM.INFO.S", v, f"r.{k}") for k, v in lists.items()))
+        answers = dict(next_json(c) for _ in calls | lists)
         info = answers.pop("r.STREAM.INFO.S")
         self.assertEqual({code(answer) for answer in answers.values()}, {10008})
         self.assertEqual((info["state"]["messages"], info["cluster"].get("leader"), len(info["cluster"]["replicas"])), (1, None, 3))

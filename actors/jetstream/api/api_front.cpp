@@ -32,16 +32,21 @@ void api_front::at_all_gates(node_phase phase, const std::function<void(api_gate
   // The future becomes ready when the last holder drops the promise.
   auto token = std::make_shared<std::promise<void>>();
   const std::future<void> released = token->get_future();
-  for (const auto& gate : gates_)
-    gate->post([task, token](api_gate& here) mutable {
-      here.hold_until_turn_end(std::move(token));
-      task(here);
-    });
+  post_to_all_gates(task, token);
   const std::weak_ptr<void> held = std::exchange(token, nullptr);
   yield_until([&held] { return held.expired(); });
   constexpr std::chrono::seconds patience{30};
   if (released.wait_for(patience) != std::future_status::ready)
     log::error("JetStream: a reactor has not answered for {} s", patience.count());
+}
+
+void api_front::post_to_all_gates(const std::function<void(api_gate&)>& task,
+                                  const std::shared_ptr<void>& token) {
+  for (const auto& gate : gates_)
+    gate->post([task, held = token](api_gate& here) mutable {
+      here.hold_until_turn_end(std::move(held));
+      task(here);
+    });
 }
 
 api_gate& api_front::gate_of(const routing::producer_ref& publisher) const {

@@ -48,6 +48,9 @@ public:
   }
   /// Runs `task` at every gate and waits until the changed interest has left. Not on a reactor.
   void at_all_gates(node_phase phase, const std::function<void(api_gate&)>& task);
+  /// The same without waiting: the gates hold `token` until then.
+  void post_to_all_gates(const std::function<void(api_gate&)>& task,
+                         const std::shared_ptr<void>& token);
 
   api_gate& gate_of(const routing::producer_ref& publisher) const;
   api_gate& gate_at(reactor_index r) const { return *gates_.at(r); }

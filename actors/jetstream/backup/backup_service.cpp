@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "actors/jetstream/backup/snapshot_sender.hpp"
-#include "actors/jetstream/manager/ask_streams.hpp"
 #include "actors/jetstream/meta/adoption.hpp"
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/logger.hpp"
@@ -15,6 +14,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::string_view too_many_transfers = "too many snapshots and restores are under way";
+constexpr std::string_view jetstream_stops = "JetStream is stopping";
 constexpr std::string_view server_departs =
     "the server that took the backup is being removed; repeat the restore";
 
@@ -22,6 +22,25 @@ constexpr std::string_view server_departs =
 api_error uncertain_restore(std::string cause) {
   return make_api_error(api_errc::stream_restore,
                         std::move(cause) + "; repeat the restore unless the stream exists");
+}
+
+api_error stopped_restore() {
+  return uncertain_restore("JetStream stopped on the server that took the backup");
+}
+
+/// Answers the request of a transfer that has not begun.
+void refuse_restore(const restore_job& job) {
+  job.of.front->respond(job.of.request,
+                        error_response(api_call::stream_restore, job.failure.value()));
+}
+
+std::optional<api_error> lost_subjects(const restore_job& job, const stream_config& now) {
+  if (now.subjects == job.config.subjects
+      || !now.metadata.contains(std::string(dropped_subjects_key)))
+    return std::nullopt;
+  return make_api_error(
+      api_errc::stream_restore,
+      "the stream has its messages, but another one has taken subjects of it meanwhile");
 }
 
 /// A majority of the wanted servers has the stream, and the others are down.
@@ -52,16 +71,21 @@ transfer backup_service::make_transfer(const api_request_ptr& request,
           &threads_.stopping()};
 }
 
-bool backup_service::run(const account_entry& of, std::function<void()> work) {
+std::shared_ptr<void> backup_service::admit(const account_entry& of) {
   std::erase_if(running_, [](const auto& one) { return one.second.expired(); });
   if (running_.size() >= most_transfers
       || running_.count(of.it->name()) >= most_transfers_per_account)
-    return false;
-  auto shared = std::make_shared<std::function<void()>>(std::move(work));
-  running_.emplace(of.it->name(), shared);
-  return threads_.run([shared = std::move(shared)]() mutable {
+    return nullptr;
+  std::shared_ptr<void> admission = std::make_shared<char>();
+  running_.emplace(of.it->name(), admission);
+  return admission;
+}
+
+bool backup_service::run(std::shared_ptr<void> admission, std::function<void()> work) {
+  if (!admission) return false;
+  return threads_.run([admission = std::move(admission), work = std::move(work)] {
     try {
-      (*std::exchange(shared, nullptr))();
+      work();
     } catch (const std::exception& e) {
       log::error("A snapshot or restore failed: {}", e.what());
     }
@@ -78,9 +102,10 @@ std::optional<api_error> backup_service::snapshot(const api_request_ptr& request
   if (why) return why;
   if (!stream->actor) return stream->offline_error();
   asked.chunk_size = std::min(asked.chunk_size, std::max<std::int64_t>(catalog_.max_payload, 1));
-  const bool begun = run(
-      of, [system = parts_.system, actor = stream->actor, asked,
-           what = make_transfer(request, name)] { send_snapshot(*system, actor, asked, what); });
+  const bool begun = run(admit(of), [system = parts_.system, actor = stream->actor, asked,
+                                     what = make_transfer(request, name)] {
+    send_snapshot(*system, actor, asked, what);
+  });
   if (begun) return std::nullopt;
   return make_api_error(api_errc::stream_snapshot, too_many_transfers);
 }
@@ -103,18 +128,31 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   const auto created =
       migrates ? static_cast<std::int64_t>(request->route.version)
                : std::clamp<std::int64_t>(asked.created, 0, observe::wall_nanoseconds());
-  const auto stream = supervisor_.reserve(of, asked.config, true, created);
-  if (!stream) return make_api_error(api_errc::stream_restore, stream.error().context);
+  const std::shared_ptr<void> admission = admit(of);
+  if (!admission) return make_api_error(api_errc::stream_restore, too_many_transfers);
   auto job = std::make_shared<restore_job>();
   job->of = make_transfer(request, name);
   job->config = std::move(asked.config);
-  job->meta = (*stream)->meta;
-  job->limits = supervisor_.limits_of(of, (*stream)->replicas());
   job->max_payload = catalog_.max_payload;
-  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at((*stream)->replicas()),
+  supervisor_.create(
+      of, job->config, true, created, [this, job, admission](const slot_result& done) {
+        if (done.how) return receive(job, admission);
+        job->failure = make_api_error(api_errc::stream_restore, done.how.error().context);
+        refuse_restore(*job);
+      });
+  return std::nullopt;
+}
+
+void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<void>& admission) {
+  account_entry& of = catalog_.accounts.at(job->of.request->account->name());
+  const stream_entry& stream = of.streams.at(job->config.name);
+  job->meta = stream.meta;
+  job->id = stream.id();
+  job->limits = supervisor_.limits_of(of, stream.replicas());
+  job->usage = std::make_unique<stream_usage>(catalog_.usage, of.usage.at(stream.replicas()),
                                               job->config.storage);
-  const auto receive = [job, done = on_received_,
-                        migration = migrates ? parts_.migration : nullptr] {
+  const bool migrates = job->of.request->route.purpose == request_purpose::migration;
+  const auto work = [job, done = on_received_, migration = migrates ? parts_.migration : nullptr] {
     try {
       if (migration) migration->copy(*job);
       else receive_restore(*job);
@@ -123,39 +161,27 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
     }
     done(job);
   };
-  const auto place = supervisor_.place_of(job->meta, job->config);
+  const auto place = place_of(*parts_.storage, job->meta, job->config);
   if (place) job->place = *place;
-  if (place && run(of, receive)) {
-    receiving_.push_back(std::move(job));
-    return std::nullopt;
-  }
-  job->failure =
-      make_api_error(api_errc::stream_restore,
-                     place ? too_many_transfers : std::string_view(place.error().context));
-  launch(*job);
-  return job->failure;
+  if (place && of.is_open && run(admission, work)) return receiving_.push_back(job);
+  const std::string_view why = of.is_open ? too_many_transfers : jetstream_stops;
+  job->failure = make_api_error(api_errc::stream_restore,
+                                place ? why : std::string_view(place.error().context));
+  end_restore(job, [job](const stream_info_ptr&) { refuse_restore(*job); });
 }
 
-/// nullptr: the job has a failure, and nothing of it is left.
-stream_info_ptr backup_service::launch(restore_job& job) {
-  job.usage.reset();
-  account_entry& of = catalog_.accounts.at(job.meta.account);
-  stream_entry* stream = of.find(job.meta.name);
-  const bool is_reserved =
-      stream != nullptr && stream->restoring && stream->meta.created == job.meta.created;
-  if (is_reserved && !job.failure) {
-    const auto info = supervisor_.launch(of, *stream, job.place.files);
-    if (info) return *info;
-    job.failure = make_api_error(api_errc::stream_restore, info.error().context);
-    return nullptr;
-  }
-  if (!job.failure)
-    job.failure = make_api_error(api_errc::stream_restore, "the stream was deleted meanwhile");
-  result<void> removed;
-  if (is_reserved) removed = supervisor_.remove(of, {job.meta.name});
-  if (job.meta.id != 0) removed = parts_.storage->directory->remove(job.meta.id);
-  if (!removed) log::error("Stream {}: {}", job.of.label(), removed.error().context);
-  return nullptr;
+void backup_service::end_restore(const restore_job_ptr& job,
+                                 std::function<void(stream_info_ptr)> then) {
+  job->usage.reset();
+  const slot_orders::end_restore order{job->id, !job->failure,
+                                       job->meta.id == 0 ? job->place.files : nullptr};
+  supervisor_.submit(job->meta.account, job->meta.name, order,
+                     [job, then = std::move(then)](const slot_result& done) {
+                       if (!done.how && !job->failure)
+                         job->failure =
+                             make_api_error(api_errc::stream_restore, done.how.error().context);
+                       then(job->failure ? nullptr : done.info);
+                     });
 }
 
 bool backup_service::is_in_domain() const {
@@ -163,69 +189,91 @@ bool backup_service::is_in_domain() const {
 }
 
 void backup_service::complete(const restore_job_ptr& job) {
-  std::erase(receiving_, job);
+  if (std::erase(receiving_, job) == 0) return;
   if (is_departing_ && !job->failure)
     job->failure = make_api_error(api_errc::stream_restore, server_departs);
-  stream_info_ptr info = launch(*job);
-  if (info && is_in_domain()) unlisted_.push_back({job, std::move(info)});
-  else answer(*job, info);
+  end_restore(job, [this, job](stream_info_ptr info) {
+    if (info && parts_.on_unlisted) parts_.on_unlisted();
+    if (!info || !is_in_domain()) return answer(*job, info);
+    const auto restored = std::make_shared<restored_stream>(restored_stream{job, std::move(info)});
+    unlisted_.push_back(restored);
+    if (is_stopped_) answer_once(restored, stopped_restore());
+  });
 }
 
-void backup_service::answer_adopted() {
-  for (restored_stream& one : std::exchange(unlisted_, {}))
-    if (!answer_if_done(one)) unlisted_.push_back(std::move(one));
+void backup_service::on_assigned(const std::string& account, const std::string& name) {
+  for (const restored_ptr& one : std::vector(unlisted_))
+    if (one->job->meta.name == name && one->job->meta.account == account) check(one);
 }
 
-bool backup_service::answer_if_done(restored_stream& restored) {
-  restore_job& job = *restored.job;
-  account_entry& of = catalog_.accounts.at(job.meta.account);
-  const stream_entry* stream = of.find(job.meta.name);
-  if (stream == nullptr || stream->meta.created != job.meta.created) {
-    job.failure = restored.was_adopted
-                      ? uncertain_restore("the stream was deleted or moved meanwhile")
-                      : make_api_error(api_errc::stream_name_exist_restore_failed);
-  } else if (stream->is_listed) {
-    restored.was_adopted = true;
-    if (stream->actor)
-      report_streams(*parts_.system, {&stream->actor, 1}, {false},
-                     [&](std::size_t, const observe::stream_snapshot& s) {
-                       restored.info = std::make_shared<const stream_info>(s.info);
-                     });
-    if (stream->wish && !awaits_only_absent_servers(*restored.info)) return false;
-    if (const stream_config& now = restored.info->config;
-        now.subjects != job.config.subjects
-        && now.metadata.contains(std::string(dropped_subjects_key)))
-      job.failure = make_api_error(
-          api_errc::stream_restore,
-          "the stream has its messages, but another one has taken subjects of it meanwhile");
-  } else if (is_departing_) {
-    job.failure = make_api_error(api_errc::stream_restore, server_departs);
-    // It may have confirmed publishes since its start.
-    if (const auto ok = supervisor_.put_aside(of, job.meta.name, "this server is being removed");
-        !ok)
-      log::error("Stream {}: {}", job.of.label(), ok.error().context);
-  } else {
-    return false;
+void backup_service::check_unanswered() {
+  for (const restored_ptr& one : std::vector(unlisted_))
+    check(one);
+}
+
+void backup_service::set_departing(bool is_departing) {
+  if (std::exchange(is_departing_, is_departing) != is_departing) check_unanswered();
+}
+
+void backup_service::check(const restored_ptr& restored) {
+  if (std::exchange(restored->is_check_due, true)) return;
+  const storage::stream_meta& meta = restored->job->meta;
+  supervisor_.when_settled(meta.account, {meta.name}, [this, restored] {
+    restored->is_check_due = false;
+    if (std::ranges::count(unlisted_, restored) != 0) check_settled(restored);
+  });
+}
+
+void backup_service::check_settled(const restored_ptr& restored) {
+  const restore_job& job = *restored->job;
+  const stream_entry* stream = catalog_.find(job.meta.account, job.meta.name);
+  if (stream == nullptr || stream->id() != job.id)
+    return answer_once(restored,
+                       restored->was_adopted
+                           ? uncertain_restore("the stream was deleted or moved meanwhile")
+                           : make_api_error(api_errc::stream_name_exist_restore_failed));
+  if (stream->is_listed) {
+    restored->was_adopted = true;
+    const auto then = [this, restored,
+                       is_changing = stream->wish != nullptr](const stream_answer& got) {
+      if (got.report) restored->info = std::make_shared<const stream_info>(got.report->info);
+      if (!is_changing || awaits_only_absent_servers(*restored->info))
+        answer_once(restored, lost_subjects(*restored->job, restored->info->config));
+    };
+    return supervisor_.calls().call(job.meta.account, stream->actor, report_stream{}, then);
   }
-  answer(job, restored.info);
-  return true;
+  if (!is_departing_) return;
+  // It may have confirmed publishes since its start.
+  supervisor_.submit(
+      job.meta.account, job.meta.name,
+      slot_orders::quarantine{job.id, "this server is being removed"},
+      [this, restored](const slot_result& done) {
+        if (!done.how)
+          log::error("Stream {}: {}", restored->job->of.label(), done.how.error().context);
+        const stream_entry* left =
+            catalog_.find(restored->job->meta.account, restored->job->meta.name);
+        if (left == nullptr || !left->is_listed)
+          answer_once(restored, make_api_error(api_errc::stream_restore, server_departs));
+      });
+}
+
+void backup_service::answer_once(const restored_ptr& restored, std::optional<api_error> failure) {
+  if (std::erase(unlisted_, restored) == 0) return;
+  restored->job->failure = std::move(failure);
+  answer(*restored->job, restored->info);
 }
 
 void backup_service::stop() {
+  is_stopped_ = true;
   threads_.stop();
-  for (const restore_job_ptr& job : std::exchange(receiving_, {})) {
+  for (const restore_job_ptr& job : std::vector(receiving_)) {
     const bool has_run = job->failure || !job->reply.empty();
-    if (!job->failure)
-      job->failure = make_api_error(api_errc::stream_restore, "JetStream is stopping");
-    if (!has_run)
-      parts_.front->respond(job->of.request,
-                            error_response(api_call::stream_restore, *job->failure));
+    if (!job->failure) job->failure = make_api_error(api_errc::stream_restore, jetstream_stops);
+    if (!has_run) refuse_restore(*job);
     complete(job);
   }
-  for (const restored_stream& one : std::exchange(unlisted_, {})) {
-    one.job->failure = uncertain_restore("JetStream stopped on the server that took the backup");
-    answer(*one.job, nullptr);
-  }
+  for (const restored_ptr& one : std::vector(unlisted_))
+    answer_once(one, stopped_restore());
 }
 
 void backup_service::answer(const restore_job& job, const stream_info_ptr& info) {

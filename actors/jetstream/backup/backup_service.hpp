@@ -24,7 +24,7 @@ public:
   backup_service(const manager_parts& parts, stream_supervisor& supervisor,
                  std::function<void(restore_job_ptr)> on_received);
 
-  /// Nothing: the transfer has begun, and answers the request.
+  /// Nothing: the transfer is admitted, and answers the request.
   std::optional<api_error> snapshot(const api_request_ptr& request, account_entry& of,
                                     std::string_view name);
   std::optional<api_error> restore(const api_request_ptr& request, account_entry& of,
@@ -32,11 +32,13 @@ public:
   /// Starts the restored stream or removes its files, and answers the last chunk. In a cluster that
   /// answer waits for the catalog, by which all nodes find the stream, and for its replicas.
   void complete(const restore_job_ptr& job);
-  /// Call after streams have changed by the catalog, and now and then while `has_unanswered`.
-  void answer_adopted();
+  /// The catalog has changed that stream.
+  void on_assigned(const std::string& account, const std::string& name);
+  /// Call it now and then while `has_unanswered`.
+  void check_unanswered();
   bool has_unanswered() const { return !unlisted_.empty(); }
   /// The catalog adopts no stream from a server that is being removed, so its restores fail.
-  void set_departing(bool is_departing) { is_departing_ = is_departing; }
+  void set_departing(bool is_departing);
   /// Breaks off all transfers and waits for their threads. Each open restore ends with an error.
   void stop();
 
@@ -47,16 +49,21 @@ private:
   struct restored_stream {
     restore_job_ptr job;
     stream_info_ptr info;
-    bool was_adopted = false;
+    bool was_adopted = false, is_check_due = false;
   };
+  using restored_ptr = std::shared_ptr<restored_stream>;
 
   transfer make_transfer(const api_request_ptr& request, std::string_view stream) const;
-  /// False: too many transfers are under way.
-  bool run(const account_entry& of, std::function<void()> work);
+  /// A transfer counts while the result lives. nullptr: too many are under way.
+  std::shared_ptr<void> admit(const account_entry& of);
+  bool run(std::shared_ptr<void> admission, std::function<void()> work);
   bool is_in_domain() const;
-  stream_info_ptr launch(restore_job& job);
-  /// False: the restore goes on waiting.
-  bool answer_if_done(restored_stream& restored);
+  void receive(const restore_job_ptr& job, const std::shared_ptr<void>& admission);
+  /// Starts the stream, or removes its files if the job has a failure. `info` is nullptr then.
+  void end_restore(const restore_job_ptr& job, std::function<void(stream_info_ptr)> then);
+  void check(const restored_ptr& restored);
+  void check_settled(const restored_ptr& restored);
+  void answer_once(const restored_ptr& restored, std::optional<api_error> failure);
   static void answer(const restore_job& job, const stream_info_ptr& info);
 
   const manager_parts& parts_;
@@ -65,8 +72,8 @@ private:
   std::function<void(restore_job_ptr)> on_received_;
   std::multimap<std::string, std::weak_ptr<void>> running_; // by account; expired when over
   std::vector<restore_job_ptr> receiving_;
-  std::vector<restored_stream> unlisted_;
-  bool is_departing_ = false;
+  std::vector<restored_ptr> unlisted_;
+  bool is_departing_ = false, is_stopped_ = false;
   wait_pool threads_{most_transfers, most_transfers};
 };
 

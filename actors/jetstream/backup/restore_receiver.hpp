@@ -8,7 +8,7 @@
 #include <string>
 
 #include "actors/jetstream/backup/transfer_channel.hpp"
-#include "actors/jetstream/manager/stream_supervisor.hpp"
+#include "actors/jetstream/manager/manager_parts.hpp"
 
 namespace troupe::jetstream {
 
@@ -17,6 +17,7 @@ struct restore_job {
   transfer of;
   stream_config config;
   storage::stream_meta meta;
+  std::uint64_t id = 0; // of the stream, also in memory
   stream_place place;
   consumer_limits limits;
   std::int64_t max_payload = 0;

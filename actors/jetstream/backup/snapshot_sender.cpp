@@ -104,7 +104,8 @@ private:
       call(view);
       done = {};
     }};
-    order_streams(system_, {&stream_, 1}, order);
+    ask_streams<order_done>(system_, {&stream_, 1}, order, caf::infinite,
+                            [](std::size_t, order_done) {});
     return done;
   }
 

@@ -60,7 +60,7 @@ bool copy_exchange::serve(const call_body& call, const call_port::on_reply& repl
     again.outcome = call_outcome::again;
     reply(std::move(again));
   };
-  context_.order(hand_over_copy{*asked, context_.back_to<result<consumer_page>>(alive_, then)});
+  context_.order<result<consumer_page>>(hand_over_copy{*asked}, alive_, then);
   return true;
 }
 
@@ -140,8 +140,7 @@ void copy_exchange::fetch(std::string after) {
                        context_.now() + consumers_patience,
                        [this](const call_reply& reply) { on_page(reply); });
   const auto then = [this](const result<void>& how) { on_released(how); };
-  context_.order(release_copy{one.own, std::move(one.consumers),
-                              context_.back_to<result<void>>(alive_, then)});
+  context_.order<result<void>>(release_copy{one.own, std::move(one.consumers)}, alive_, then);
 }
 
 void copy_exchange::on_page(const call_reply& reply) {

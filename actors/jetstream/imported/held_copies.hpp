@@ -1,42 +1,27 @@
 // This node's imported copies of replicated streams. Each stays closed until it has the consumers
 // of the other copies, or is dropped for one of them: else each node would take publishes.
 //
-// Thread: the manager's. Waits for the disk.
+// Disk jobs of the manager.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/imported/copy_choice.hpp"
-#include "actors/jetstream/manager/stream_supervisor.hpp"
-#include "actors/jetstream/meta/local_orders.hpp"
+#include "actors/jetstream/manager/node_storage.hpp"
+#include "actors/jetstream/manager/slot_orders.hpp"
 
 namespace troupe::jetstream {
 
-class held_copies {
-public:
-  /// Before any stream is opened. A copy that has nothing to wait for is not held.
-  held_copies(const manager_parts& parts, stream_supervisor& supervisor);
-
-  result<consumer_page> hand_over(const consumers_call& asked);
-  /// Opens the stream, which the catalog then adopts.
-  result<void> release(const release_copy& order);
-  /// The stream with that id has all that `local` has. Reads the copy's files.
-  bool has_heir(const stream_entry& local, std::uint64_t id) const;
-
-private:
-  result<void> load(stream_entry& stream);
-  stream_ref find(const held_copy& which) const;
-  std::string directory_of(const stream_entry& stream) const;
-  result<consumers_by_name> consumers_of(const stream_entry& stream) const;
-  result<void> store_consumers(const stream_entry& stream,
-                               std::vector<storage::stored_consumer> theirs) const;
-  /// Gives it its consumers and its number of replicas. May be repeated after a crash.
-  result<void> complete(stream_entry& stream, std::vector<storage::stored_consumer> theirs);
-
-  const manager_parts& parts_;
-  stream_catalog& catalog_;
-  stream_supervisor& supervisor_;
-};
+/// At the start: sets `held`, unless the stream is no such copy or has nothing to wait for.
+void load_import_hold(const node_storage& store, bool is_clustered, local_stream& stream);
+/// Those whose names follow `after`.
+result<consumer_page> held_consumers(const node_storage& store, const local_stream& stream,
+                                     const std::string& after);
+/// Gives it its consumers and its number of replicas. May be repeated after a crash.
+result<storage::stream_meta> complete_held_copy(const node_storage& store,
+                                                const local_stream& stream,
+                                                std::vector<storage::stored_consumer> theirs);
+/// A release that does not know the file `origin` may have served the stream.
+bool is_as_imported(const node_storage& store, const local_stream& stream);
 
 } // namespace troupe::jetstream

@@ -1,10 +1,9 @@
-// Requests to many streams at once, from a thread that may wait.
+// Requests to many streams at once, from a thread that may wait: the monitor's or a snapshot's.
 #pragma once
 
 #include <caf/actor_system.hpp>
 #include <caf/scoped_actor.hpp>
 
-#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <span>
@@ -14,9 +13,6 @@
 #include "actors/reactor/own_thread.hpp"
 
 namespace troupe::jetstream {
-
-/// For questions. Orders wait without a limit: the catalog has to know their outcome.
-inline const caf::duration stream_patience{std::chrono::seconds(10)};
 
 /// Calls `on_answer(index, answer)` in the order of `streams`, leaving out those that have ended.
 /// False: one did not answer in time, and the rest was given up.
@@ -38,23 +34,6 @@ bool ask_streams(caf::actor_system& system, std::span<const stream_handle> strea
     pending.pop_front();
   }
   return in_time;
-}
-
-/// Returns when each stream has carried the order out or has ended.
-template <class Order>
-void order_streams(caf::actor_system& system, std::span<const stream_handle> streams,
-                   const Order& order) {
-  ask_streams<order_done>(system, streams, order, caf::infinite,
-                          [](std::size_t, const order_done&) {});
-}
-
-/// Calls `on_report(index, stream_snapshot)`.
-template <class F>
-bool report_streams(caf::actor_system& system, std::span<const stream_handle> streams,
-                    report_stream wanted, F on_report) {
-  return ask_streams<stream_snapshot_ptr>(
-      system, streams, wanted, stream_patience,
-      [&](std::size_t i, const stream_snapshot_ptr& report) { on_report(i, *report); });
 }
 
 } // namespace troupe::jetstream

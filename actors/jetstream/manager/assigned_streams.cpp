@@ -1,26 +1,14 @@
 #include "actors/jetstream/manager/assigned_streams.hpp"
 
 #include <algorithm>
-#include <exception>
-#include <map>
-#include <mutex>
 #include <set>
 #include <utility>
 
-#include "actors/jetstream/api/stream_link.hpp"
-#include "actors/jetstream/manager/ask_streams.hpp"
-#include "actors/jetstream/manager/in_parallel.hpp"
-#include "actors/jetstream/manager/store_watch.hpp"
-#include "actors/jetstream/members/regrouping.hpp"
-#include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "protocol/auth/nkey.hpp"
-#include "storage/sealed_file.hpp"
 
 namespace troupe::jetstream {
 namespace {
-
-constexpr std::string_view catalog_magic = "TRPcat\r\n";
 
 /// The stream is on this node, and its account of operator mode is not loaded.
 bool awaits_claims(const stream_catalog& local, const stream_assignment& stream) {
@@ -31,16 +19,8 @@ bool awaits_claims(const stream_catalog& local, const stream_assignment& stream)
          && is_public_nkey(stream.account, nkey_role::account);
 }
 
-/// Why the local stream is not the catalog's; empty if it is.
-std::string_view reason_to_put_aside(const stream_entry& local, const stream_assignment& stream,
-                                     raft::node_id self) {
-  if (local.id() != stream.id) return "the cluster has another stream of that name";
-  const bool fits =
-      local.meta.group == stream.group() || stream.group() == 0 || stream.moves.founder == self;
-  return fits && has_node(stream.peers, self) ? "" : "the stream has gone on without this replica";
-}
-
-std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const apply_plan& plan) {
+std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const apply_plan& plan,
+                                         const manager_parts& parts) {
   if (!stream.is_changing()) return nullptr;
   const peer_change& change = stream.moves.change;
   auto wish = std::make_shared<peer_wish>();
@@ -50,342 +30,231 @@ std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const 
     wish->shown.name = at->second;
   if (const auto origin = read_stream_config(change.origin_config))
     wish->shown.origin = {origin->num_replicas, origin->placement};
-  wish->on_reached = [tell = plan.on_reached,
-                      which = stream_version{stream.account, stream.name, stream.version}] {
-    tell(which);
+  const stream_outcome reached{
+      stream_outcome::kind::peers_done, stream.id, {stream.account, stream.name, stream.version}};
+  wish->on_reached = [tell = parts.to_meta, reached] {
+    tell(std::make_shared<order_result>(order_result{0, reached}));
   };
   return wish;
 }
 
-/// The meta actor waits for `done`, so an exception has to become an outcome.
-template <class Outcome, class F>
-void finish_order(const std::function<void(Outcome)>& done, Outcome failed, F work) {
-  try {
-    failed = work();
-  } catch (const std::exception& e) {
-    log::error("JetStream manager: {}", e.what());
-  }
-  done(std::move(failed));
-}
-
 } // namespace
 
-void assigned_streams::carry_out(const local_order& order) {
-  const error thrown{errc::unavailable, "the manager has failed; see the log"};
-  if (const auto* domain = std::get_if<open_domain>(&order))
-    return finish_order(domain->done, result<stored_meta>(thrown), [&] { return open(*domain); });
-  if (const auto* plan = std::get_if<apply_plan>(&order))
-    return finish_order(plan->done, plan_outcome{{}, {}, true}, [&] { return apply(*plan); });
-  if (const auto* asked = std::get_if<report_node>(&order))
-    return finish_order(asked->done, node_report{}, [&] { return report(asked->wanted); });
-  if (const auto* dismissal = std::get_if<save_dismissal>(&order))
-    return finish_order(dismissal->done, result<void>(thrown),
-                        [&] { return parts_.storage->mark_removed(); });
-  if (const auto* wanted = std::get_if<hand_over_copy>(&order))
-    return finish_order(wanted->done, result<consumer_page>(thrown),
-                        [&] { return copies_.hand_over(wanted->asked); });
-  if (const auto* chosen = std::get_if<release_copy>(&order))
-    return finish_order(chosen->done, result<void>(thrown),
-                        [&] { return copies_.release(*chosen); });
-  const auto& catalog = std::get<save_catalog>(order);
-  finish_order(catalog.done, result<void>(thrown), [&] { return save(catalog); });
+assigned_streams::assigned_streams(const manager_parts& parts, stream_supervisor& supervisor,
+                                   plan_listener listener)
+    : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor),
+      listener_(std::move(listener)) {
+  if (parts_.tools->cluster) logged_groups_ = parts_.storage->log->groups();
+}
+
+void assigned_streams::take(const numbered_order_ptr& order) {
+  const std::uint64_t number = order->number;
+  const auto* plan = std::get_if<apply_plan>(&order->what);
+  const auto* offered = std::get_if<offer_streams>(&order->what);
+  if (raising_ != 0 && (plan != nullptr || offered != nullptr)) return held_.push_back(order);
+  if (plan != nullptr) return apply(number, *plan);
+  if (offered != nullptr) return offer(number, *offered);
+  if (const auto* asked = std::get_if<report_node>(&order->what)) {
+    std::vector<std::string> awaited = asked->wanted.streams;
+    std::erase_if(awaited, [&](const auto& name) {
+      return supervisor_.is_stalled(asked->wanted.account, name);
+    });
+    return supervisor_.when_settled(asked->wanted.account, awaited,
+                                    [this, order, asked] { report(order->number, asked->wanted); });
+  }
+  if (const auto* wanted = std::get_if<hand_over_copy>(&order->what)) {
+    const held_copy& heir = wanted->asked.heir;
+    if (catalog_.find(heir.account, heir.name) == nullptr)
+      return answer(number, result<consumer_page>(error{errc::not_found, "no such copy is here"}));
+    return supervisor_.submit(
+        heir.account, heir.name, *wanted, [this, number](const slot_result& done) {
+          answer(number, done.how ? result<consumer_page>(done.consumers) : done.how.error());
+        });
+  }
+  if (const auto* chosen = std::get_if<release_copy>(&order->what))
+    return supervisor_.submit(chosen->which.account, chosen->which.name, *chosen,
+                              [this, number](const slot_result& done) {
+                                if (done.how) parts_.on_unlisted();
+                                answer(number, done.how);
+                              });
+  write_files(order);
+}
+
+void assigned_streams::answer(std::uint64_t number, order_outcome outcome) const {
+  parts_.to_meta(std::make_shared<order_result>(order_result{number, std::move(outcome)}));
 }
 
 // The domain.
 
-std::string assigned_streams::catalog_path() const {
-  return parts_.storage->directory->path() + "/catalog";
+void assigned_streams::write_files(const numbered_order_ptr& order) {
+  if (const auto* save = std::get_if<save_catalog>(&order->what);
+      save != nullptr && save->level > parts_.tools->cluster->level.get())
+    raising_ = order->number;
+  const auto job = [this, order] {
+    listener_.on_written(
+        std::make_shared<order_result>(order_result{order->number, files_.carry_out(order->what)}));
+  };
+  if (!thread_.run(job)) job();
+  ++writing_;
 }
 
-result<stored_meta> assigned_streams::open(const open_domain& order) {
-  if (parts_.storage->directory->identity().domain != value(order.domain))
-    if (auto ok = begin_domain(order); !ok) return ok.error();
-  auto snapshot = read_catalog(order.domain);
-  if (!snapshot) return snapshot.error();
-  return stored_meta{parts_.tools->cluster->log->load(raft::meta_group), std::move(*snapshot)};
-}
-
-/// The identity comes last: a founder that has it always finds itself as the only voter.
-result<void> assigned_streams::begin_domain(const open_domain& order) {
-  const cluster_tools& cluster = *parts_.tools->cluster;
-  if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
-  const raft::node_id voter = order.founds ? cluster.self : raft::node_id{};
-  if (auto ok = reset_group(*cluster.log, raft::meta_group, voter); !ok) return ok;
-  return set_identity(order.domain, order.level);
-}
-
-/// No byte of a level is written before the store refuses the releases that lack it.
-result<void> assigned_streams::set_identity(raft::domain_id domain, level_number level) const {
-  cluster_tools& cluster = *parts_.tools->cluster;
-  auto ok = parts_.storage->directory->set_identity({value(cluster.self), value(domain), level});
-  if (ok) cluster.level.set(level);
-  return ok;
-}
-
-result<void> assigned_streams::save(const save_catalog& order) const {
-  node_storage& store = *parts_.storage;
-  if (order.level > store.directory->identity().level) {
-    if (auto ok = set_identity(order.snapshot.domain, order.level); !ok) return ok;
-    log::info("JetStream cluster: this server uses protocol level {}", order.level);
-  }
-  const std::string content = encode_snapshot(order.snapshot, order.level);
-  return storage::replace_file(*store.disk, catalog_path(),
-                               storage::encode_sealed_file(catalog_magic, content, store.keys));
-}
-
-result<std::optional<catalog_snapshot>>
-assigned_streams::read_catalog(raft::domain_id domain) const {
-  using found = std::optional<catalog_snapshot>;
-  node_storage& store = *parts_.storage;
-  const auto bytes = storage::read_file(*store.disk, catalog_path());
-  if (!bytes && bytes.error().code == errc::not_found) return found{};
-  if (!bytes) return bytes.error();
-  const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
-  if (!content && content.error().code != errc::malformed)
-    return error{content.error().code, catalog_path() + ": " + content.error().context};
-  found snapshot = content ? decode_snapshot(*content) : std::nullopt;
-  if (!snapshot || snapshot->domain != domain) return found{};
-  // Written anew, so that a new `key` takes effect before `prev_key` is gone.
-  if (!store.keys.key.empty())
-    if (auto ok =
-            storage::replace_file(*store.disk, catalog_path(),
-                                  storage::encode_sealed_file(catalog_magic, *content, store.keys));
-        !ok)
-      log::warn("JetStream cannot store its catalog: {}", ok.error().context);
-  return snapshot;
-}
-
-void assigned_streams::forget_group(raft::group_id group) const {
-  // After an error the next start drops it.
-  static_cast<void>(reset_group(*parts_.tools->cluster->log, group));
+void assigned_streams::on_files_done(const order_result_ptr& done) {
+  --writing_;
+  const bool has_raised = done->number == raising_;
+  parts_.to_meta(done);
+  if (!has_raised) return;
+  raising_ = 0;
+  for (const numbered_order_ptr& order : std::exchange(held_, {}))
+    take(order);
 }
 
 /// A crash may come between the removal of a stream and the drop of its group.
-void assigned_streams::forget_other_groups(const apply_plan& plan) const {
+void assigned_streams::drop_leftover_groups(const apply_plan& plan) {
   std::set<std::uint64_t> kept{value(raft::meta_group)};
   for (const assignment_ptr& stream : plan.streams)
     kept.insert(stream->group());
-  for (const auto& [account, of] : catalog_.accounts)
-    for (const auto& [name, stream] : of.streams)
-      kept.insert(stream.meta.group);
-  // Of a name that is stored twice, the node's catalog has only one stream.
   for (const storage::stream_meta& meta : parts_.storage->directory->streams())
     kept.insert(meta.group);
-  raft::log_writer& log = *parts_.tools->cluster->log;
-  for (const raft::group_id group : log.groups())
-    if (!kept.contains(value(group))) log.write({.group = group, .drops_group = true}, nullptr);
+  for (const raft::group_id group : std::exchange(logged_groups_, {}))
+    if (!kept.contains(value(group)))
+      parts_.storage->log->write({.group = group, .drops_group = true}, nullptr);
 }
 
-// Streams.
+// Plans.
 
-plan_outcome assigned_streams::apply(const apply_plan& plan) {
-  plan_outcome out;
-  const auto check = [&out](const auto& of, const result<void>& how) {
-    if (how) return true;
-    log::error("Stream '{} > {}' is not as the cluster's catalog has it, and is tried again: {}",
-               of.account, of.name, how.error().context);
-    out.has_failed = true;
-    return false;
-  };
-  for (const stream_tombstone& tombstone : plan.tombstones)
-    if (check(tombstone, remove(tombstone))) out.removed.push_back(tombstone.id);
-  create_new(plan);
-  std::vector<stream_ref> unopened;
+void assigned_streams::apply(std::uint64_t number, const apply_plan& plan) {
+  if (plan.has_all_streams && !logged_groups_.empty()) drop_leftover_groups(plan);
+  const continuation one_done = after_calls(plan.tombstones.size() + plan.streams.size(),
+                                            [this, number] { answer(number, result<void>{}); });
+  for (const stream_tombstone& one : plan.tombstones) {
+    const stream_outcome removed{
+        stream_outcome::kind::removed, one.id, {one.account, one.name, {}}};
+    supervisor_.submit(one.account, one.name, one,
+                       [this, removed, one_done](const slot_result& done) {
+                         report_outcome(removed, done.how);
+                         listener_.on_assigned(removed.stream.account, removed.stream.name);
+                         one_done();
+                       });
+  }
   for (const assignment_ptr& stream : plan.streams)
-    if (!has_node(stream->moves.leaving, parts_.tools->cluster->self))
-      check(*stream, place(*stream, plan, unopened));
-    else if (check(*stream, leave(*stream)))
-      out.left.push_back({stream->account, stream->name, stream->version});
-  // A fetch may fail, and no client of the account may ever come to this node.
-  for (const assignment_ptr& stream : plan.streams)
-    out.has_failed = out.has_failed || awaits_claims(catalog_, *stream);
-  supervisor_.open_entries(unopened, node_phase::running);
-  if (plan.has_all_streams) forget_other_groups(plan);
-  if (plan.wants_unlisted) out.unlisted = unlisted(plan.domain);
-  return out;
+    assign(stream, plan, one_done);
+  listener_.on_plan(plan.is_departing);
 }
 
-result<void> assigned_streams::remove(const stream_tombstone& tombstone) {
-  raft::group_id group{tombstone.id};
-  if (const auto of = catalog_.accounts.find(tombstone.account); of != catalog_.accounts.end())
-    if (const stream_entry* stream = of->second.find(tombstone.name);
-        stream != nullptr && stream->id() == tombstone.id) {
-      if (stream->meta.group != 0) group = raft::group_id{stream->meta.group};
-      if (auto ok = supervisor_.remove(of->second, {tombstone.name}); !ok) return ok;
-    }
-  forget_group(group);
-  return {};
-}
-
-result<void> assigned_streams::leave(const stream_assignment& stream) {
-  if (const auto of = catalog_.accounts.find(stream.account); of != catalog_.accounts.end())
-    if (stream_entry* local = of->second.find(stream.name);
-        local != nullptr && local->id() == stream.id) {
-      log::info("Stream {} has left this server, which deletes its replica", stream.label());
-      supervisor_.suspend(*local); // its clients must not hear of a deletion
-    }
-  if (auto ok = remove({stream.id, stream.account, stream.name, {}}); !ok) return ok;
-  // A later replica must not find the log of this one.
-  return reset_group(*parts_.tools->cluster->log, raft::group_id{stream.group()});
-}
-
-result<void> assigned_streams::place(const stream_assignment& stream, const apply_plan& plan,
-                                     std::vector<stream_ref>& unopened) {
-  const bool is_here = std::ranges::count(stream.peers, parts_.tools->cluster->self) > 0;
-  if (!is_here && !catalog_.accounts.contains(stream.account)) return {};
-  std::unique_lock lock(catalog_.mutex);
-  account_entry& of = catalog_.accounts[stream.account];
-  lock.unlock();
-  stream_entry* local = of.find(stream.name);
-  const std::string_view reason =
-      local != nullptr ? reason_to_put_aside(*local, stream, parts_.tools->cluster->self) : "";
-  if (!reason.empty()) {
-    const raft::group_id group{local->meta.group};
-    if (auto ok = copies_.has_heir(*local, stream.id)
-                      ? supervisor_.remove(of, {stream.name})
-                      : supervisor_.put_aside(of, stream.name, reason);
-        !ok)
-      return ok;
-    if (group != raft::group_id{}) forget_group(group);
-    local = nullptr;
-  }
-  if (!is_here) return {};
-  if (!of.it || of.share.empty()) parts_.fetch_account(stream.account);
-  if (local == nullptr) {
-    if (auto ok = create(of, stream, plan); !ok) return ok;
-    local = &of.streams.at(stream.name);
-  }
-  local->is_listed = true;
-  return align({&of, local}, stream, plan, unopened);
-}
-
-result<void> assigned_streams::align(stream_ref which, const stream_assignment& stream,
-                                     const apply_plan& plan, std::vector<stream_ref>& unopened) {
-  account_entry& of = *which.of;
-  stream_entry& local = *which.stream;
-  const bool knows_format = local.meta.unsupported.empty();
-  if (knows_format && local.meta.config != stream.config
-      && (!stream.unsupported.empty() || !read_stream_config(local.meta.config)))
-    if (auto ok = supervisor_.replace_config(local, stream.config); !ok) return ok;
-  // Otherwise its group, peers and version wait for a release that reads it.
-  const bool is_supported = knows_format && stream.unsupported.empty();
-  if (is_supported && local.meta.group != stream.group()) {
-    result<void> how = regroup_stream(parts_, supervisor_, local, stream);
-    if (how) how = refresh(of, local, stream, plan);
-    // At once, since its clients are waiting.
-    if (!of.share.empty() && !local.actor)
-      supervisor_.open_entries({&which, 1}, node_phase::running);
-    return how;
-  }
-  if (!of.share.empty() && !local.actor && local.offline.empty() && !local.restoring)
-    unopened.push_back(which);
-  return is_supported ? refresh(of, local, stream, plan) : result<void>{};
-}
-
-result<void> assigned_streams::refresh(account_entry& of, stream_entry& local,
-                                       const stream_assignment& stream, const apply_plan& plan) {
-  // A wish is not stored, so a start needs it anew.
-  if (local.meta.domain == value(plan.domain) && local.meta.version == value(stream.version)
-      && !stream.is_changing())
-    return {};
-  if (local.meta.domain != 0 && local.meta.version == 0)
-    if (auto ok = report_empty_start(local.meta); !ok) return ok;
-  const auto config = read_stream_config(stream.config);
-  if (!config) return config.error();
-  storage::stream_meta changed = local.meta;
-  changed.domain = value(plan.domain);
-  changed.version = value(stream.version);
-  changed.peers = stored_peers_of(stream);
-  local.wish = wish_of(stream, plan);
-  const auto info = supervisor_.update(of, local, std::move(changed), *config);
-  if (local.meta.version != value(stream.version)) local.wish.reset();
-  if (info) return {};
-  return info.error();
-}
-
-void assigned_streams::create_new(const apply_plan& plan) {
+void assigned_streams::assign(const assignment_ptr& stream, const apply_plan& plan,
+                              const continuation& then) {
   const raft::node_id self = parts_.tools->cluster->self;
-  std::vector<std::pair<account_entry*, const stream_assignment*>> fresh;
-  for (const assignment_ptr& stream : plan.streams)
-    if (const auto of = catalog_.accounts.find(stream->account);
-        of != catalog_.accounts.end() && of->second.find(stream->name) == nullptr
-        && has_node(stream->peers, self) && !has_node(stream->moves.leaving, self))
-      fresh.emplace_back(&of->second, stream.get());
-  for_each_in_parallel(fresh.size(), [&](std::size_t n) {
-    try {
-      static_cast<void>(create(*fresh[n].first, *fresh[n].second, plan));
-    } catch (const std::exception& e) {
-      log::error("JetStream manager: {}", e.what());
-    }
-  });
+  const bool leaves = has_node(stream->moves.leaving, self);
+  const bool stays = !leaves && has_node(stream->peers, self);
+  if (!leaves && !stays && catalog_.find(stream->account, stream->name) == nullptr
+      && supervisor_.busy_slot(stream->account, stream->name) == nullptr)
+    return then();
+  if (stays && catalog_.enter(stream->account).share.empty())
+    contain_failure([&] { parts_.fetch_account(stream->account); });
+  const slot_orders::assign order{stream, plan.domain, plan.files_sound_after,
+                                  plan.memory_sound_after, wish_of(*stream, plan, parts_)};
+  supervisor_.submit(stream->account, stream->name, order,
+                     [this, stream, leaves, then](const slot_result& done) {
+                       using enum stream_outcome::kind;
+                       // A fetch may fail, and no client of the account may ever come to this node.
+                       if (leaves || !done.how || awaits_claims(catalog_, *stream))
+                         report_outcome({leaves ? peers_done : failed,
+                                         stream->id,
+                                         {stream->account, stream->name, stream->version}},
+                                        done.how);
+                       listener_.on_assigned(stream->account, stream->name);
+                       then();
+                     });
 }
 
-result<void> assigned_streams::create(account_entry& of, const stream_assignment& stream,
-                                      const apply_plan& plan) {
-  const bool is_in_memory =
-      outline_stream_config(stream.name, stream.config).storage == storage_type::memory;
-  stream_entry entry;
-  storage::stream_meta& meta = entry.meta;
-  meta.account = stream.account;
-  meta.name = stream.name;
-  meta.config = stream.config;
-  meta.created = stream.created;
-  meta.domain = value(plan.domain);
-  meta.version = value(stream.version);
-  meta.group = stream.group();
-  meta.peers = stored_peers_of(stream);
-  entry.is_listed = true;
-  entry.is_sound =
-      stream.assigned > (is_in_memory ? plan.memory_sound_after : plan.files_sound_after);
-  if (is_in_memory) {
-    entry.memory_id = stream.id;
-  } else {
-    meta.id = stream.id;
-    // It gets its version once the loss is on record, so that no crash can hide that.
-    if (!entry.is_sound && meta.group == 0) meta.version = 0;
-    auto made = parts_.storage->directory->create(meta);
-    if (!made) return made.error();
-    meta = std::move(*made);
+void assigned_streams::report_outcome(stream_outcome outcome, const result<void>& how) const {
+  if (!how) {
+    log::error("Stream '{} > {}' is not as the cluster's catalog has it, and is tried again: {}",
+               outcome.stream.account, outcome.stream.name, how.error().context);
+    outcome.what = stream_outcome::kind::failed;
   }
-  const std::lock_guard lock(catalog_.mutex);
-  of.streams.emplace(stream.name, std::move(entry));
-  return {};
+  answer(0, std::move(outcome));
 }
 
-result<void> assigned_streams::report_empty_start(const storage::stream_meta& meta) const {
-  const node_storage& store = *parts_.storage;
-  return store.watch->add_empty_start(meta, store.directory->directory_of(meta.id));
+// Questions.
+
+bool assigned_streams::is_offered(const stream_entry& stream, raft::domain_id domain) const {
+  const storage::stream_meta& meta = stream.meta;
+  if (stream.is_listed || stream.held || stream.is_tentative()
+      || stream.state == slot_state::removing)
+    return false;
+  if (meta.group != 0 && meta.domain != value(domain)) return false; // its peers are strangers
+  // The offer could outlast a tombstone, and bring its stream back.
+  if (const slot_core* busy = supervisor_.busy_slot(meta.account, meta.name);
+      busy != nullptr && busy->follows_catalog())
+    return false;
+  const auto config = read_stream_config(meta.config);
+  return config && config->name == meta.name && meta.unsupported.empty();
 }
 
-offer_call assigned_streams::unlisted(raft::domain_id domain) {
+void assigned_streams::offer(std::uint64_t number, const offer_streams& order) {
+  std::vector<std::pair<std::string, std::string>> asked;
+  for (const auto& [account, of] : catalog_.accounts)
+    for (const auto& [name, stream] : of.streams)
+      if (is_offered(stream, order.domain)
+          || (order.is_first && stream.is_tentative() && stream.meta.domain == 0))
+        asked.emplace_back(account, name);
+  const auto last = std::make_shared<std::map<std::uint64_t, std::uint64_t>>();
+  const continuation one_done = after_calls(asked.size(), [this, number, last, order] {
+    answer(number, offer_with(*last, order.domain));
+    offer_busy_streams_later();
+  });
+  for (const auto& key : asked)
+    supervisor_.when_settled(
+        key.first, std::vector<std::string>(order.is_first ? 1 : 0, key.second),
+        [this, key, last, one_done] {
+          const stream_entry* stream = catalog_.find(key.first, key.second);
+          if (stream == nullptr) return one_done();
+          supervisor_.calls().call(key.first, stream->actor, report_stream{},
+                                   [id = stream->id(), last, one_done](const stream_answer& got) {
+                                     (*last)[id] = got.report ? got.report->info.state.last_seq : 0;
+                                     one_done();
+                                   });
+        });
+}
+
+void assigned_streams::offer_busy_streams_later() {
+  for (const auto& [account, of] : catalog_.accounts)
+    for (const std::string& name : supervisor_.busy_streams(account)) {
+      const stream_entry* stream = catalog_.find(account, name);
+      const std::pair key(account, name);
+      if (stream == nullptr || stream->is_listed || !to_offer_.insert(key).second) continue;
+      supervisor_.when_settled(account, {name}, [this, key] {
+        to_offer_.erase(key);
+        parts_.on_unlisted();
+      });
+    }
+}
+
+/// `last`: the streams' last sequences, by id.
+offer_call assigned_streams::offer_with(const std::map<std::uint64_t, std::uint64_t>& last,
+                                        raft::domain_id domain) const {
   offer_call out;
-  for (auto& [account, of] : catalog_.accounts)
-    for (auto& [name, stream] : of.streams) {
+  for (const auto& [account, of] : catalog_.accounts)
+    for (const auto& [name, stream] : of.streams) {
       const storage::stream_meta& meta = stream.meta;
       if (stream.held) out.held.push_back({account, name, {}, meta.config});
-      if (stream.held || stream.restoring || stream.is_listed) continue;
-      if (meta.group != 0 && meta.domain != value(domain)) continue; // its peers are strangers
-      const auto config = read_stream_config(meta.config);
-      if (!config || config->name != name || !meta.unsupported.empty()) continue;
+      if (!is_offered(stream, domain)) continue;
       offered_stream& one = out.streams.emplace_back();
       one.stream = {stream.id(), account, name, meta.config, meta.created, {}, {}, {}};
       one.stream.moves.group = meta.group;
       for (const std::uint64_t peer : meta.peers)
         one.stream.peers.push_back(raft::node_id{peer});
       if (meta.peers.empty()) one.stream.peers.push_back(parts_.tools->cluster->self);
-      if (stream.actor)
-        report_streams(*parts_.system, {&stream.actor, 1}, {false},
-                       [&](std::size_t, const observe::stream_snapshot& s) {
-                         one.last = s.info.state.last_seq;
-                       });
+      if (const auto known = last.find(stream.id()); known != last.end()) one.last = known->second;
     }
   return out;
 }
 
-node_report assigned_streams::report(const report_call& wanted) const {
+void assigned_streams::report(std::uint64_t number, const report_call& wanted) {
   node_report out;
   const auto at = catalog_.accounts.find(wanted.account);
-  if (at == catalog_.accounts.end()) return out;
+  if (at == catalog_.accounts.end()) return answer(number, out);
   const account_entry& of = at->second;
   if (wanted.wants_usage) {
     out.usage = of.usage_rows();
@@ -393,24 +262,23 @@ node_report assigned_streams::report(const report_call& wanted) const {
     out.api_errors = of.api->errors;
   }
   std::vector<stream_handle> actors;
-  std::vector<std::size_t> places; // of each actor, in out.streams
   for (const std::string& name : wanted.streams) {
     const auto stream = of.streams.find(name);
     if (stream == of.streams.end()) continue;
     out.streams.push_back({name, {}, stream->second.offline_reason(), stream->second.meta.version});
-    if (!stream->second.actor) continue;
     actors.push_back(stream->second.actor);
-    places.push_back(out.streams.size() - 1);
   }
   stream_config_request update;
-  if (!wanted.update.empty() && !actors.empty()
-      && !read_request(wanted.update, unknown_fields::ignored, update))
-    out.consumers_beyond = supervisor_.consumers_beyond(actors[0], update.config);
-  report_streams(*parts_.system, actors, {false},
-                 [&](std::size_t i, const observe::stream_snapshot& s) {
-                   out.streams[places[i]].info = to_json(s.info);
-                 });
-  return out;
+  const bool checks = !wanted.update.empty() && actors.size() == 1
+                      && !read_request(wanted.update, unknown_fields::ignored, update);
+  supervisor_.calls().report(
+      wanted.account, actors, {checks}, [this, number, out, update, checks](const auto& reports) {
+        node_report whole = out;
+        if (checks) whole.consumers_beyond = consumers_beyond(reports[0], update.config);
+        for (std::size_t i = 0; i < reports.size(); ++i)
+          if (reports[i]) whole.streams[i].info = to_json(reports[i]->info);
+        answer(number, std::move(whole));
+      });
 }
 
 } // namespace troupe::jetstream

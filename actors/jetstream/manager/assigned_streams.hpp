@@ -1,65 +1,68 @@
-// Carries out the meta actor's orders: opens, changes and removes this node's streams as the
-// catalog of its cluster has them, and keeps the store's identity and the catalog's file.
+// Takes the meta actor's orders: hands the catalog's entries to the slots of their streams, has the
+// domain's files written, and answers questions about this node's streams.
 //
-// Files are deleted on a tombstone, once the catalog has this node as leaving, or once it has the
-// heir of an imported copy. Any other stream that it does not want here moves to the quarantine.
-//
-// Thread: the manager's. Waits for the disk and for reactors.
+// Thread: the manager's.
 #pragma once
 
-#include <optional>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/imported/held_copies.hpp"
+#include "actors/jetstream/manager/domain_files.hpp"
 #include "actors/jetstream/manager/stream_supervisor.hpp"
-#include "actors/jetstream/meta/local_orders.hpp"
 
 namespace troupe::jetstream {
 
+struct plan_listener {
+  /// Any thread; leads to `on_files_done`.
+  std::function<void(order_result_ptr)> on_written;
+  /// Follows each assignment or removal of a stream.
+  std::function<void(const std::string& account, const std::string& name)> on_assigned;
+  /// The slots have the orders of a plan; see `apply_plan`.
+  std::function<void(bool is_departing)> on_plan;
+};
+
 class assigned_streams {
 public:
-  assigned_streams(const manager_parts& parts, stream_supervisor& supervisor)
-      : parts_(parts), catalog_(*parts.catalog), supervisor_(supervisor),
-        copies_(parts, supervisor) {}
+  /// Waits for the disk.
+  assigned_streams(const manager_parts& parts, stream_supervisor& supervisor,
+                   plan_listener listener);
 
-  void carry_out(const local_order& order);
+  void take(const numbered_order_ptr& order);
+  void on_files_done(const order_result_ptr& done);
+  bool is_idle() const { return writing_ == 0; }
+  /// Ends its thread, once it is idle.
+  void stop() { thread_.stop(); }
 
 private:
-  result<stored_meta> open(const open_domain& order);
-  result<void> begin_domain(const open_domain& order);
-  result<void> set_identity(raft::domain_id domain, level_number level) const;
-  result<void> save(const save_catalog& order) const;
-  result<std::optional<catalog_snapshot>> read_catalog(raft::domain_id domain) const;
-  std::string catalog_path() const;
-
-  plan_outcome apply(const apply_plan& plan);
-  result<void> remove(const stream_tombstone& tombstone);
-  /// Adds the stream to `unopened` if it is new here, or a plan that failed has left it so.
-  result<void> place(const stream_assignment& stream, const apply_plan& plan,
-                     std::vector<stream_ref>& unopened);
-  /// The rest of `place`, for a stream that this node has.
-  result<void> align(stream_ref which, const stream_assignment& stream, const apply_plan& plan,
-                     std::vector<stream_ref>& unopened);
-  result<void> leave(const stream_assignment& stream);
-  /// Gives it the catalog's version of configuration, peers and wish.
-  result<void> refresh(account_entry& of, stream_entry& local, const stream_assignment& stream,
-                       const apply_plan& plan);
-  /// Those whose names are free here, side by side. `place` repeats a failure, and reports it.
-  void create_new(const apply_plan& plan);
-  /// Any thread, several at a time.
-  result<void> create(account_entry& of, const stream_assignment& stream, const apply_plan& plan);
-  result<void> report_empty_start(const storage::stream_meta& meta) const;
-  void forget_group(raft::group_id group) const;
-  /// Those of streams that neither the whole catalog nor this node has.
-  void forget_other_groups(const apply_plan& plan) const;
-  offer_call unlisted(raft::domain_id domain);
-  node_report report(const report_call& wanted) const;
+  void write_files(const numbered_order_ptr& order);
+  void apply(std::uint64_t number, const apply_plan& plan);
+  void assign(const assignment_ptr& stream, const apply_plan& plan, const continuation& then);
+  void report_outcome(stream_outcome outcome, const result<void>& how) const;
+  void drop_leftover_groups(const apply_plan& plan);
+  void offer(std::uint64_t number, const offer_streams& order);
+  void offer_busy_streams_later();
+  bool is_offered(const stream_entry& stream, raft::domain_id domain) const;
+  offer_call offer_with(const std::map<std::uint64_t, std::uint64_t>& last,
+                        raft::domain_id domain) const;
+  void report(std::uint64_t number, const report_call& wanted);
+  void answer(std::uint64_t number, order_outcome outcome) const;
 
   const manager_parts& parts_;
   stream_catalog& catalog_;
   stream_supervisor& supervisor_;
-  held_copies copies_;
+  const plan_listener listener_;
+  std::size_t writing_ = 0;
+  std::set<std::pair<std::string, std::string>> to_offer_; // once their orders are done
+  std::vector<raft::group_id> logged_groups_;              // at the start
+  std::uint64_t raising_ = 0;           // the order that stores a new level, or 0
+  std::deque<numbered_order_ptr> held_; // until then: a stream may need that level
+  domain_files files_{parts_};
+  wait_pool thread_{1, 4096, "catalog"}; // last: its jobs use the rest
 };
 
 } // namespace troupe::jetstream

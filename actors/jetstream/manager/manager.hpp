@@ -1,7 +1,8 @@
-// The actor that owns the catalog: applies the configuration and the claims to accounts, and runs
-// the API's requests and the supervision of streams one after the other.
+// The actor that owns the catalog: applies the configuration and the claims to accounts, serves the
+// API's requests and the meta actor's orders, and supervises the streams.
 //
-// Runs on a thread of its own, since it waits for the disk and for streams.
+// Between its start and its end it never waits: disk jobs and streams answer by message. It has a
+// thread of its own, since the checks of a large request take long.
 #pragma once
 
 #include <caf/allowed_unsafe_message_type.hpp>
@@ -11,10 +12,8 @@
 #include <memory>
 #include <string>
 
-#include "actors/jetstream/backup/restore_receiver.hpp"
-#include "actors/jetstream/manager/stream_supervisor.hpp"
-#include "actors/jetstream/meta/local_orders.hpp"
-#include "actors/session/node_context.hpp"
+#include "actors/jetstream/manager/manager_requests.hpp"
+#include "actors/jetstream/meta/meta_actor.hpp"
 
 namespace troupe::jetstream {
 
@@ -29,25 +28,31 @@ struct finish_all {};
 /// To itself, while a restore waits for replicas: their servers fail without an order.
 struct check_restores {};
 
-using manager_handle =
-    caf::typed_actor<caf::reacts_to<api_request_ptr>, caf::reacts_to<stream_failed>,
-                     // An archive has arrived, or its transfer has failed.
-                     caf::reacts_to<restore_job_ptr>, caf::reacts_to<check_restores>,
-                     // From the meta actor.
-                     caf::reacts_to<local_order_ptr>,
-                     // These three are answered once clients on all reactors see the effect.
-                     caf::reacts_to<policy_changed>, caf::reacts_to<account_changed>,
-                     caf::reacts_to<finish_all>>;
+using manager_handle = caf::typed_actor<
+    // From the gates and the meta actor.
+    caf::reacts_to<api_request_ptr>, caf::reacts_to<numbered_order_ptr>,
+    // Results of other threads.
+    caf::reacts_to<disk_job_ptr>, caf::reacts_to<order_result_ptr>, caf::reacts_to<restore_job_ptr>,
+    caf::reacts_to<gates_updated>, caf::reacts_to<stream_failed>,
+    // To itself.
+    caf::reacts_to<account_turn>, caf::reacts_to<check_restores>,
+    // These three are answered once clients on all reactors see the effect.
+    caf::replies_to<policy_changed>::with<order_done>,
+    caf::replies_to<account_changed>::with<order_done>,
+    caf::replies_to<finish_all>::with<order_done>>;
 
-/// Returns when the stored streams are open and the API is subscribed. Throws std::system_error if
-/// the system gives no thread.
+/// In the starting phase it returns when the stored streams are open and the API is subscribed;
+/// later, `policy_changed` does that. Throws std::system_error if the system gives no thread.
 manager_handle start_manager(manager_parts parts, std::shared_ptr<node_context> node,
                              node_phase phase);
 
 } // namespace troupe::jetstream
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::restore_job_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::local_order_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::numbered_order_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::disk_job_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::gates_updated)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_turn)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::policy_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_changed)

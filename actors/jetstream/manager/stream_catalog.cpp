@@ -153,7 +153,7 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
     if (query.depth == depth::totals || (!query.account.empty() && query.account != name)) continue;
     all.accounts.push_back({name, account.it->name_tag(), info_of(account), {}, {}});
     for (const auto& [stream_name, stream] : account.streams) {
-      if (stream.restoring || (!query.stream.empty() && query.stream != stream_name)) continue;
+      if (stream.is_tentative() || (!query.stream.empty() && query.stream != stream_name)) continue;
       all.accounts.back().statuses.push_back(status_of(stream));
       if (query.depth == depth::statuses || !stream.actor) continue;
       observe::stream_status& status = all.accounts.back().statuses.back();
@@ -165,10 +165,12 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
     }
   }
   lock.unlock();
-  const bool complete = report_streams(
-      system, asked, {query.depth == depth::consumers, query.is_survey, query.consumer},
-      [&](std::size_t i, const observe::stream_snapshot& stream) {
-        all.accounts[owners[i]].streams.push_back(stream);
+  const bool complete = ask_streams<stream_snapshot_ptr>(
+      system, asked,
+      report_stream{query.depth == depth::consumers, query.is_survey, query.consumer},
+      caf::duration{std::chrono::seconds(10)},
+      [&](std::size_t i, const stream_snapshot_ptr& stream) {
+        all.accounts[owners[i]].streams.push_back(*stream);
       });
   if (!complete) return error{errc::unavailable, "a stream did not answer in time"};
   return all;

@@ -1,7 +1,7 @@
 // The accounts and streams of the node.
 //
-// Thread: the manager changes the catalog under `mutex` and reads it without. Monitoring reads it
-// under `mutex`, so a page never waits for a manager that waits for the disk.
+// Thread: only the manager changes the catalog, under `mutex`, and it reads without. Monitoring and
+// the meta actor read under `mutex`.
 #pragma once
 
 #include <algorithm>
@@ -16,14 +16,12 @@
 
 #include "actors/jetstream/api/api_queue.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
+#include "actors/jetstream/manager/slot_orders.hpp"
 #include "actors/jetstream/manager/stream_registry.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
-#include "actors/reactor/restart_budget.hpp"
-#include "storage/import/copy_origin.hpp"
-#include "storage/meta_format.hpp"
 
 namespace troupe::jetstream {
 
@@ -36,42 +34,20 @@ struct stream_succession {
   bool founds = false; // it is the only voter of a new group
 };
 
-/// Keeps an imported stream closed; see imported/held_copies.hpp.
-struct import_hold {
-  storage::copy_origin origin;
-  std::string failure{}; // instead of the origin
-};
-
-struct stream_entry {
-  static constexpr std::size_t restarts_per_minute = 5;
-
-  storage::stream_meta meta; // id 0: in memory
-  stream_handle actor;       // null: offline, being restored, or its account has no JetStream
+/// The state that its `slot_core` has published last, and its actor.
+struct stream_entry : local_stream {
+  stream_handle actor; // null unless it has started
   std::shared_ptr<stream_link> link;
-  std::string offline;         // the reason
-  bool is_unsupported = false; // offline, since a later release has written it
-  bool restoring = false;
-  std::string last_error;
-  restart_budget restarts{restarts_per_minute, std::chrono::minutes(1)};
   std::chrono::steady_clock::time_point started;
-  std::uint64_t memory_id = 0; // in place of meta.id
-  bool is_listed = false;      // the catalog of the cluster has named it since the start
-  bool is_sound = false;       // see group_setup; only for its first start
-
   std::int64_t tier = 1; // the replicas of its configuration
-  std::shared_ptr<const peer_wish> wish;
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
   std::weak_ptr<storage::file_system> files; // of its actor
   stream_succession successor;
-  std::shared_ptr<const import_hold> held;
-  std::uint64_t heir = 0; // the copy that has taken the consumers of this held one
 
-  bool is_held_copy() const { return held && held->failure.empty(); }
-  std::uint64_t id() const { return meta.id != 0 ? meta.id : memory_id; }
   std::int64_t replicas() const { return tier; }
   /// For a stream that gives no answer.
   std::string offline_reason() const {
-    if (restoring) return "it is being restored";
+    if (state == slot_state::restoring) return "it is being restored";
     return offline.empty() ? "it does not answer" : offline;
   }
   api_error offline_error() const {
@@ -82,6 +58,7 @@ struct stream_entry {
 struct account_entry {
   routing::account_ptr it; // nullptr: it has stored streams, and the node does not know it
   account_share share;
+  bool is_open = false; // it has a share, all gates know that, and the node does not stop
   /// By the number of replicas, since each tier has its own limits.
   std::map<std::int64_t, std::shared_ptr<usage_meter>> usage{{1, std::make_shared<usage_meter>()}};
   std::shared_ptr<api_counters> api = std::make_shared<api_counters>();
@@ -104,6 +81,16 @@ struct stream_catalog {
   std::int64_t max_payload = 0;
   const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
 
+  /// For the manager. Entries of accounts stay for good.
+  account_entry& enter(const std::string& account) {
+    const std::lock_guard lock(mutex);
+    return accounts[account];
+  }
+  /// For the manager.
+  const stream_entry* find(std::string_view account, std::string_view stream) {
+    const auto at = accounts.find(account);
+    return at == accounts.end() ? nullptr : at->second.find(stream);
+  }
   /// Takes `mutex`. nullptr if it is not loaded.
   routing::account_ptr account_named(std::string_view name) const;
   /// Without any usage.

@@ -1,26 +1,24 @@
-// Starts, changes, restarts and ends the actors of streams, and keeps the catalog and the store
-// directory in step with them. The caller has checked the rules.
+// Carries the `slot_core`s: hands their steps to the disk pool or to the streams' actors, and keeps
+// the catalog's entries in step with them. The caller has checked the rules.
 //
-// Thread: the manager's. Waits for the disk and for reactors.
+// Thread: the manager's. A continuation runs between two orders of its stream, maybe within the
+// call.
 #pragma once
 
-#include <caf/actor_system.hpp>
-
-#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
-#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "actors/jetstream/api/api_front.hpp"
-#include "actors/jetstream/manager/node_storage.hpp"
-#include "actors/jetstream/manager/stream_catalog.hpp"
+#include "actors/jetstream/manager/continuations.hpp"
+#include "actors/jetstream/manager/disk_pool.hpp"
+#include "actors/jetstream/manager/slot_core.hpp"
+#include "actors/jetstream/manager/stream_calls.hpp"
 
 namespace troupe::jetstream {
-
-class migration_port;
 
 /// The actor of a stream has ended with an error.
 struct stream_failed {
@@ -28,96 +26,90 @@ struct stream_failed {
   caf::actor_id actor = 0;
 };
 
-/// Shared by the manager's components. Immutable once the manager runs.
-struct manager_parts {
-  caf::actor_system* system = nullptr;
-  std::shared_ptr<node_storage> storage;
-  std::shared_ptr<api_front> front;
-  std::shared_ptr<stream_catalog> catalog;
-  std::shared_ptr<const stream_tools> tools;
-  stream_facts facts;                        // common to all streams
-  std::shared_ptr<migration_port> migration; // nullptr: the node cannot join a JetStream cluster
-  std::function<void()> stop_commands;       // of operators; waits for their threads
-  /// Has an account of operator mode loaded, without waiting.
-  std::function<void(const std::string&)> fetch_account;
-  /// A stream was started that the catalog of a cluster may not have. May be empty.
-  std::function<void()> on_unlisted;
-  /// At the end, when no request has to find the successor of a stream here. May be empty.
-  std::function<void()> on_streams_closed;
-};
-
-struct stream_place {
-  std::shared_ptr<storage::file_system> files;
-  storage::store_options store;
-};
-
-struct stream_ref {
-  account_entry* of = nullptr;
-  stream_entry* stream = nullptr;
+struct slot_result {
+  result<void> how{};
+  stream_info_ptr info{};    // if the order has started or changed the actor
+  consumer_page consumers{}; // of a `hand_over_copy`
 };
 
 class stream_supervisor {
 public:
-  /// `on_failure` is called on any thread, and leads to `restart`.
+  using on_done = std::function<void(const slot_result&)>;
+
+  /// Enters the stored streams, and waits for the disk. `on_failure` is called on any thread, and
+  /// leads to `restart`.
   stream_supervisor(const manager_parts& parts, std::function<void(stream_failed)> on_failure);
 
-  /// Opens the stored streams of these accounts in parallel; those that fail are offline.
-  void open_all(std::span<account_entry* const> accounts, node_phase phase);
-  void open_entries(std::span<const stream_ref> streams, node_phase phase);
-  /// Ends their streams. File streams stay stored; memory streams lose their messages.
-  void close_all(std::span<account_entry* const> accounts);
+  /// At the start of the node, while no thread drives the reactors: waits for all orders.
+  void complete_orders();
+  /// Ends that phase. `to_manager` is called on any thread, and leads to `on_job_done`.
+  void connect(std::function<void(disk_job_ptr)> to_manager, stream_calls::sender to_streams);
+  node_phase phase() const { return phase_; }
+
+  void submit(const std::string& account, const std::string& name, slot_order order,
+              on_done then = {});
+  /// For each stream of the account that is there or has orders. `how` is the last failure.
+  void submit_to_all(const std::string& account, const slot_order& order, on_done then);
+  /// Both reserve the name, the subjects and the space at once. `created` 0: now.
+  void create(account_entry& of, const stream_config& config, bool is_restore, std::int64_t created,
+              on_done then);
+  void update(account_entry& of, const stream_config& config, on_done then);
+  /// `then` follows the orders that these streams have now.
+  void when_settled(const std::string& account, const std::vector<std::string>& names,
+                    continuation then);
+
+  void on_job_done(disk_job& job);
+  void restart(const stream_failed& failure);
+
   /// Tells the account's streams the limits that are in force now.
   void update_limits(const account_entry& of) const;
-  consumer_limits limits_of(const account_entry& of, std::int64_t replicas = 1) const;
-  /// The names of the consumers that exceed the `consumer_limits` of an update.
-  std::string consumers_beyond(const stream_handle& stream, const stream_config& next) const;
-
-  /// Takes the name, the subjects and a directory for a new stream; `launch` or `remove` follows.
-  /// A crash removes a stream that is still `restoring`. `created` 0: now.
-  result<stream_entry*> reserve(account_entry& of, const stream_config& config, bool restoring,
-                                std::int64_t created = 0);
-  /// Removes the stream if it fails. `files`: the content of a restored memory stream.
-  result<stream_info_ptr> launch(account_entry& of, stream_entry& stream,
-                                 std::shared_ptr<storage::file_system> files = nullptr);
-  /// Closes the stream and stores the text as it is: this release cannot read it, or the one
-  /// before.
-  result<void> replace_config(stream_entry& stream, const std::string& config) const;
-  /// `changed`: its meta, but for the configuration. The info is nullptr if it does not run.
-  result<stream_info_ptr> update(account_entry& of, stream_entry& stream,
-                                 storage::stream_meta changed, const stream_config& config);
-  /// The directory of a stream that is `restoring` is left to its restore.
-  result<void> remove(account_entry& of, const std::vector<std::string>& names);
-  /// Ends the stream, and moves it to the quarantine.
-  result<void> put_aside(account_entry& of, const std::string& name, std::string_view reason);
-  /// Ends its actor, and keeps in `successor` what the next one needs.
-  void suspend(stream_entry& stream) const;
-  void restart(const stream_failed& failure);
-  /// A memory stream gets new, empty files unless `memory` has some.
-  result<stream_place> place_of(const storage::stream_meta& meta, const stream_config& config,
-                                std::shared_ptr<storage::file_system> memory = nullptr) const;
+  consumer_limits limits_of(const account_entry& of, std::int64_t replicas) const;
+  /// The streams with orders.
+  std::vector<std::string> busy_streams(const std::string& account) const;
+  /// nullptr: the stream has no orders.
+  const slot_core* busy_slot(const std::string& account, const std::string& name) const;
+  /// Its step has taken so long that a call with a deadline should not wait for it.
+  bool is_stalled(const std::string& account, const std::string& name) const;
+  stream_calls& calls() { return calls_; }
+  bool is_idle() const { return slots_.empty() && calls_.is_idle(); }
 
 private:
-  struct opening {
-    account_entry* of = nullptr;
-    stream_entry* stream = nullptr;
-    std::shared_ptr<storage::file_system> files{};
-    stream_info_ptr info{}; // not in the starting phase
-    std::function<void()> open_now{};
+  /// Exists while its stream has orders.
+  struct slot {
+    account_entry& of;
+    std::string account, name;
+    slot_core core;
+    slot_result gathered{};
+    std::shared_ptr<stream_link> link{}; // these two from `open_files` to the end of `start`
+    spawned_stream spawned{};
+    nanos step_began{};
+    bool has_failed_actor = false, is_driven = false;
   };
 
-  void open(std::span<opening> streams, node_phase phase);
-  /// Any thread, several at a time.
-  result<void> spawn(opening& what) const;
-  /// Registers the configuration, and the meter of its tier.
-  void enroll(account_entry& of, stream_entry& stream, const stream_config& config) const;
-  void join_group(stream_entry& stream, stream_setup& setup) const;
-  void set_offline(stream_entry& stream, const std::string& reason,
-                   errc kind = errc::unavailable) const;
-  void finish(std::span<const stream_handle> streams, bool deleted) const;
+  void enter_stored(const storage::stream_meta& meta);
+  void reserve(account_entry& of, const stream_config& config, slot_order order, on_done then);
+  /// May end the slot.
+  void drive(slot& s);
+  void publish(slot& s);
+  void enroll(account_entry& of, stream_entry& stream) const;
+  void begin(slot& s, const slot_step& step);
+  void begin_job(slot& s, const slot_step& step);
+  stream_setup setup_of(slot& s, const stream_entry& stream) const;
+  void start_actor(slot& s);
+  void change_actor(slot& s);
+  void finish_actor(slot& s, step_kind how);
+  /// `failure`: for an actor that has ended; nullptr if that does the step too.
+  void on_answer(slot& s, const stream_answer& answer, const char* failure);
 
   const manager_parts& parts_;
   stream_catalog& catalog_;
   std::function<void(stream_failed)> on_failure_;
+  std::map<std::pair<std::string, std::string>, slot> slots_;
+  std::map<std::uint64_t, on_done> waiting_; // by ticket
+  std::uint64_t tickets_ = 0;
+  node_phase phase_ = node_phase::starting;
+  stream_calls calls_;
+  disk_pool pool_{parts_};
 };
 
 } // namespace troupe::jetstream

@@ -1,7 +1,7 @@
 // Turns the files of a stream without a group into the first replica of one, and back. A crash at
 // any point leaves files that are good for the `meta` that the stream has then.
 //
-// Thread: the manager's, while the stream has no actor. Waits for the disk.
+// A disk job of the manager, while the stream has no actor.
 #pragma once
 
 #include <functional>

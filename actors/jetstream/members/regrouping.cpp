@@ -1,4 +1,5 @@
 #include "actors/jetstream/members/regrouping.hpp"
+#include "actors/jetstream/manager/disk_job.hpp"
 
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/group_files.hpp"
@@ -8,26 +9,18 @@ namespace troupe::jetstream {
 
 namespace {
 
-result<void> store_group(const manager_parts& parts, stream_entry& local, std::uint64_t group,
-                         std::vector<std::uint64_t> peers) {
-  storage::stream_meta meta = local.meta;
+result<void> store_group(const manager_parts& parts, storage::stream_meta& stored,
+                         std::uint64_t group, std::vector<std::uint64_t> peers) {
+  storage::stream_meta meta = stored;
   meta.group = group;
   meta.peers = std::move(peers);
   if (meta.id != 0)
     if (auto ok = parts.storage->directory->update(meta); !ok) return ok;
-  const std::lock_guard lock(parts.catalog->mutex);
-  local.meta = std::move(meta);
+  stored = std::move(meta);
   return {};
 }
 
 } // namespace
-
-std::vector<std::uint64_t> stored_peers_of(const stream_assignment& stream) {
-  std::vector<std::uint64_t> out;
-  for (const raft::node_id peer : stream.peers)
-    if (stream.group() != 0) out.push_back(value(peer));
-  return out;
-}
 
 result<void> reset_group(raft::log_writer& log, raft::group_id group, raft::node_id sole_voter) {
   const bool begins = sole_voter != raft::node_id{};
@@ -47,38 +40,36 @@ result<void> reset_group(raft::log_writer& log, raft::group_id group, raft::node
   return error{errc::io_failed, "the log cannot be written: " + (why.empty() ? "no space" : why)};
 }
 
-result<void> regroup_stream(const manager_parts& parts, stream_supervisor& supervisor,
-                            stream_entry& local, const stream_assignment& stream) {
+result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& meta,
+                            const storage::stream_meta& wanted, stream_succession& carried) {
   const cluster_tools& cluster = *parts.tools->cluster;
-  const auto config = read_stream_config(local.meta.config);
+  const auto config = read_stream_config(meta.config);
   if (!config) return config.error();
-  supervisor.suspend(local);
-  const auto place = supervisor.place_of(local.meta, *config, local.successor.files);
+  const auto place = place_of(*parts.storage, meta, *config, carried.files);
   if (!place) return place.error();
-  local.successor.files = place->files;
-  const raft::group_id old{local.meta.group};
+  carried.files = place->files;
+  const raft::group_id old{meta.group};
   auto files = group_files::open(*place->files, place->store, old != raft::group_id{});
   if (!files) return files.error();
   if (old != raft::group_id{}) {
-    if (local.meta.id != 0 && value(old) != stream.id
-        && files->lacks_beginning(cluster.log->load(old)))
-      if (auto ok = parts.storage->watch->add_empty_start(local.meta, place->store.directory); !ok)
+    if (meta.id != 0 && value(old) != meta.id && files->lacks_beginning(cluster.log->load(old)))
+      if (auto ok = parts.storage->watch->add_empty_start(meta, place->store.directory); !ok)
         return ok;
     if (auto ok = files->apply_log(*cluster.log, old); !ok) return ok;
-    if (auto ok = store_group(parts, local, 0, {}); !ok) return ok;
-    local.successor.legacy.consumers.reset(); // a group has logged them all
+    if (auto ok = store_group(parts, meta, 0, {}); !ok) return ok;
+    carried.legacy.consumers.reset(); // a group has logged them all
     if (auto ok = files->leave_group(); !ok) return ok;
     if (auto ok = reset_group(*cluster.log, old); !ok) return ok;
-    log::info("Stream {} goes on with this replica alone", stream.label());
+    log::info("Stream '{} > {}' goes on with this replica alone", meta.account, meta.name);
   }
-  if (stream.group() == 0) return {};
-  if (auto ok = files->begin_group(local.successor.legacy); !ok) return ok;
-  if (local.meta.id != 0)
-    if (auto ok = reset_group(*cluster.log, raft::group_id{stream.group()}, cluster.self); !ok)
+  if (wanted.group == 0) return {};
+  if (auto ok = files->begin_group(carried.legacy); !ok) return ok;
+  if (meta.id != 0)
+    if (auto ok = reset_group(*cluster.log, raft::group_id{wanted.group}, cluster.self); !ok)
       return ok;
-  if (auto ok = store_group(parts, local, stream.group(), stored_peers_of(stream)); !ok) return ok;
-  local.successor.founds = true;
-  log::info("Stream {} begins a group from this replica", stream.label());
+  if (auto ok = store_group(parts, meta, wanted.group, wanted.peers); !ok) return ok;
+  carried.founds = true;
+  log::info("Stream '{} > {}' begins a group from this replica", meta.account, meta.name);
   return {};
 }
 

@@ -71,15 +71,16 @@ call_reply server_dismissal::on_call(const dismissal_call& call) {
   front_.advise(server.system_account,
                 {advisory_subject("SERVER.REMOVED"), "server_removed",
                  [server](json_writer& w) { write_server_members(w, server); }});
-  context_.order(
-      save_dismissal{[disable = std::exchange(disable_, nullptr)](const result<void>& how) {
+  context_.order<result<void>>(
+      save_dismissal{}, alive_,
+      [disable = std::exchange(disable_, nullptr)](const result<void>& how) {
         if (!how)
           log::error("JetStream cannot store that this server was removed; empty its store_dir "
                      "before it starts again: {}",
                      how.error().context);
         disable();
         log_dismissal();
-      }});
+      });
   return out;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "actors/jetstream/api/api_front.hpp"
@@ -33,6 +34,7 @@ private:
   const api_front& front_;
   std::function<void()> disable_; // empty once it was called
   nanos warn_at_{};
+  std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
 
 void log_dismissal();

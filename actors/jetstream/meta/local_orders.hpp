@@ -1,8 +1,9 @@
-// The orders of the meta actor to the manager, which may wait for the disk and for streams. The
-// manager carries them out in their order, and calls each `done` once, on its own thread.
+// The orders of the meta actor to the manager, and their outcomes. Orders for the domain's files
+// are carried out in their sequence, and so are those for one stream. Pure.
 #pragma once
 
-#include <functional>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,24 +26,16 @@ struct open_domain {
   raft::domain_id domain{};
   bool founds = false;              // this node is the only voter
   level_number level = first_level; // with which a store begins that domain
-  std::function<void(result<stored_meta>)> done;
 };
 
 /// Raises the level of the store and of the node first, if the catalog's is higher.
 struct save_catalog {
   catalog_snapshot snapshot;
   level_number level = first_level;
-  std::function<void(result<void>)> done;
 };
 
-struct plan_outcome {
-  std::vector<std::uint64_t> removed;
-  std::optional<offer_call> unlisted; // if the plan has asked
-  bool has_failed = false;            // a part is to be tried again
-  std::vector<stream_version> left{}; // their replicas are deleted here
-};
-
-/// Brings this node's streams in line with a committed catalog.
+/// Brings this node's streams in line with a committed catalog. Its outcome follows those of all
+/// its streams; the next plan need not wait for it.
 struct apply_plan {
   raft::domain_id domain{};
   std::vector<stream_tombstone> tombstones; // of this node
@@ -51,38 +44,61 @@ struct apply_plan {
   /// This node has never had a replica of a stream that was assigned after this entry ...
   raft::log_index files_sound_after{};
   raft::log_index memory_sound_after{}; // ... nor, since its start, of one in memory after this
-  bool wants_unlisted = false;
   /// This node is being removed, so the catalog adopts none of its streams.
   bool is_departing = false;
-  std::function<void(stream_version)> on_reached; // see `peer_wish`
-  std::map<raft::node_id, std::string> clusters;  // of all nodes
-  std::function<void(plan_outcome)> done;
+  std::map<raft::node_id, std::string> clusters; // of all nodes
+};
+
+/// The part of a plan for one stream, where the meta actor has to act on it.
+struct stream_outcome {
+  enum class kind : std::uint8_t {
+    removed,    // by its tombstone
+    peers_done, // see `peers_report`
+    failed,     // it is to be tried again
+  };
+
+  kind what = kind::failed;
+  std::uint64_t id = 0;
+  stream_version stream;
+};
+
+/// Lists the streams that this node has, and the catalog has not named.
+struct offer_streams {
+  raft::domain_id domain{};
+  bool is_first = false; // it waits for those that the node has begun to create alone
 };
 
 struct report_node {
   report_call wanted;
-  std::function<void(node_report)> done;
 };
 
 /// This node was removed from its cluster; no later start may serve its streams.
-struct save_dismissal {
-  std::function<void(result<void>)> done;
-};
+struct save_dismissal {};
 
 struct hand_over_copy {
   consumers_call asked;
-  std::function<void(result<consumer_page>)> done;
 };
 
 /// This node's imported copy goes on.
 struct release_copy {
   held_copy which;
   std::vector<storage::stored_consumer> consumers; // of the other copies
-  std::function<void(result<void>)> done;
 };
 
-using local_order = std::variant<open_domain, save_dismissal, save_catalog, apply_plan, report_node,
-                                 hand_over_copy, release_copy>;
-using local_order_ptr = std::shared_ptr<const local_order>;
+using local_order = std::variant<open_domain, save_dismissal, save_catalog, apply_plan,
+                                 offer_streams, report_node, hand_over_copy, release_copy>;
+using order_outcome = std::variant<result<void>, result<stored_meta>, result<consumer_page>,
+                                   offer_call, node_report, stream_outcome>;
+
+struct numbered_order {
+  std::uint64_t number = 0; // from 1
+  local_order what;
+};
+struct order_result {
+  std::uint64_t number = 0; // 0 for a `stream_outcome`
+  order_outcome outcome;
+};
+using numbered_order_ptr = std::shared_ptr<const numbered_order>;
+using order_result_ptr = std::shared_ptr<order_result>;
 
 } // namespace troupe::jetstream

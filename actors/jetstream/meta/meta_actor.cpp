@@ -48,6 +48,8 @@ private:
   void advance();
   void wake();
   void on_failure(const std::string& reason);
+  void send_order(local_order order, meta_context::on_outcome then);
+  void take(order_result& done);
   void take(const api_request_ptr& request);
   void serve_in_turn(raft::node_id from, call_body call, call_port::on_reply reply);
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
@@ -67,8 +69,10 @@ private:
   const meta_setup setup_;
   const meta_context context_;
   alarm_timer alarm_;
-  std::function<void(local_order_ptr)> to_manager_; // empty until the manager runs
-  std::vector<local_order_ptr> orders_;
+  std::function<void(numbered_order_ptr)> to_manager_; // empty until the manager runs
+  std::vector<numbered_order_ptr> orders_;
+  std::map<std::uint64_t, meta_context::on_outcome> awaited_; // by the number of the order
+  std::uint64_t order_numbers_ = 0;
   std::optional<founding_core> founding_;
   founding_step standing_;
   link_census_ptr links_ = setup_.census(); // these two as of the last survey
@@ -99,10 +103,7 @@ meta_actor::meta_actor(caf::actor_config& cfg, meta_setup setup)
     : pinned(cfg),
       setup_(std::move(setup)), context_{*setup_.tools,
                                          setup_.tools->network->port(home().index()),
-                                         [this](local_order order) {
-                                           orders_.push_back(std::make_shared<const local_order>(
-                                               std::move(order)));
-                                         },
+                                         std::bind_front(&meta_actor::send_order, this),
                                          [this] { wake(); },
                                          [to = address()](meta_context::call then) {
                                            if (const auto meta = caf::actor_cast<meta_handle>(to))
@@ -137,6 +138,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       },
       [this](const operator_order& order) { work([&] { obey(order); }); },
       [this](const api_request_ptr& request) { work([&] { take(request); }); },
+      [this](const order_result_ptr& done) { work([&] { take(*done); }); },
       [this](const work_done& what) { work(what.then); },
       [this](const stream_unlisted&) {
         work([this] {
@@ -153,6 +155,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
 
 void meta_actor::on_exit() {
   alive_.reset();
+  awaited_.clear();
   alarm_.cancel();
   if (router_) router_->refuse_all();
   requests_.reset();
@@ -215,6 +218,17 @@ void meta_actor::on_failure(const std::string& reason) {
   report();
 }
 
+void meta_actor::send_order(local_order order, meta_context::on_outcome then) {
+  awaited_.emplace(++order_numbers_, std::move(then));
+  orders_.push_back(
+      std::make_shared<const numbered_order>(numbered_order{order_numbers_, std::move(order)}));
+}
+
+void meta_actor::take(order_result& done) {
+  if (const auto then = awaited_.extract(done.number)) then.mapped()(done.outcome);
+  else if (reconciler_) reconciler_->on_outcome(std::get<stream_outcome>(done.outcome));
+}
+
 void meta_actor::take(const api_request_ptr& request) {
   if (domain_ == raft::domain_id{}) survey();
   const auto r = std::make_shared<routed_request>(*setup_.front, request, home().now());
@@ -237,12 +251,12 @@ void meta_actor::serve_in_turn(raft::node_id from, call_body call, call_port::on
 void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply reply) {
   call_reply out;
   if (auto* wanted = std::get_if<report_call>(&call)) {
-    const auto then = [reply = std::move(reply), out](node_report report) mutable {
-      out.report = std::move(report);
-      reply(std::move(out));
+    const auto then = [reply = std::move(reply), out](node_report report) {
+      call_reply whole = out;
+      whole.report = std::move(report);
+      reply(std::move(whole));
     };
-    return context_.order(
-        report_node{std::move(*wanted), context_.back_to<node_report>(alive_, then)});
+    return context_.order<node_report>(report_node{std::move(*wanted)}, alive_, then);
   }
   if (to_manager_ && copies_->serve(call, reply)) return;
   if (std::holds_alternative<restores_call>(call)) return requests_->restores().report_ended(reply);
@@ -393,8 +407,7 @@ void meta_actor::open(raft::domain_id domain, bool founds) {
     survey();
   };
   const level_number level = level_to_begin(domain, founds, context_.port.peers());
-  context_.order(
-      open_domain{domain, founds, level, context_.back_to<result<stored_meta>>(alive_, then)});
+  context_.order<result<stored_meta>>(open_domain{domain, founds, level}, alive_, then);
 }
 
 /// Draws the requests of servers without JetStream away from a silent node, whose routes may stay

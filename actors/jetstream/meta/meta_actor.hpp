@@ -27,7 +27,7 @@ class migration_port;
 
 /// The manager runs.
 struct start_meta {
-  std::function<void(local_order_ptr)> to_manager;
+  std::function<void(numbered_order_ptr)> to_manager;
   std::function<void()> disable; // ends JetStream on this node
 };
 /// The manager has started a stream by itself.
@@ -37,9 +37,9 @@ struct found_domain {};
 struct finish_meta {};
 
 using meta_handle = caf::typed_actor<caf::reacts_to<start_meta>, caf::reacts_to<api_request_ptr>,
-                                     caf::reacts_to<work_done>, caf::reacts_to<stream_unlisted>,
-                                     caf::reacts_to<found_domain>, caf::reacts_to<operator_order>,
-                                     caf::reacts_to<finish_meta>>;
+                                     caf::reacts_to<order_result_ptr>, caf::reacts_to<work_done>,
+                                     caf::reacts_to<stream_unlisted>, caf::reacts_to<found_domain>,
+                                     caf::reacts_to<operator_order>, caf::reacts_to<finish_meta>>;
 
 /// The actor's latest word for monitoring. Any thread.
 class meta_board {
@@ -77,6 +77,7 @@ meta_handle spawn_meta(reactor& home, meta_setup setup);
 } // namespace troupe::jetstream
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::start_meta)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::order_result_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_unlisted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::found_domain)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::operator_order)

@@ -14,10 +14,11 @@ namespace troupe::jetstream {
 
 struct meta_context {
   using call = std::function<void()>;
+  using on_outcome = std::function<void(order_outcome&)>;
 
   cluster_tools& tools;
   raft::raft_port& port;
-  std::function<void(local_order)> order;
+  std::function<void(local_order, on_outcome)> send_order;
   /// Has the actor work soon.
   call wake;
   /// Any thread: runs the function in the actor, which then works.
@@ -28,14 +29,13 @@ struct meta_context {
 
   nanos now() const { return port.home().now(); }
 
-  /// The `done` of an order: `then` gets the outcome in the actor, unless `owner` has ended.
-  template <class T, class F>
-  std::function<void(T)> back_to(std::weak_ptr<void> owner, F then) const {
-    return [back = courier, owner = std::move(owner), then](T outcome) {
-      back([owner, then, outcome = std::move(outcome)]() mutable {
-        if (!owner.expired()) then(std::move(outcome));
-      });
-    };
+  /// `then` gets the outcome, unless `owner` has ended.
+  template <class Outcome, class F>
+  void order(local_order&& what, std::weak_ptr<void> owner, F then) const {
+    send_order(std::move(what),
+               [owner = std::move(owner), then = std::move(then)](order_outcome& outcome) {
+                 if (!owner.expired()) then(std::move(std::get<Outcome>(outcome)));
+               });
   }
 };
 

@@ -373,7 +373,7 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
         member_.install(at, members, {});
         log::info("JetStream has copied the catalog from the meta leader");
       };
-  context_.order(save_catalog{snapshot, level, context_.back_to<result<void>>(alive_, then)});
+  context_.order<result<void>>(save_catalog{snapshot, level}, alive_, then);
 }
 
 void meta_replica::save_if_due() {
@@ -392,8 +392,7 @@ void meta_replica::save_if_due() {
     loaded_ = at.index;
     checkpoint(at);
   };
-  context_.order(save_catalog{snapshot(), catalog_.domain().level,
-                              context_.back_to<result<void>>(alive_, then)});
+  context_.order<result<void>>(save_catalog{snapshot(), catalog_.domain().level}, alive_, then);
 }
 
 /// Its state is the last applied entry. A start applies the log up to there, and so routes requests

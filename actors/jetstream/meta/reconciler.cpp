@@ -54,7 +54,8 @@ void list_changes(stream_directory& directory, const meta_catalog& catalog,
 void reconciler::advance() {
   // An older catalog could take a stream's successor for a stranger.
   if (!meta_.has_been_current()) return;
-  if (!is_planning_) plan();
+  plan();
+  if (wants_unlisted_ && !awaits_offer_) ask_for_offer();
   if (context_.now() >= tell_at_) tell_leader();
 }
 
@@ -67,7 +68,7 @@ void reconciler::plan() {
   const meta_catalog& catalog = meta_.catalog();
   const bool is_departing = catalog.role_of(context_.port.self()) != node_role::member;
   const bool has_new_role = std::exchange(is_departing_, is_departing) != is_departing;
-  if (!changes.is_all && changes.streams.empty() && !wants_unlisted_ && !has_new_role) return;
+  if (!changes.is_all && changes.streams.empty() && !has_new_role) return;
   cluster_board& board = *context_.tools.board;
   board.with_directory([&](stream_directory& all) { list_changes(all, catalog, changes); });
   if (changes.is_all) board.on_catalog_listed();
@@ -76,7 +77,8 @@ void reconciler::plan() {
   next.has_all_streams = changes.is_all;
   next.is_departing = is_departing;
   for (const auto& [id, tombstone] : catalog.tombstones())
-    if (std::ranges::count(tombstone.nodes, context_.port.self()) > 0 && !removed_.contains(id))
+    if (std::ranges::count(tombstone.nodes, context_.port.self()) > 0 && !removed_.contains(id)
+        && removing_.insert(id).second)
       next.tombstones.push_back(tombstone);
   if (changes.is_all) {
     for (const auto& [account, in] : catalog.accounts())
@@ -93,27 +95,47 @@ void reconciler::plan() {
                                                 : std::max(member.sound_since(), assigned_long_ago);
   next.memory_sound_after = std::max(next.files_sound_after, meta_.index_at_start());
   if (!rules_in_force.doubts_new_replicas) next.files_sound_after = next.memory_sound_after = {};
-  next.wants_unlisted = std::exchange(wants_unlisted_, false) || (offer_ && !offer_->is_empty());
   for (const auto& [id, node] : catalog.nodes())
     next.clusters[id] = node.cluster;
-  next.on_reached = context_.back_to<stream_version>(
-      alive_, [this](const stream_version& done) { add_report(done); });
-  next.done = context_.back_to<plan_outcome>(
-      alive_, [this](plan_outcome outcome) { on_outcome(std::move(outcome)); });
-  is_planning_ = true;
-  context_.order(std::move(next));
+  context_.order<result<void>>(std::move(next), alive_,
+                               [this, is_all = changes.is_all](const result<void>&) {
+                                 if (is_all) has_applied_catalog_ = true;
+                               });
+  if (awaits_offer_ || (offer_ && !offer_->is_empty())) wants_unlisted_ = true;
+  prune_offer();
 }
 
-void reconciler::on_outcome(plan_outcome outcome) {
-  is_planning_ = false;
-  has_applied_catalog_ = true;
-  if (outcome.has_failed) plan_at_ = std::min(plan_at_, context_.now() + plan_again_after);
-  removed_.insert(outcome.removed.begin(), outcome.removed.end());
-  for (const stream_version& done : outcome.left)
-    add_report(done);
-  if (outcome.unlisted) offer_ = std::move(outcome.unlisted);
-  if (offer_) tell_at_ = context_.now();
-  else if (!removed_.empty()) tell_at_ = std::min(tell_at_, context_.now() + tell_again_after);
+/// An offer that outlasted the entry or the tombstone of a stream would bring it back.
+void reconciler::prune_offer() {
+  if (!offer_) return;
+  const meta_catalog& catalog = meta_.catalog();
+  std::erase_if(offer_->streams, [&](const offered_stream& one) {
+    return catalog.find(one.stream.account, one.stream.name)
+           || catalog.tombstones().contains(one.stream.id);
+  });
+}
+
+void reconciler::ask_for_offer() {
+  wants_unlisted_ = false;
+  awaits_offer_ = true;
+  context_.order<offer_call>(offer_streams{domain_, !has_offered()}, alive_,
+                             [this](offer_call offer) {
+                               awaits_offer_ = false;
+                               offer_ = std::move(offer);
+                               prune_offer();
+                               tell_at_ = context_.now();
+                             });
+}
+
+void reconciler::on_outcome(const stream_outcome& outcome) {
+  if (outcome.what == stream_outcome::kind::peers_done) return add_report(outcome.stream);
+  removing_.erase(outcome.id);
+  if (outcome.what == stream_outcome::kind::failed) {
+    plan_at_ = std::min(plan_at_, context_.now() + plan_again_after);
+    return;
+  }
+  removed_.insert(outcome.id);
+  tell_at_ = std::min(tell_at_, context_.now() + tell_again_after);
 }
 
 void reconciler::add_report(const stream_version& done) {

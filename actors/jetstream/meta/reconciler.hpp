@@ -21,7 +21,10 @@ public:
       : context_(context), domain_(domain), meta_(meta), calls_(calls) {}
 
   void advance();
-  nanos next_due() const { return is_planning_ ? tell_at_ : std::min(plan_at_, tell_at_); }
+  nanos next_due() const {
+    return meta_.has_been_current() ? std::min(plan_at_, tell_at_) : nanos::max();
+  }
+  void on_outcome(const stream_outcome& outcome);
   /// The manager has started a stream by itself.
   void on_unlisted() { wants_unlisted_ = true; }
   /// The streams of a current catalog have been opened here once.
@@ -29,7 +32,8 @@ public:
 
 private:
   void plan();
-  void on_outcome(plan_outcome outcome);
+  void ask_for_offer();
+  void prune_offer();
   void add_report(const stream_version& done);
   void tell_leader();
   bool has_offered() const;
@@ -38,11 +42,12 @@ private:
   raft::domain_id domain_;
   meta_replica& meta_;
   call_port& calls_;
-  std::set<std::uint64_t> removed_; // while their tombstones name this node
-  std::optional<offer_call> offer_; // until the catalog has its streams
+  std::set<std::uint64_t> removing_; // the manager has their tombstones
+  std::set<std::uint64_t> removed_;  // while their tombstones name this node
+  std::optional<offer_call> offer_;  // until the catalog has its streams
   std::map<std::pair<std::string, std::string>, raft::log_index> reports_; // until entries change
   nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
-  bool is_planning_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
+  bool awaits_offer_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
   bool is_departing_ = false; // as the manager knows it
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };

@@ -35,11 +35,14 @@ void foreign_requests::ask(const routed_ptr& r, const std::string& subject, cons
   const std::string headers =
       foreign_call_headers(r->account(), self.server_name, context_.cluster(), r->request->headers);
   using answer = std::optional<routing::internal_message>;
-  const auto back =
-      context_.back_to<answer>(alive_, [then = std::move(then), otherwise](const answer& m) {
-        if (m && !m->body().empty()) then(*m);
-        else otherwise();
-      });
+  const auto back = [post = context_.courier, alive = std::weak_ptr(alive_), then = std::move(then),
+                     otherwise](const answer& m) {
+    post([alive, then, otherwise, m] {
+      if (alive.expired()) return;
+      if (m && !m->body().empty()) then(*m);
+      else otherwise();
+    });
+  };
   if (!r->front.gate_at(0).client().request(self.system_account, {subject, {}, headers, body},
                                             patience, [back](const routing::internal_message* m) {
                                               back(m != nullptr ? answer(*m) : std::nullopt);

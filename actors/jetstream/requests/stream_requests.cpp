@@ -113,7 +113,9 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
         progress.subjects.size() < max_listed_subject_bytes ? subjects_per_page : progress.listed;
   }
   stream_info info = make_stream_info(core, facts, now);
-  if (facts.alternates) info.alternates = facts.alternates(find_header(request.headers, entry_cluster_header).value_or(""));
+  if (facts.alternates)
+    info.alternates =
+        facts.alternates(find_header(request.headers, entry_cluster_header).value_or(""));
   drop_numbers_below(info.state.first_seq, progress.deleted);
   info.state.subjects = in_brackets(std::move(progress.subjects), '{', '}');
   info.state.deleted = in_brackets(std::move(progress.deleted), '[', ']');

@@ -1,0 +1,92 @@
+#include "actors/jetstream/manager/domain_files.hpp"
+
+#include <exception>
+#include <utility>
+
+#include "actors/jetstream/members/regrouping.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/raft/log_writer.hpp"
+#include "storage/sealed_file.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::string_view catalog_magic = "TRPcat\r\n";
+
+} // namespace
+
+order_outcome domain_files::carry_out(const local_order& order) {
+  const auto* domain = std::get_if<open_domain>(&order);
+  try {
+    if (domain != nullptr) return open(*domain);
+    if (std::holds_alternative<save_dismissal>(order)) return parts_.storage->mark_removed();
+    return save(std::get<save_catalog>(order));
+  } catch (const std::exception& e) {
+    const error thrown{errc::unavailable, e.what()};
+    if (domain != nullptr) return result<stored_meta>(thrown);
+    return result<void>(thrown);
+  }
+}
+
+std::string domain_files::catalog_path() const {
+  return parts_.storage->directory->path() + "/catalog";
+}
+
+result<stored_meta> domain_files::open(const open_domain& order) {
+  if (parts_.storage->directory->identity().domain != value(order.domain))
+    if (auto ok = begin_domain(order); !ok) return ok.error();
+  auto snapshot = read_catalog(order.domain);
+  if (!snapshot) return snapshot.error();
+  return stored_meta{parts_.tools->cluster->log->load(raft::meta_group), std::move(*snapshot)};
+}
+
+/// The identity comes last: a founder that has it always finds itself as the only voter.
+result<void> domain_files::begin_domain(const open_domain& order) {
+  const cluster_tools& cluster = *parts_.tools->cluster;
+  if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
+  const raft::node_id voter = order.founds ? cluster.self : raft::node_id{};
+  if (auto ok = reset_group(*cluster.log, raft::meta_group, voter); !ok) return ok;
+  return set_identity(order.domain, order.level);
+}
+
+/// This node writes at a level only once its store refuses the releases that lack it.
+result<void> domain_files::set_identity(raft::domain_id domain, level_number level) const {
+  cluster_tools& cluster = *parts_.tools->cluster;
+  auto ok = parts_.storage->directory->set_identity({value(cluster.self), value(domain), level});
+  if (ok) cluster.level.set(level);
+  return ok;
+}
+
+result<void> domain_files::save(const save_catalog& order) const {
+  node_storage& store = *parts_.storage;
+  if (order.level > store.directory->identity().level) {
+    if (auto ok = set_identity(order.snapshot.domain, order.level); !ok) return ok;
+    log::info("JetStream cluster: this server uses protocol level {}", order.level);
+  }
+  const std::string content = encode_snapshot(order.snapshot, order.level);
+  return storage::replace_file(*store.disk, catalog_path(),
+                               storage::encode_sealed_file(catalog_magic, content, store.keys));
+}
+
+result<std::optional<catalog_snapshot>> domain_files::read_catalog(raft::domain_id domain) const {
+  using found = std::optional<catalog_snapshot>;
+  node_storage& store = *parts_.storage;
+  const auto bytes = storage::read_file(*store.disk, catalog_path());
+  if (!bytes && bytes.error().code == errc::not_found) return found{};
+  if (!bytes) return bytes.error();
+  const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
+  if (!content && content.error().code != errc::malformed)
+    return error{content.error().code, catalog_path() + ": " + content.error().context};
+  found snapshot = content ? decode_snapshot(*content) : std::nullopt;
+  if (!snapshot || snapshot->domain != domain) return found{};
+  // Written anew, so that a new `key` takes effect before `prev_key` is gone.
+  if (!store.keys.key.empty())
+    if (auto ok =
+            storage::replace_file(*store.disk, catalog_path(),
+                                  storage::encode_sealed_file(catalog_magic, *content, store.keys));
+        !ok)
+      log::warn("JetStream cannot store its catalog: {}", ok.error().context);
+  return snapshot;
+}
+
+} // namespace troupe::jetstream
