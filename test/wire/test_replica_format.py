@@ -47,7 +47,7 @@ class Released(ReplicaCase):
 
     def test_a_cluster_of_level_2(self) -> None:
         """Its files have a restore of R on n1, and S and JOBS evacuated from n2. Only the logs have the stream LATE."""
-        nodes = self.plan(CONFIGS)
+        nodes = self.plan([ON] * 3)
         expected = self.unpack("level-2.tar.gz")
         nodes[0].start()
         self.assertNotIn("error", self.at(nodes[0]).api("STREAM.INFO.LATE"))
