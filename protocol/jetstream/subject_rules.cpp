@@ -1,5 +1,6 @@
 #include "protocol/jetstream/subject_rules.hpp"
 
+#include <algorithm>
 #include <span>
 
 #include "protocol/jetstream/overlap_finder.hpp"
@@ -44,6 +45,12 @@ refusal check_stream_subjects(stream_config& config, const stream_config* existi
     if (!config.mirror && config.sources.empty()) config.subjects.push_back(config.name);
     return std::nullopt;
   }
+  // Only a restore or a stored stream has a longer list, and no release has taken more pairs.
+  constexpr std::ptrdiff_t max_pairs = 1'000'000;
+  if (config.subjects.size() > max_listed_subjects
+      && std::ranges::count_if(config.subjects, has_wildcard) * std::ssize(config.subjects)
+             > max_pairs)
+    return invalid_config("too many subjects with wildcards");
   comparison_budget budget(comparisons_for(config.subjects.size()));
   const auto overlap = existing != nullptr && existing->subjects == config.subjects
                            ? std::nullopt

@@ -100,8 +100,6 @@ TEST_CASE("stream rules: many subjects are compared in reasonable time") {
   CHECK(refusal_of(config, {}) == 0);
   for (int i = 0; i < 1'000; ++i)
     config.subjects.push_back(std::to_string(i) + ".*");
-  CHECK(refusal_of(config, {}) == 0); // a restore may bring so many
-  config.subjects.emplace_back("*.59999");
   CHECK(refusal_of(config, {}) == 10052);
 }
 
