@@ -9,6 +9,8 @@ from harness.replica_case import ON, Caller, ReplicaCase
 
 @troupe_only
 class Shares(ReplicaCase):
+    login = {"user": "A", "pass": "p"}
+
     def tenants(self, options: str = "") -> list[Caller]:
         """A and B, at the meta leader."""
         nodes = self.plan([f"jetstream {{ {options} }}\n" + accounts(A=ON, B=ON)] * 3)
@@ -26,8 +28,9 @@ class Shares(ReplicaCase):
         self.kill(*(node for node in self.cluster.nodes if node.name in leader))
         b.insist("$JS.API.INFO")  # ends when the loss is known
         a.c.send(pub("$JS.API.CONSUMER.INFO.S.c", "", f"{a.inbox}.x") * 40)
-        self.assertEqual(code(next_json(a.c)[1]), 10008)
+        self.assertEqual({code(next_json(a.c)[1]) for _ in range(40 - 16)}, {10008})
         self.assertIsNone(code(b.api("STREAM.NAMES")))
+        a.c.send("UNSUB 1\r\n").fence()  # the others still wait
 
     def test_a_burst_keeps_its_order_over_many_slices(self) -> None:
         a, b = self.tenants()
