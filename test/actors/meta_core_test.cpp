@@ -298,20 +298,15 @@ TEST_CASE("meta core: a cancellation takes no room back that another stream has 
   CHECK(f.change(api_call::stream_cancel_move, "S") == 0);
 }
 
-TEST_CASE("meta core: an adopted stream leaves the subjects of other streams to them") {
+TEST_CASE("meta core: an adopted stream keeps subjects that overlap, with a warning") {
   meta_leader f(1);
   REQUIRE(f.create("T", R"(,"subjects":["a.b"])") == 0);
   f.core.on_offer(raft::node_id{1},
                   {{{assignment(10, "S", nodes({1}), R"(,"subjects":["a.*","b","*.b"])"), 5}}});
   const stream_config* config = f.catalog.account("A").registry.find("S");
   REQUIRE(config != nullptr);
-  CHECK(config->subjects == std::vector<std::string>{"b"});
-  CHECK(config->metadata.at(std::string(dropped_subjects_key)) == "a.* *.b");
+  CHECK(config->subjects.size() == 3);
   CHECK(f.core.take_warnings().size() == 1);
-  f.core.on_offer(raft::node_id{1},
-                  {{{assignment(11, "AUDIT", nodes({1}), R"(,"subjects":["o.audit"])"), 5},
-                    {assignment(12, "ORDERS", nodes({1}), R"(,"subjects":["o.>"])"), 5}}});
-  CHECK(f.catalog.account("A").registry.names("o.>") == std::vector<std::string>{"ORDERS"});
 }
 
 TEST_CASE("meta core: the configurations of an account are bounded, and may always shrink") {
@@ -379,6 +374,7 @@ TEST_CASE("meta core: a restore reserves name, subjects and limits until it ends
     f.core.on_offer(raft::node_id{2}, {{{assignment(10, "S", nodes({2}), config), 5}}});
     f.core.on_offer(raft::node_id{1}, other);
     CHECK(f.stream("T").id == 11);
+    REQUIRE(f.change(api_call::stream_delete, "T") == 0);
   }
   SECTION("its node goes down") {
     f.view.nodes[1].is_up = false;

@@ -147,5 +147,6 @@ TEST_CASE("levels: an offered stream waits for its level, with its name, subject
   f.core.raise_level();
   f.core.on_offer(raft::node_id{1}, offer);
   CHECK(f.stream("S").id == 10);
-  CHECK(f.update("S") == 0);
+  REQUIRE(f.change(api_call::stream_delete, "S") == 0);
+  CHECK(f.create("S") == 0);
 }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "actors/jetstream/backup/snapshot_sender.hpp"
-#include "actors/jetstream/meta/adoption.hpp"
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -32,15 +31,6 @@ api_error stopped_restore() {
 void refuse_restore(const restore_job& job) {
   job.of.front->respond(job.of.request,
                         error_response(api_call::stream_restore, job.failure.value()));
-}
-
-std::optional<api_error> lost_subjects(const restore_job& job, const stream_config& now) {
-  if (now.subjects == job.config.subjects
-      || !now.metadata.contains(std::string(dropped_subjects_key)))
-    return std::nullopt;
-  return make_api_error(
-      api_errc::stream_restore,
-      "the stream has its messages, but another one has taken subjects of it meanwhile");
 }
 
 /// A majority of the wanted servers has the stream, and the others are down.
@@ -238,7 +228,7 @@ void backup_service::check_settled(const restored_ptr& restored) {
                        is_changing = stream->wish != nullptr](const stream_answer& got) {
       if (got.report) restored->info = std::make_shared<const stream_info>(got.report->info);
       if (!is_changing || awaits_only_absent_servers(*restored->info))
-        answer_once(restored, lost_subjects(*restored->job, restored->info->config));
+        answer_once(restored, std::nullopt);
     };
     return supervisor_.calls().call(job.meta.account, stream->actor, report_stream{}, then);
   }

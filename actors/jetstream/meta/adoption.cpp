@@ -22,13 +22,6 @@ bool is_reserved_as(const meta_catalog& catalog, const stream_assignment& stream
 
 } // namespace
 
-std::size_t adoption_rank(const stream_assignment& stream) {
-  std::size_t rank = std::string::npos;
-  for (const std::string& subject : outline_stream_config(stream.name, stream.config).subjects)
-    rank = std::min(rank, subject.find_first_of("*>"));
-  return rank;
-}
-
 std::string obstacle_to_adoption(const meta_catalog& catalog, const stream_assignment& stream) {
   const auto config = read_stream_config(stream.config);
   if (!config) return unsupported_text(config.error().context);
@@ -39,20 +32,10 @@ std::string obstacle_to_adoption(const meta_catalog& catalog, const stream_assig
   return {};
 }
 
-std::string drop_taken_subjects(const meta_catalog& catalog, stream_assignment& stream) {
-  stream_config config = outline_stream_config(stream.name, stream.config);
-  const stream_registry& listed = catalog.account(stream.account).registry;
-  if (is_reserved_as(catalog, stream, config) || !listed.check_others(config)) return {};
-  std::string dropped;
-  for (std::string& subject : std::exchange(config.subjects, {})) {
-    if (listed.names(subject).empty()) config.subjects.push_back(std::move(subject));
-    else dropped.append(subject).append(" ");
-  }
-  if (dropped.empty()) return {};
-  dropped.pop_back();
-  config.metadata[std::string(dropped_subjects_key)] = dropped;
-  stream.config = to_json(config);
-  return dropped;
+bool has_taken_subject(const meta_catalog& catalog, const stream_assignment& stream) {
+  const stream_config config = outline_stream_config(stream.name, stream.config);
+  const auto why = catalog.account(stream.account).registry.check_others(config);
+  return why && is(*why, api_errc::stream_subject_overlap);
 }
 
 bool waiting_streams::set(raft::node_id node, std::vector<stream_assignment> streams) {

@@ -1,7 +1,6 @@
 // The rules for streams that exist before the catalog has them. Pure. Part of `meta_core`.
 #pragma once
 
-#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
@@ -15,15 +14,8 @@ namespace troupe::jetstream {
 /// Why the cluster cannot take the stream yet; empty if it can.
 std::string obstacle_to_adoption(const meta_catalog& catalog, const stream_assignment& stream);
 
-/// Lower for wider subjects. Such a stream goes first, and so keeps those that contain another's.
-std::size_t adoption_rank(const stream_assignment& stream);
-
-/// The metadata key that lists the subjects which a stream has lost at its adoption.
-inline constexpr std::string_view dropped_subjects_key = "_troupe.dropped_subjects";
-
-/// Takes from the stream the subjects that other streams have, since each publish would be stored
-/// and confirmed twice. Returns the value for `dropped_subjects_key`; empty if it keeps all.
-std::string drop_taken_subjects(const meta_catalog& catalog, stream_assignment& stream);
+/// A stream of the catalog has one of its subjects.
+bool has_taken_subject(const meta_catalog& catalog, const stream_assignment& stream);
 
 /// The streams that wait on their nodes, as of the last offers. Each has the reason in
 /// `unsupported`.

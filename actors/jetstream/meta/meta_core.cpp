@@ -89,8 +89,13 @@ void meta_core::set_level(level_number level) {
 
 std::string meta_core::raise_level() {
   set_level(common_level(catalog_, view_));
-  return "The cluster has protocol level " + std::to_string(catalog_.domain().level)
-         + ". A higher one needs all servers up, with a release that speaks it.\n";
+  const level_number level = catalog_.domain().level;
+  std::string excluded;
+  if (level > first_level)
+    excluded = "Servers that speak at most protocol level " + std::to_string(level - 1)
+               + " cannot join it.\n";
+  return "The cluster has protocol level " + std::to_string(level)
+         + ". A higher one needs all servers up, with a release that speaks it.\n" + excluded;
 }
 
 std::vector<raft::node_id> meta_core::voters() const {
@@ -175,17 +180,15 @@ void meta_core::adopt() {
       if (!catalog_.find(one.stream.account, one.stream.name)
           && !catalog_.tombstones().contains(one.stream.id) && can_adopt(one.stream, from))
         copies[{one.stream.account, one.stream.name}].push_back(&one);
-  std::multimap<std::size_t, stream_assignment> chosen;
   for (const auto& [name, of_name] : copies) {
-    const stream_assignment& best = best_copy(of_name).stream;
-    chosen.emplace(adoption_rank(best), best);
-  }
-  for (auto& [rank, stream] : chosen) {
+    stream_assignment stream = best_copy(of_name).stream;
     // Its peers may have had it at any time. Sound and empty, they would outvote this copy.
     stream.assigned = assigned_long_ago;
-    if (const std::string dropped = drop_taken_subjects(catalog_, stream); !dropped.empty())
-      warnings_.push_back("Stream " + stream.label() + " joins the cluster without the subjects "
-                          + go_quote(dropped) + ", which overlap those of another stream");
+    // Only its owner can tell which of the two is to stop taking those messages.
+    if (has_taken_subject(catalog_, stream))
+      warnings_.push_back("Stream " + stream.label()
+                          + " joins the cluster with subjects that overlap those of another "
+                            "stream. Both store and confirm such messages until you edit one");
     // Its replicas need the room that its restore has reserved. On the other nodes the stream's
     // entry ends that reservation, so that no change of the leader can come between the two.
     catalog_.end_restore(stream.account, stream.name);
