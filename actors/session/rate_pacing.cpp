@@ -70,15 +70,19 @@ void rate_pacing::choose(hub_client& client, std::unique_ptr<rate_pacing>& kept)
   const routing::account& account = client.access.account();
   const auto options = account.rules();
   const auto bucket = [&](config::rate_limit limit, std::optional<std::string> owner) {
-    if (limit == config::rate_limit{}) return std::shared_ptr<rate_bucket>();
-    return client.hub().node().rates.find(account.name(), std::move(owner), limit,
-                                          client.home().now());
+    const bool has_limit = limit != config::rate_limit{};
+    std::shared_ptr<rate_bucket> found;
+    if (has_limit || kept) // a reload that lifts a limit ends its debt too
+      found = client.hub().node().rates.find(account.name(), std::move(owner), limit,
+                                             client.home().now());
+    return has_limit ? found : nullptr;
   };
   std::shared_ptr<rate_bucket> of_user;
   if (user) {
     const config::rate_limit limit =
         user->tags.empty() ? user->rate : limit_by_tags(user->tags, account.name(), user->name);
-    if (limit != config::rate_limit{}) of_user = bucket(limit, bucket_owner(client, *user, limit));
+    if (limit != config::rate_limit{} || kept)
+      of_user = bucket(limit, bucket_owner(client, *user, limit));
   }
   const std::shared_ptr<rate_bucket> of_account = bucket(
       options->claims ? limit_by_tags(options->claims->tags, account.name(), {}) : options->rate,
