@@ -34,7 +34,7 @@ TEST_CASE("stream registry: wildcards and literals are compared, whichever came 
   registry.put(both[first]);
   stream_config& second = both[1 - first];
   CHECK(code_of_create(registry, second) == 0);
-  second.subjects.emplace_back(first == 0 ? "dev.x.kind7" : "*.3999.t");
+  second.subjects.emplace_back(first == 0 ? "dev.x.kind7" : "dev.*.t");
   CHECK(code_of_create(registry, second) == 10065);
   registry.erase(both[first].name);
   CHECK(registry.names(">").empty());
