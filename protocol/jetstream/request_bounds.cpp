@@ -3,18 +3,23 @@
 #include <string>
 
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/json/syntax.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe {
 
 size_t count_json_values(std::string_view text) {
-  size_t values = 0;
-  for (size_t i = 0; i < text.size(); ++i) {
+  size_t values = 0, depth = 0;
+  // Beyond that depth the text is invalid, and the parser stops too.
+  for (size_t i = 0; i < text.size() && depth <= max_json_depth; ++i) {
     const char c = text[i];
     if (c == '"')
       for (++i; i < text.size() && text[i] != '"';)
         i += text[i] == '\\' ? 2 : 1;
     // Each value but a container's first follows a comma. `null` may be a document of many.
     if (c == ',' || c == '{' || c == '[' || c == 'n') ++values;
+    if (c == '{' || c == '[') ++depth;
+    else if ((c == '}' || c == ']') && depth > 0) --depth;
   }
   return values;
 }
@@ -24,6 +29,7 @@ size_t json_cost(std::string_view text) {
 }
 
 bool is_oversized_request(std::string_view body) {
+  body = trim(body, " \t\r\n");
   return body.size() > max_request_bytes
          || (body.size() > max_request_values && count_json_values(body) > max_request_values);
 }

@@ -293,6 +293,8 @@ TEST_CASE("dead letters: a request names its subject in any spelling, and keeps 
   const std::string body =
       R"({"x":1,"CONFIG":{"ack_policy":"explicit","metadata":{"troupe.dead\u005fletter":"pay"}}})";
   CHECK(requested_dead_letter("$JS.hub.API.CONSUMER.DURABLE.CREATE.S.C", body, -1) == "pay");
+  const std::string padded = body + std::string(2 << 20, ' ');
+  CHECK(requested_dead_letter("$JS.API.CONSUMER.CREATE.S.C", padded, -1) == "pay");
   CHECK(requested_dead_letter("$JS.API.CONSUMER.INFO.S.C", body, -1).empty());
   for (const std::string_view own : {"", "broken", "NATS/1.0\r\n\r\nA: b\r"}) {
     auto bytes = static_cast<std::int32_t>(own.size());

@@ -63,7 +63,7 @@ class Sizes(AccountCase):
     def test_an_oversized_body_is_refused_unread(self) -> None:
         self.a.create("S", allow_direct=True)
         self.consumer("c")
-        for body in ("{}" * 16385, "{}" + " " * 2**20):
+        for body in ("{}" * 16385, "{" + " " * 2**20 + "}"):
             for call in ("STREAM.NAMES", "STREAM.PURGE.S", "STREAM.CREATE.T"):
                 self.assertEqual(code(self.a.api(call, body)), 10003)
             for call in ("DIRECT.GET.S", "DIRECT.GET.S.key", "CONSUMER.MSG.NEXT.S.c"):

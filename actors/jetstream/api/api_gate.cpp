@@ -18,6 +18,7 @@
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/json/syntax.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -216,12 +217,13 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
                         : is_origin;
   if (!acts || is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
+  std::string_view headers = m.headers(), body = m.payload.substr(headers.size());
+  if (body.size() > max_request_bytes) body = trim(body, " \t\r\n");
   // Each stream that a server could store has to come back from its backup.
-  const bool is_oversized = m.payload.size() > max_request_bytes
-                            || (what.call != api_call::stream_restore
-                                && is_oversized_request(m.payload.substr(m.headers().size())));
-  const std::string_view headers = is_oversized ? "" : m.headers();
-  const std::string_view body = is_oversized ? "" : m.payload.substr(headers.size());
+  const bool is_oversized =
+      headers.size() + body.size() > max_request_bytes
+      || (what.call != api_call::stream_restore && is_oversized_request(body));
+  if (is_oversized) headers = body = {};
   auto request = std::make_shared<const api_request>(
       api_request{served.account, std::string(m.subject), std::string(m.reply),
                   std::string(headers), std::string(body), m.producer, std::move(route)});
