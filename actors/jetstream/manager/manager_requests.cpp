@@ -55,15 +55,17 @@ void manager_requests::on_turn(const account_turn& turn) {
   const call_ptr c = lanes_.at(turn.account).front();
   c->holds_lane = !c->is_routed();
   if (!c->holds_lane) advance_lane(turn.account);
+  // A restore is checked against the streams here, of which a deleted one may still be going.
+  const bool is_for_stream = c->is_routed() && c->what.call != api_call::stream_restore;
   if (is_stopped_
-      || (c->is_routed() && supervisor_.is_stalled(turn.account, std::string(c->what.stream))))
+      || (is_for_stream && supervisor_.is_stalled(turn.account, std::string(c->what.stream))))
     return give_back(c);
   const continuation at_stream = [this, c] {
     supervisor_.when_settled(c->account(), {std::string(c->what.stream)},
                              guarded(c, [this, c] { serve(c); }));
   };
-  accounts_.when_steady(turn.account, guarded(c, [this, c, at_stream] {
-                          if (c->is_routed()) return at_stream();
+  accounts_.when_steady(turn.account, guarded(c, [this, c, at_stream, is_for_stream] {
+                          if (is_for_stream) return at_stream();
                           supervisor_.when_settled(
                               c->account(), supervisor_.busy_streams(c->account()), at_stream);
                         }));

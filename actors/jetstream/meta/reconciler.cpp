@@ -159,7 +159,6 @@ void reconciler::tell_leader() {
     return at == catalog.tombstones().end()
            || std::ranges::count(at->second.nodes, context_.port.self()) == 0;
   });
-  if (offer_ && offer_->is_empty() && has_offered()) offer_.reset();
   std::erase_if(reports_, [&](const auto& one) {
     const assignment_ptr stream = catalog.find(one.first.first, one.first.second);
     return !stream || stream->version != one.second;
@@ -176,6 +175,8 @@ void reconciler::tell_leader() {
   if (!reports_.empty()) calls_.call(leader, std::move(report), deadline, ignore);
   if (offer_ && offer_->held.empty()) calls_.call(leader, *offer_, deadline, ignore);
   else if (offer_) calls_.call(leader, partial_offer{*offer_}, deadline, ignore);
+  // The empty one has freed the names of the streams that waited here.
+  if (offer_ && offer_->is_empty() && has_offered()) offer_.reset();
   if (!removed_.empty())
     calls_.call(leader, removals_done{{}, {removed_.begin(), removed_.end()}}, deadline, ignore);
 }
