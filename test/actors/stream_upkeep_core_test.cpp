@@ -27,7 +27,7 @@ struct upkept_bucket {
 
   void turn() {
     usage.used = static_cast<std::int64_t>(store->totals().bytes);
-    upkeep->advance(*commits, false, now);
+    upkeep->advance(*commits, false, -1, now);
     if (const auto unit = commits->take_unit(now)) {
       REQUIRE(unit->messages->run());
       commits->on_committed(*unit, now);
@@ -118,6 +118,10 @@ TEST_CASE("upkeep: busy streams share the room of the node") {
   CHECK(slack({.writers = 1}) >= 32 << 20);
   CHECK(slack({.room = 32 << 20, .writers = 16}) == 1 << 20);
   CHECK(slack({.room = -(40 << 20), .writers = 1}) == 64 << 10);
+  CHECK(slack({.writers = 1, .account_limit = 8 << 20}) >= 32 << 20);
+  core = upkeep_core(storage::medium::memory, 0s);
+  CHECK(slack({.writers = 64}) == 1 << 20);
+  CHECK(slack({.writers = 64, .account_limit = 8 << 20}) == 64 << 10);
 }
 
 TEST_CASE("upkeep: publishers wait only while a compaction can help") {

@@ -10,7 +10,8 @@ stream_upkeep::stream_upkeep(storage::stream_store& store, storage::medium kind,
   taken_.set(store.space().taken);
 }
 
-void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) {
+void stream_upkeep::advance(commit_core& commits, bool is_disk_full, std::int64_t account_limit,
+                            nanos now) {
   const storage::store_state state = store_.totals();
   if (state.last != seen_.last || state.messages != seen_.messages) core_.on_change(now);
   seen_ = state;
@@ -22,7 +23,8 @@ void stream_upkeep::advance(commit_core& commits, bool is_disk_full, nanos now) 
   node_space node{.writers = node_.writers.load(relaxed),
                   .is_compacting = node_.compacting.load(relaxed) > 0,
                   .spare_given_up =
-                      is_disk_full ? storage::disk_reserve::size_for(node_.taken_bytes()) : 0};
+                      is_disk_full ? storage::disk_reserve::size_for(node_.taken_bytes()) : 0,
+                  .account_limit = account_limit};
   if (const std::int64_t limit = usage_.limit.load(relaxed); limit >= 0)
     node.room = std::min(limit, node.room) - usage_.used.load(relaxed) - node_.waste.load(relaxed);
 

@@ -21,7 +21,7 @@ public:
                 space_meter& node, nanos now);
 
   /// Before each unit is taken.
-  void advance(commit_core& commits, bool is_disk_full, nanos now);
+  void advance(commit_core& commits, bool is_disk_full, std::int64_t account_limit, nanos now);
   void on_committed(const commit_unit& unit, nanos now);
   /// The files keep their space, but other streams must not wait for their compaction.
   void on_failure();

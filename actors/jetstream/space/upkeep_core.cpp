@@ -42,8 +42,11 @@ void upkeep_core::on_change(nanos now) {
 storage::space_rule upkeep_core::rule_for(const storage::store_space& own,
                                           const node_space& node) const {
   const medium_allowance& may = allowance_of(kind_);
+  // Memory is scarce, so a small account may not waste that of the whole node.
+  const bool is_by_account = kind_ == storage::medium::memory && node.account_limit >= 0;
+  const std::int64_t room = is_by_account ? std::min(node.room, node.account_limit) : node.room;
   const std::int64_t shared =
-      std::clamp<std::int64_t>((node.room + may.reserve / 2) / 4, 0, may.most_slack);
+      std::clamp<std::int64_t>((room + may.reserve / 2) / 4, 0, may.most_slack);
   storage::space_rule rule;
   rule.slack =
       std::max(may.least_slack,

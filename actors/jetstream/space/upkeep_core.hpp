@@ -22,6 +22,7 @@ struct node_space {
   std::int64_t writers = 0;
   bool is_compacting = false;
   std::uint64_t spare_given_up = 0; // on a full disk: all the room there is
+  std::int64_t account_limit = -1;  // of this stream; below 0: none
 };
 
 class upkeep_core {

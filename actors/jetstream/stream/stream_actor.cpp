@@ -258,7 +258,8 @@ void stream_actor::check_role_files() {
 }
 
 void stream_actor::advance_upkeep() {
-  upkeep_->advance(*commits_, !is_in_memory() && setup_.tools->reserve->is_full(), home().now());
+  upkeep_->advance(*commits_, !is_in_memory() && setup_.tools->reserve->is_full(),
+                   core_->usage().account().limit.load(std::memory_order_relaxed), home().now());
 }
 
 // Writing.
