@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/jetstream/api/common_answers.hpp"
+#include "actors/jetstream/meta/admission.hpp"
 #include "actors/jetstream/meta/remote_streams.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -21,6 +22,17 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds report_patience{2}, restores_timeout{1};
+
+constexpr std::chrono::seconds figures_lag{1};
+
+bool is_scaling_without_room(const change_call& call, const call_reply& reply,
+                             const api_router& router) {
+  if (call.what != api_call::stream_update || reply.response.empty()) return false;
+  const assignment_ptr stream = router.find(call.account, call.stream);
+  const stream_config next = outline_stream_config(call.stream, call.body);
+  return stream && std::max<std::int64_t>(next.num_replicas, 1) != std::ssize(stream->goal())
+         && reply.response == error_response(call.what, lack_of_room(next.storage));
+}
 
 } // namespace
 
@@ -164,7 +176,17 @@ void catalog_requests::ask_for_change(const routed_ptr& r, const change_call& ca
 /// The stream's leader gives the answer, behind its interest in the stream's subjects.
 void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
   const bool creates = call.what == api_call::stream_create;
-  ask_for_change(r, call, [this, r, creates](const call_reply& reply) {
+  ask_for_change(r, call, [this, r, call, creates](const call_reply& reply) {
+    // A purge may have made room that the leader has not heard of yet.
+    if (const nanos heard = r->began + figures_lag;
+        context_.now() < heard && is_scaling_without_room(call, reply, router_)) {
+      const auto repeat = [this, r, call, heard] {
+        if (context_.now() < heard) return false;
+        propose(r, call);
+        return true;
+      };
+      return router_.await(r, repeat, [r, refusal = reply.response] { r->respond(refusal); });
+    }
     if (reply.streams.size() != 1) return r->respond(reply.response);
     if (reply.has_changed)
       r->front.advise_action(r->request->account, reply.streams[0].name,
