@@ -143,7 +143,8 @@ TEST_CASE("jetstream rules: a search that cannot finish refuses") {
 TEST_CASE("jetstream requests: bytes and values are bounded") {
   CHECK(count_json_values(R"({"a":[1,2,"n,{\",["],"b":"\\"} null)") == 6);
   CHECK_FALSE(is_oversized_request('"' + std::string(max_request_bytes - 2, ',') + '"'));
-  CHECK(is_oversized_request(std::string(max_request_bytes + 1, ' ')));
+  CHECK(is_oversized_request(std::string(max_request_bytes + 1, 'x')));
+  CHECK_FALSE(is_oversized_request("{}" + std::string(max_request_bytes, ' ')));
   CHECK_FALSE(is_oversized_request(std::string(max_request_values, ',') + ' '));
   CHECK(is_oversized_request(std::string(max_request_values + 1, ',')));
 }
