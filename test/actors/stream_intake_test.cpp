@@ -273,3 +273,20 @@ TEST_CASE("stream intake: only a service import passes on the reply of a fast ba
   CHECK(f.publish("a", info, {}, "_R_.x.1") == R"({"stream":"S","seq":1,"batch":"f","count":1})");
   CHECK(f.publish("a", info) == R"({"stream":"S","seq":2})");
 }
+
+TEST_CASE("stream intake: open atomic batches go on at a successor, and count there",
+          "[jetstream]") {
+  stream_fixture old(with_batches), next(with_batches);
+  old.publish("a", in_batch("kept", 1), "first");
+  old.publish("b", in_batch("idle", 1));
+  const std::int64_t bytes = old.facts.batches->node.staged_bytes;
+  next.intake->atomic().resume(old.intake->atomic().take_all(), next.now);
+  CHECK(old.facts.batches->node.staged_bytes.load() == 0);
+  CHECK(old.facts.batches->node.open_atomic.load() == 0);
+  CHECK(next.facts.batches->node.staged_bytes.load() == bytes);
+  next.publish("a", in_batch("kept", 2, true));
+  CHECK(next.messages("a") == 2);
+  next.pass(10s);
+  CHECK(next.messages() == 2);
+  CHECK(next.facts.batches->node.staged_bytes.load() == 0);
+}

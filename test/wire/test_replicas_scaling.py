@@ -74,6 +74,17 @@ class Scaling(MemberCase):
             self.settled(count)
             self.assertTrue(self.a.publish("s.a", "", header(Nats_Msg_Id="job"))["duplicate"])
 
+    def test_an_open_atomic_batch_goes_along(self) -> None:
+        self.begin("", "", "")
+        self.stream("S", 1, allow_atomic=True)
+        for seq, count in (1, 3), (2, 1):
+            self.assertFalse(self.a.ask("s.a", f"part {seq}", header(Nats_Batch_Id="b", Nats_Batch_Sequence=seq))[1])
+            self.update(num_replicas=count)
+            self.settled(count)
+        answer = self.a.publish("s.a", "part 3", header(Nats_Batch_Id="b", Nats_Batch_Sequence=3, Nats_Batch_Commit=1))
+        self.assertEqual((answer.get("error"), answer["seq"]), (None, 3))
+        self.assertEqual(self.a.bodies("S"), {seq: b"part %d" % seq for seq in (1, 2, 3)})
+
     def test_a_scaling_names_the_server_that_it_waits_for_and_outlives_a_restart(self) -> None:
         nodes = self.begin("", "", "")
         self.kill(nodes[2])

@@ -70,6 +70,7 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   job.files = setup.files = place->files;
   setup.store = place->store;
   if (setup.group) join_group(parts, job, setup);
+  setup.inherited_batches = std::move(job.carried.legacy.batches);
   setup.inherited_ids = std::exchange(job.carried, {}).legacy.ids;
   choose_role(setup);
   auto spawned = spawn_stream(parts.front->gate_of(job.account, job.name).home(), std::move(setup));

@@ -3,6 +3,7 @@
 #include <deque>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/value_text.hpp"
 
 namespace troupe::jetstream {
@@ -92,7 +93,7 @@ objection atomic_batches::check_count(const incoming_message& m, std::uint64_t s
 publish_result atomic_batches::commit(const batch& staged, const incoming_message& last,
                                       std::int64_t now, held_answers& out) {
   std::deque<incoming_message> all;
-  for (const staged_message& m : staged.messages)
+  for (const batch::message& m : staged.messages)
     all.emplace_back(message_origin::client, m.subject, m.headers, m.body);
   if (!is_end_of_batch(last))
     all.emplace_back(message_origin::client, last.subject, last.headers, last.body);
@@ -124,6 +125,23 @@ void atomic_batches::expire(std::int64_t now, held_answers& out) {
     count_bytes(-idle.bytes);
     replies_.announce_abandoned(id, "timeout", now, out);
   });
+}
+
+staged_batches atomic_batches::take_all() {
+  staged_batches all = open_.take_all();
+  count_bytes(-staged_bytes_);
+  return all;
+}
+
+void atomic_batches::resume(staged_batches all, std::int64_t now) {
+  invariant(all.empty() || !has_open());
+  for (auto at = all.begin(); at != all.end(); at = all.erase(at)) {
+    auto& [id, one] = *at;
+    batch* fresh = shared_bytes_.fits(one.bytes, max_node_bytes) ? open_.open(id, now) : nullptr;
+    if (fresh == nullptr) continue;
+    count_bytes(one.bytes);
+    *fresh = std::move(one);
+  }
 }
 
 void atomic_batches::count_bytes(std::int64_t more) {

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "actors/jetstream/stream/open_batches.hpp"
 #include "actors/jetstream/stream/publish_replies.hpp"
+#include "actors/jetstream/stream/staged_batch.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 
 namespace troupe::jetstream {
@@ -29,16 +29,15 @@ public:
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now, held_answers& out);
 
+  /// Closes them all, for `resume` of the stream's next actor.
+  staged_batches take_all();
+  /// Before the first publish. A batch that the limits have no room for any more stays closed.
+  void resume(staged_batches all, std::int64_t now);
+
 private:
   static constexpr std::int64_t max_stream_bytes = 128 << 20, max_node_bytes = 1 << 30;
 
-  struct staged_message {
-    std::string subject, headers, body;
-  };
-  struct batch {
-    std::vector<staged_message> messages;
-    std::int64_t bytes = 0;
-  };
+  using batch = staged_batch;
 
   objection admit(const std::string& id, const batch& to, incoming_message& m, std::uint64_t seq,
                   std::int64_t now, held_answers& out);

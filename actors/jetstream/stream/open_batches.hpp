@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "actors/jetstream/stream/batch_limits.hpp"
 #include "actors/jetstream/stream/due_work.hpp"
@@ -66,6 +67,13 @@ public:
   void clear() {
     on_node_.add(-std::ssize(by_id_));
     by_id_.clear();
+  }
+  std::map<std::string, Batch> take_all() {
+    std::map<std::string, Batch> all;
+    for (auto& [id, one] : by_id_)
+      all.emplace(id, std::move(one.batch));
+    clear();
+    return all;
   }
   template <class F>
   void for_each(F visit) const {

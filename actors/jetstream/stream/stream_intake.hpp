@@ -46,6 +46,7 @@ public:
   std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
   bool has_atomic_batches() const { return atomic_.has_open(); }
+  atomic_batches& atomic() { return atomic_; }
   fast_batches& fast() { return fast_; }
   /// Hands out the messages that wait for a read, unanswered.
   void give_back_waiting(const std::function<void(const published_message&)>& take);

@@ -57,6 +57,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   core_ = &core;
   commits_ = &commits;
   if (!intake_) intake_.emplace(core, setup_.facts, setup_.account->name());
+  intake_->atomic().resume(std::exchange(setup_.inherited_batches, {}), read_time());
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
   if (setup_.group) consumers_->keep_activities(stored);

@@ -15,6 +15,7 @@
 #include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
+#include "actors/jetstream/stream/staged_batch.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
@@ -71,6 +72,7 @@ struct group_setup {
 struct stream_legacy {
   std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
   std::vector<known_id> ids; // of removed messages, the newest first
+  staged_batches batches{};
 };
 
 struct stream_setup {
@@ -86,6 +88,7 @@ struct stream_setup {
   catalog_place place;
   std::optional<group_setup> group;
   std::vector<known_id> inherited_ids; // of a `stream_legacy`
+  staged_batches inherited_batches{};  // the same
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
   std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
 };
