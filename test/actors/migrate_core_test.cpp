@@ -79,12 +79,14 @@ TEST_CASE("migration: a marked configuration gives the original back") {
   const stream_config original =
       planned("A",
               R"("name":"S","subjects":["a","b.>"],"storage":"file","no_ack":true,)"
+              R"("max_msg_size":8,)"
               R"("allow_direct":true,"republish":{"src":">","dest":"r.>"},"metadata":{"k":"v"})")
           .config;
   CHECK(!is_marked_as_moved(original));
   CHECK(probed_config(original).subjects == texts{"a", "b.>", "$TROUPE.MOVED.S"});
   stream_config moved = moved_config(original);
   CHECK((moved.subjects == texts{"$TROUPE.MOVED.S"} && !moved.republish && !moved.allow_direct));
+  CHECK(moved.max_msg_size == std::ssize(probe_headers));
   moved.metadata["_nats.ver"] = "2.15.3";
   CHECK(is_marked_as_moved(moved));
   CHECK(unmoved_config(moved) == original);

@@ -176,6 +176,21 @@ class AtRest(MigrationCase):
         wait_until(lambda: 'it stores "to_b.>" of account "A"' in self.migrate("--stream", "IMPORTED", code=1), "the refusal")
         self.assertEqual(self.served_here(), {"BOTH"})
 
+    def test_a_stream_moves_only_if_its_last_message_is_known(self) -> None:
+        """nats-server refuses a probe of these before it looks at the sequence."""
+        self.begin()
+        self.make("TINY", max_msg_size=8, deny_delete=True)
+        self.assertEqual(self.a.insist("tiny.a", "x")["seq"], 1)
+        for name, more in ("FILE", {}), ("MEMORY", {"storage": "memory"}), ("LOCKED", {"deny_delete": True}):
+            self.make(name, allow_msg_counter=True, **more)
+            self.a.insist(f"{name.lower()}.a", "", header(Nats_Incr="+1"))
+        streams = ("TINY", "FILE", "MEMORY", "LOCKED")
+        before = view(self.a, *streams)
+        failures = {e["stream"]: e["text"] for e in self.events(code=1) if e["event"] == "failed"}
+        self.assertEqual(list(failures), ["LOCKED"], failures)
+        self.assertIn("one replica for the move", failures["LOCKED"])
+        self.assertEqual(view(self.a, *streams), before)
+
     def test_a_consumer_of_new_messages_keeps_its_start(self) -> None:
         nodes = self.begin()
         self.make("S")

@@ -69,6 +69,11 @@ result<void> foreign_api::update(const stream_config& config) {
   return read_foreign(ask("STREAM.UPDATE." + config.name, to_json(config)), read_foreign_success);
 }
 
+result<void> foreign_api::await_proposals(const std::string& stream) {
+  return read_foreign(ask("STREAM.MSG.DELETE." + stream, R"({"seq":0,"no_erase":true})"),
+                      read_vain_deletion);
+}
+
 result<void> foreign_api::pause(const std::string& stream, std::span<const pause_change> changes) {
   result<void> outcome;
   while (!changes.empty()) {

@@ -27,6 +27,9 @@ public:
   /// Without those of mirrors and sources that their streams make anew.
   result<std::vector<foreign_consumer>> consumers(const std::string& stream);
   result<void> update(const stream_config& config);
+  /// Returns when the stream's leader has applied all that it had proposed. It asks to delete
+  /// message 0, which no stream has; `deny_delete` makes it fail.
+  result<void> await_proposals(const std::string& stream);
   /// A consumer that is gone is no error.
   result<void> pause(const std::string& stream, std::span<const pause_change> changes);
   /// For each sequence the first message at or after it, or `not_found`.

@@ -235,6 +235,15 @@ std::optional<std::uint64_t> read_refused_last(std::string_view json) {
   return last;
 }
 
+result<void> read_vain_deletion(std::string_view json) {
+  result<void> answer = read_foreign_success(json);
+  // A deletion that is not permitted has the same code as the first one.
+  if (answer || answer.error().context == "no message found"
+      || answer.error().context == "sequence 0 not found")
+    return {};
+  return answer;
+}
+
 std::string foreign_call_headers(std::string_view account, std::string_view server,
                                  std::string_view cluster, std::string_view client_headers) {
   std::string caller;

@@ -74,6 +74,8 @@ result<foreign_server> read_foreign_server(std::string_view json);
 result<std::vector<std::string>> read_foreign_accounts(std::string_view json);
 /// From the refusal of a publish that expects another last sequence.
 std::optional<std::uint64_t> read_refused_last(std::string_view json);
+/// The answer to the deletion of a message that does not exist. An error: the stream has not tried.
+result<void> read_vain_deletion(std::string_view json);
 
 /// The headers of a call in the system account. Of `client_headers` only those pass that the API
 /// reads: another one could name another account.

@@ -229,6 +229,12 @@ private:
       fail(one.account, name, "its subjects begin with a wildcard. Move with a stop");
       return false;
     }
+    if (one.config.allow_msg_counter && one.config.deny_delete && has_proposals(one.config)) {
+      fail(one.account, name,
+           "nats-server does not tell the last message of a counter with `deny_delete`. Give it "
+           "one replica for the move");
+      return false;
+    }
     if (may_copy_again(one)
         && !accepts(one.account, name,
                     "nats-server does not tell how far its sources have come, so finished messages "

@@ -1,6 +1,7 @@
 #include "actors/jetstream/migrate/moved_config.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "protocol/subject/subject.hpp"
@@ -16,6 +17,7 @@ void copy_taken_fields(const stream_config& from, stream_config& to) {
   to.allow_direct = from.allow_direct;
   to.mirror_direct = from.mirror_direct;
   to.no_ack = from.no_ack;
+  if (from.max_msg_size > 0) to.max_msg_size = from.max_msg_size; // a mark of 0.1.0 has none
 }
 
 } // namespace
@@ -28,6 +30,10 @@ bool can_be_probed(const stream_config& stream) {
   return !stream.no_ack || std::ranges::none_of(stream.subjects, [](const std::string& subject) {
     return has_wildcard(token_at(subject, 1));
   });
+}
+
+bool has_proposals(const stream_config& stream) {
+  return stream.num_replicas > 1 && !stream.sealed && !stream.mirror;
 }
 
 bool is_marked_as_moved(const stream_config& stream) { return stream.metadata.contains(moved_key); }
@@ -52,6 +58,8 @@ stream_config probed_config(const stream_config& original) {
 stream_config moved_config(const stream_config& original) {
   stream_config out = probed_config(original);
   if (!original.mirror) out.subjects = {probe_subject(original)};
+  if (!original.mirror && out.max_msg_size > 0)
+    out.max_msg_size = std::max(out.max_msg_size, static_cast<std::int32_t>(probe_headers.size()));
   out.republish.reset();
   out.allow_direct = out.mirror_direct = false;
   return out;

@@ -22,6 +22,8 @@ inline constexpr std::string_view probe_headers =
 
 /// False: nats-server lets it have its subjects only without PubAcks.
 bool can_be_probed(const stream_config& stream);
+/// It may have accepted publishes that its info does not count yet.
+bool has_proposals(const stream_config& stream);
 bool is_marked_as_moved(const stream_config& stream);
 /// As it was before a move, and without the metadata that servers add.
 stream_config unmoved_config(stream_config stream);
