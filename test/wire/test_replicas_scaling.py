@@ -234,6 +234,17 @@ class Moves(MemberCase):
         self.assertEqual(self.a.bodies(), self.acked)
         self.assertEqual(self.a.api("CONSUMER.INFO.S.C")["num_pending"], 10)
 
+    def test_a_restore_takes_the_subjects_of_a_stream_that_was_just_deleted(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream()
+        client = Asker(self, nodes[0].server, **self.login)
+        config, archive = snapshot(client, "S")
+        for _ in range(3):
+            self.a.api("STREAM.DELETE.S")
+            self.a.create("T", subjects=config["subjects"], num_replicas=3)
+            self.a.api("STREAM.DELETE.T")
+            self.assertNotIn("error", restore(client, config, archive))
+
     def test_a_restore_is_answered_although_a_server_fails_meanwhile(self) -> None:
         nodes = self.begin("", "", "")
         self.system.api("META.LEADER.STEPDOWN", {"placement": {"preferred": "n0"}})
