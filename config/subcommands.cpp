@@ -123,6 +123,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        {json, timeout, flag("--account", "<name>", "The stream's account (default: $G)"),
         flag("--subject", "<filter>", "Only the letters with such a subject"),
         flag("--origin", "<stream>", "Only those of this stream, also if no consumer fits them"),
+        flag("--force", "", "With --origin: also those that may be forged"),
         flag("--count", "<number>", "At most so many"),
         flag("--dry-run", "", "Check and count them, and change nothing")},
        ""},

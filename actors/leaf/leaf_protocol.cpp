@@ -220,11 +220,24 @@ void leaf_protocol::apply(const leaf_info_ptr& self) {
 // -- interest and messages ------------------------------------------------------------------------
 
 void leaf_protocol::deliver(const peer_op& message) {
-  if (!may_be_consumer_call(message.subject)) return bind_and_take(message, true);
+  if (message.header_bytes <= 0) return check_consumer_call(message, true);
+  const auto to =
+      claimed_origin(message.payload.substr(0, static_cast<size_t>(message.header_bytes)));
+  if (!to || (!to->empty() && core_.permissions().may_receive(*to)))
+    return check_consumer_call(message, true);
+  peer_op marked = message;
+  const std::string payload =
+      mark_claimed_origin(message.payload, marked.header_bytes, parts_.rules->self.max_payload);
+  marked.payload = payload;
+  check_consumer_call(marked, false);
+}
+
+void leaf_protocol::check_consumer_call(const peer_op& message, bool is_in_block) {
+  if (!may_be_consumer_call(message.subject)) return bind_and_take(message, is_in_block);
   const std::string letters =
       requested_dead_letter(message.subject, message.payload, message.header_bytes);
   if (letters.empty() || core_.permissions().may_receive(letters))
-    return bind_and_take(message, true);
+    return bind_and_take(message, is_in_block);
   peer_op marked = message;
   const std::string payload =
       deny_dead_letter(message.payload, marked.header_bytes, parts_.rules->self.max_payload);

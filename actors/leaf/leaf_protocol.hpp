@@ -74,6 +74,7 @@ private:
   void probe_answered(int32_t number) override { connection().take_probe_answer(number); }
   void change_interest(const peer_op& change) override { connection().take_interest(change); }
   void deliver(const peer_op& message) override;
+  void check_consumer_call(const peer_op& message, bool is_in_block);
   void bind_and_take(const peer_op& message, bool is_in_block);
 
   void apply(const leaf_limits& limits);

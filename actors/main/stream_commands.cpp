@@ -43,7 +43,7 @@ result<bool> run_with(jetstream::api_client* server, const config::operator_comm
     return jetstream::run_redrive(*server,
                                   {command.account, command.stream, command.subject,
                                    static_cast<std::uint64_t>(command.count), command.dry_run,
-                                   command.origin},
+                                   command.origin, command.force},
                                   out);
   const bool writes = command.name == "backup";
   storage::posix_file_system files(writes ? storage::file_access::read_write

@@ -34,6 +34,18 @@ constexpr nanos watch_interval = std::chrono::seconds(1);
 /// How long other servers' events of a traced request are awaited, after each of them.
 constexpr nanos trace_patience = std::chrono::seconds(10);
 
+/// `payload` keeps the new bytes of the imported message.
+void replace_import_headers(message& there, std::string block, const std::string& trace_to, std::string& payload) {
+  if (!trace_to.empty()) block = set_header(block, trace_destination_header, trace_to);
+  const std::string_view body = there.payload.substr(there.headers().size());
+  there.header_bytes = static_cast<int32_t>(block.size());
+  const bool is_claimed = claimed_origin(block).has_value();
+  payload = std::move(block.append(body));
+  if (is_claimed) payload = mark_claimed_origin(payload, there.header_bytes, -1);
+  there.payload = payload;
+  there.owner = nullptr;
+}
+
 uint64_t random_token() {
   uint64_t raw;
   randombytes_buf(&raw, sizeof raw);
@@ -131,14 +143,8 @@ bool exchange::serve(const account_links& importer, const service_import& import
   // The header tells a stream that the request is imported, also if no client has published it.
   if (who.empty() && !requested_dead_letter(*subject, m.payload, m.header_bytes).empty()) who = "{}";
   std::string payload;
-  if (!who.empty() || !trace_to.empty()) {
-    std::string block = who.empty() ? std::string(m.headers()) : with_requester(m, who);
-    if (!trace_to.empty()) block = set_header(block, trace_destination_header, trace_to);
-    there.header_bytes = static_cast<int32_t>(block.size());
-    payload = block.append(m.payload.substr(m.headers().size()));
-    there.payload = payload;
-    there.owner = nullptr;
-  }
+  if (!who.empty() || !trace_to.empty() || claimed_origin(m.headers()))
+    replace_import_headers(there, who.empty() ? std::string(m.headers()) : with_requester(m, who), trace_to, payload);
   std::unique_ptr<service_latency> latency;
   if (import.latency) [[unlikely]]
     latency = measure(import, m, from);

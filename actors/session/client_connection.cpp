@@ -117,14 +117,22 @@ bool client_connection::publish(const op& o) {
                            .hurry = client_.pacing.hurry(),
                            .origin = this,
                            .trace = trace_.get()};
-  const bool delivered = client_.access.is_restricted() && may_be_consumer_call(o.subject)
-                             ? route_consumer_call(m)
+  const bool delivered = client_.access.is_restricted()
+                                 && (may_be_consumer_call(o.subject)
+                                     || (o.header_bytes > 0 && claimed_origin(m.headers())))
+                             ? route_with_marks(m)
                              : route(m);
   home().run_early_flushes();
   return delivered;
 }
 
-bool client_connection::route_consumer_call(routing::message m) {
+bool client_connection::route_with_marks(routing::message m) {
+  std::string claimed;
+  if (const auto to = claimed_origin(m.headers()); to && (to->empty() || !may_publish(*to))) {
+    claimed = mark_claimed_origin(m.payload, m.header_bytes, core_.max_payload());
+    m.payload = claimed;
+    m.owner = nullptr;
+  }
   const std::string letters = requested_dead_letter(m.subject, m.payload, m.header_bytes);
   if (letters.empty()) return route(m);
   const auto& links = client_.access.shard().links();

@@ -124,7 +124,7 @@ private:
   server_info info() const;
   bool deliver_traced(routing::subscription& sub, const routing::message& m);
   [[gnu::cold]] bool publish_untraced(routing::message m);
-  [[gnu::cold]] bool route_consumer_call(routing::message m);
+  [[gnu::cold]] bool route_with_marks(routing::message m);
   bool route(const routing::message& m) {
     return hides_trace_ ? publish_untraced(m) : client_.access.shard().publish_parsed(m, &client_);
   }

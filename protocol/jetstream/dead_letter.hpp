@@ -22,6 +22,8 @@ struct dead_letter_origin {
 inline constexpr std::string_view dead_stream_header = "Troupe-Dead-Stream";
 inline constexpr std::string_view dead_consumer_header = "Troupe-Dead-Consumer";
 inline constexpr std::string_view dead_subject_header = "Troupe-Dead-Subject";
+/// The letter's sender may not publish to its origin: see `dead_letter_access.hpp`.
+inline constexpr std::string_view dead_claimed_header = "Troupe-Dead-Claimed";
 
 /// With a `Nats-Msg-Id` that is the same for each attempt.
 std::string dead_letter_headers(std::string_view own, const dead_letter_origin& from);

@@ -3,13 +3,17 @@
 #include <algorithm>
 
 #include "protocol/headers.hpp"
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe {
 namespace {
 
 constexpr std::string_view letter_denied_header = "Troupe-Denied";
+constexpr std::size_t longest_claimed_origin = 4096; // permissions cache their subjects
 
 std::string_view leading_headers(std::string_view payload, std::int32_t header_bytes) {
   return payload.substr(0, static_cast<std::size_t>(std::max(header_bytes, 0)));
@@ -53,6 +57,35 @@ std::string deny_dead_letter(std::string_view payload, std::int32_t& header_byte
 bool may_choose_dead_letter(std::string_view headers) {
   return !find_header(headers, letter_denied_header) && !find_header(headers, "Nats-Request-Info")
          && !find_header(headers, "Nmqtt-Pub");
+}
+
+std::optional<std::string_view> claimed_origin(std::string_view headers) {
+  const std::size_t at = find_header_key(headers, dead_subject_header);
+  if (at == std::string_view::npos) return std::nullopt;
+  const std::string_view subject = find_header(headers, dead_subject_header).value_or("");
+  const bool is_clear = subject.size() <= longest_claimed_origin
+                        && is_valid_publish_subject(subject)
+                        && !find_header(headers.substr(at), dead_subject_header);
+  return is_clear ? subject : std::string_view();
+}
+
+std::string mark_claimed_origin(std::string_view payload, std::int32_t& header_bytes,
+                                std::int64_t max_payload) {
+  static_assert(dead_claimed_header.size() == dead_subject_header.size());
+  const std::size_t at =
+      find_header_key(leading_headers(payload, header_bytes), dead_subject_header);
+  invariant(at != std::string_view::npos);
+  std::string out(payload), line;
+  append_header_line(line, dead_claimed_header, "true");
+  if (payload.substr(0, at).ends_with("\r\n" + line)) return out; // by an earlier hop
+  if (max_payload >= 0 && std::ssize(out) + std::ssize(line) > max_payload) {
+    dead_claimed_header.copy(&out[at], dead_claimed_header.size());
+  } else {
+    // In front of the origin, so that no reader of a malformed block sees only that.
+    out.insert(at, line);
+    header_bytes += static_cast<std::int32_t>(line.size());
+  }
+  return out;
 }
 
 } // namespace troupe

@@ -5,10 +5,14 @@
 // the request changes the subject. So the first marks the request, and the second refuses it. A
 // forged mark only takes rights away.
 //
+// `troupe redrive` publishes for the sender of a letter in the same way. So a message that poses as
+// a letter gets a mark on its way into the account, unless its sender may publish to its origin.
+//
 // Pure, and safe on any bytes.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,5 +36,14 @@ std::string deny_dead_letter(std::string_view payload, std::int32_t& header_byte
 
 /// False for a marked request, and for one that has come through an import or from MQTT.
 bool may_choose_dead_letter(std::string_view headers);
+
+/// The subject to which a redrive would publish this message. Nothing: it does not pose as a dead
+/// letter. Empty: it names several, or one that permissions cannot judge.
+std::optional<std::string_view> claimed_origin(std::string_view headers);
+
+/// The payload of a message that has a `claimed_origin`, with `dead_claimed_header`. Updates
+/// `header_bytes`. If that would exceed `max_payload`, the header of the origin gets this name.
+std::string mark_claimed_origin(std::string_view payload, std::int32_t& header_bytes,
+                                std::int64_t max_payload);
 
 } // namespace troupe

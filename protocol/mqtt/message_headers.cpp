@@ -32,7 +32,8 @@ bool is_plain_value(std::string_view value) {
   return std::none_of(value.begin(), value.end(), is_control) && trim_blanks(value) == value;
 }
 
-/// Servers obey `Nats-` headers, and only the message id is a client's business.
+/// Servers obey `Nats-` headers, and only the message id is a client's business. A redrive obeys
+/// those of dead letters.
 bool is_plain_name(std::string_view name) {
   const auto begins_with = [&](std::string_view prefix) {
     return same_ignoring_case(name.substr(0, prefix.size()), prefix);
@@ -43,7 +44,7 @@ bool is_plain_name(std::string_view name) {
   };
   return name == message_id_header
          || (!name.empty() && std::all_of(name.begin(), name.end(), is_token)
-             && !begins_with(own_prefix) && !begins_with("Nats-")
+             && !begins_with(own_prefix) && !begins_with("Nats-") && !begins_with("Troupe-Dead-")
              && !same_ignoring_case(name, content_type_header));
 }
 

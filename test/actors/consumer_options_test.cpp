@@ -309,6 +309,25 @@ TEST_CASE("dead letters: a request names its subject in any spelling, and keeps 
   CHECK_FALSE(may_choose_dead_letter(mqtt::plain_block(0)));
 }
 
+TEST_CASE("dead letters: a claimed origin gets its mark within max_payload") {
+  const std::string letter = dead_letter_headers("", {"S", "C", "s.a", 7, 0, 3, "max_deliver"});
+  CHECK(claimed_origin(letter).value_or("none") == "s.a");
+  CHECK_FALSE(claimed_origin(empty_header_block));
+  CHECK(claimed_origin(add_header(letter, dead_subject_header, "pay")).value_or("none").empty());
+  CHECK(claimed_origin(set_header(letter, dead_subject_header, "s.*")).value_or("none").empty());
+  const std::string payload = letter + "body";
+  for (const std::int64_t room : {0, 100}) {
+    auto bytes = static_cast<std::int32_t>(letter.size());
+    const std::string marked = mark_claimed_origin(payload, bytes, std::ssize(payload) + room);
+    const std::string block = marked.substr(0, static_cast<std::size_t>(bytes));
+    CHECK(marked == block + "body");
+    CHECK(std::ssize(marked) <= std::ssize(payload) + room);
+    CHECK(find_header(block, dead_claimed_header).value_or("") == (room == 0 ? "s.a" : "true"));
+    CHECK(redriven_headers(block, "S", "id") == redriven_headers(letter, "S", "id"));
+    if (room > 0) CHECK(mark_claimed_origin(marked, bytes, 0) == marked);
+  }
+}
+
 TEST_CASE("dead letters: a consumer sends only those of its filters, to its subject") {
   consumer_config config = with("troupe.dead_letter", "dead");
   CHECK(dead_letter_subject(config, "b.1") == "dead");

@@ -8,7 +8,7 @@ import time
 import unittest
 from typing import Any
 
-from harness import Server, Timeout, pub, wait_until
+from harness import Server, Timeout, hpub, pub, wait_until
 from harness.commands import command, texts
 from harness.consumers import LONG, MS, ConsumerCase, seqs
 from harness.jetstream import header
@@ -23,11 +23,12 @@ ORDER = {"troupe.order_by": "2"}
 TENANTS = """jetstream { domain: hub }
 leafnodes { listen: "127.0.0.1:-1" }
 accounts {
-  A { jetstream: enabled, exports: [{service: "$JS.API.CONSUMER.>"}]
+  A { jetstream: enabled, exports: [{service: "$JS.API.CONSUMER.>"}, {service: "dead.pay"}]
+      imports: [{stream: {account: B, subject: feed}, to: "dead.feed"}]
       mappings: {"dead.mapped": [{destination: "pay.out", weight: 1}]}
       users: [{user: owner, password: p}, {user: worker, password: p, permissions: {publish: {deny: "pay.>"}}}] }
-  B { jetstream: enabled, users: [{user: importer, password: p}]
-      imports: [{service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "THEIRS.CONSUMER.>"}] }
+  B { jetstream: enabled, users: [{user: importer, password: p}], exports: [{stream: feed}]
+      imports: [{service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "THEIRS.CONSUMER.>"}, {service: {account: A, subject: "dead.pay"}}] }
 }
 """
 
@@ -219,6 +220,28 @@ class Replicas(ReplicaCase):
         importer.create("RELAY", subjects=["relay"], republish={"src": "relay", "dest": "THEIRS.CONSUMER.CREATE.S.C"})
         importer.store("relay", request("pay.out"))
         self.assertEqual(code(json.loads(audit.document()["response"])), 10094)
+
+    def test_redrive_publishes_only_where_the_sender_of_a_letter_may(self) -> None:
+        self.login = {"user": "owner", "pass": "p"}
+        self.form(TENANTS)
+        self.stream("PAY")
+        leader = self.stream("DEAD")
+        owner, via = self.at(leader), self.others(leader)[0].server
+        leaf = Server(config=f"leafnodes {{ remotes: [{remote(via, login='worker:p')}] }}")
+        self.addCleanup(leaf.stop)
+        worker, importer = (Caller(self, at, **self.login | {"user": user}) for at, user in ((via, "worker"), (leader.server, "importer")))
+        worker.consumer(stream="PAY", metadata={"troupe.dead_letter": "dead.pay"})
+        letter = header(Troupe_Dead_Stream="PAY", Troupe_Dead_Consumer="C", Troupe_Dead_Subject="pay.out")
+        for caller in (owner, worker, importer, Caller(self, leaf)):
+            caller.insist("dead.pay", "allowed" if caller is owner else "forged", letter)
+        importer.c.send(hpub("feed", letter, "forged"))
+        wait_until(lambda: len(owner.bodies("DEAD")) == 5, "the imported letter")
+        redrive = ("redrive", "DEAD", "--account", "A")
+        for more in ((), ("--origin", "PAY")):
+            lines = command(via, *redrive, *more, code=1)
+            self.assertEqual((sum("may be forged" in one["text"] for one in lines), owner.bodies("PAY")), (4, {1: b"allowed"}))
+        self.assertIn("needs --origin", command(via, *redrive, "--force", code=1)[0]["error"])
+        self.assertEqual(texts(command(via, *redrive, "--origin", "PAY", "--force"), "sent"), {"A PAY": "4 dead letters"})
 
     def test_a_linearizable_get_needs_a_majority(self) -> None:
         self.form()

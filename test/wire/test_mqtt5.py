@@ -47,11 +47,11 @@ class Properties(Mqtt5Case):
         subscriber, publisher = self.subscriber("sly"), self.connected()
         props = [("content_type", "a\r\nNats-Rollup: all")] + [("user", pair) for pair in (
             ("a", "b\r\n\r\nPING"), ("a: b\r\nc", "d"), ("Nats-Rollup", "all"), ("nats-trace-dest", "x"), ("Nmqtt-Pub", "2"),
-            ("Content-Type", "x"), ("", ""), ("a=b", "%41"), ("pad", " x "))]
+            ("Content-Type", "x"), ("", ""), ("a=b", "%41"), ("pad", " x "), ("Troupe-Dead-Subject", "pay"))]
         publisher.publish("sly", props=props)
         self.assertEqual(subscriber.receive().props, props[3:])  # without those that have control characters
         names = [line.split(b":")[0] for line in nats.read_op().split(b"\r\n")[2:] if line]
-        self.assertEqual(names, [b"Nmqtt-Pub", b"Nmqtt-Content-Type"] + [b"Nmqtt-User"] * 9)
+        self.assertEqual(names, [b"Nmqtt-Pub", b"Nmqtt-Content-Type"] + [b"Nmqtt-User"] * 10)
 
     def test_a_nats_request_is_answered_by_a_device(self):
         device = self.subscriber("ask")

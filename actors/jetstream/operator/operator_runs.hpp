@@ -50,6 +50,7 @@ struct redrive_wishes {
   std::uint64_t count = 0; // 0: all
   bool is_dry_run = false;
   std::string origin; // only the letters of this stream, whatever its consumers are; empty: all
+  bool takes_claimed = false; // also those whose sender may not publish to their origin
 };
 result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const run_output& out);
 

@@ -128,9 +128,16 @@ private:
 
   result<void> send_back(foreign_message& letter) {
     const std::string stream(find_header(letter.headers, dead_stream_header).value_or(""));
-    std::string subject(find_header(letter.headers, dead_subject_header).value_or(""));
+    const auto claimed = find_header(letter.headers, dead_claimed_header);
+    std::string subject(
+        find_header(letter.headers, dead_subject_header).value_or(claimed.value_or("")));
     if (!wishes_.origin.empty() && stream != wishes_.origin) return {};
     if (auto ok = check_origin(stream, subject); !ok) return ok;
+    if (claimed && !wishes_.takes_claimed)
+      return error{
+          errc::unavailable,
+          "it may be forged: it came through an import, or from a login that may not publish to "
+              + go_quote(subject)};
     if (wishes_.origin.empty())
       if (auto ok = check_sender(letter, stream, subject); !ok) return ok;
     if (!wishes_.is_dry_run) {
@@ -164,6 +171,8 @@ result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const
     return error{errc::malformed, go_quote(wishes.stream) + " is no name of a stream"};
   if (!wishes.subject.empty() && !is_valid_subject(wishes.subject))
     return error{errc::malformed, go_quote(wishes.subject) + " is no subject"};
+  if (wishes.takes_claimed && wishes.origin.empty())
+    return error{errc::malformed, "--force needs --origin"};
   const auto entered = server.enter(wishes.account);
   auto letters = entered ? server.stream(wishes.stream) : entered.error();
   if (!letters)

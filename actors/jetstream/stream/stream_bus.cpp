@@ -5,6 +5,7 @@
 #include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/rollback.hpp"
 
@@ -148,6 +149,15 @@ bool bus_subscriptions::deliver(routing::subscription& sub, const routing::messa
     if (m.trace->only()) return true; // or the publisher would get "no responders"
   }
   ++sub.delivered;
+  if (m.by_import && claimed_origin(m.headers())) [[unlikely]] {
+    routing::message marked = m;
+    const std::string payload =
+        mark_claimed_origin(m.payload, marked.header_bytes, bus_.max_payload());
+    marked.payload = payload;
+    marked.owner = nullptr;
+    on_message_(marked);
+    return true;
+  }
   on_message_(m);
   return true;
 }

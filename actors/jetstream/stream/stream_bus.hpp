@@ -22,14 +22,17 @@ namespace troupe::jetstream {
 class stream_bus final : public stream_port {
 public:
   /// `queue`: the group in which the stream subscribes; may be empty.
-  stream_bus(routing::account& account, stream_turns& turns, client_id id, std::string queue = {})
+  stream_bus(routing::account& account, stream_turns& turns, client_id id, std::string queue = {},
+             std::int64_t max_payload = -1)
       : account_(account), turns_(turns), id_(id), queue_(std::move(queue)),
-        consumer_queue_(queue_.empty() ? std::string() : queue_ + ".c") {}
+        consumer_queue_(queue_.empty() ? std::string() : queue_ + ".c"), max_payload_(max_payload) {
+  }
 
   const std::string& account_name() const { return account_.name(); }
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }
+  std::int64_t max_payload() const { return max_payload_; }
   std::string_view queue() const { return queue_; }
   /// Another group than the stream's, whose subjects may cover the acks and pulls of its consumers.
   std::string_view consumer_queue() const { return consumer_queue_; }
@@ -75,6 +78,7 @@ private:
   stream_turns& turns_;
   client_id id_;
   std::string queue_, consumer_queue_;
+  std::int64_t max_payload_; // -1: no limit
   held_messages* held_ = nullptr;
   std::function<void(std::string_view)> on_pull_;
   std::vector<notice> notices_;
