@@ -11,6 +11,7 @@
 #include "actors/links/link_trace.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/peer/offer_group.hpp"
@@ -343,9 +344,18 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     if (scope != offer_scope::cluster) return;
   }
   const std::optional<std::string> mapped = local_.map(p.m.subject);
+  std::string marked;
   if (mapped) {
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
     if (mapped->empty() || is_private_subject(*mapped)) return;
+    // The user's server could not tell this request by its alias, so it has checked nothing.
+    if (!is_consumer_creation(p.m.subject)
+        && !requested_dead_letter(*mapped, p.m.payload, p.m.header_bytes).empty()) {
+      constexpr int64_t longest_marked_request = 4096; // the next link's max_payload is unknown
+      marked = deny_dead_letter(p.m.payload, p.m.header_bytes, longest_marked_request);
+      p.m.payload = marked;
+      p.m.owner = nullptr;
+    }
     p.m.subject = *mapped;
     // The sender knew only the groups of the old subject. One server draws for the cluster.
     p.how.all_queues = scope == offer_scope::cluster

@@ -21,11 +21,14 @@ std::string_view leading_headers(std::string_view payload, std::int32_t header_b
 
 } // namespace
 
+bool is_consumer_creation(std::string_view subject) {
+  return subject.find("CONSUMER.CREATE.") != std::string_view::npos
+         || subject.find("CONSUMER.DURABLE.CREATE.") != std::string_view::npos;
+}
+
 std::string requested_dead_letter(std::string_view subject, std::string_view payload,
                                   std::int32_t header_bytes) {
-  if (subject.find("CONSUMER.CREATE.") == std::string_view::npos
-      && subject.find("CONSUMER.DURABLE.CREATE.") == std::string_view::npos)
-    return {};
+  if (!is_consumer_creation(subject)) return {};
   // JSON has other spellings of the key, all with an escape.
   if (payload.find(dead_letter_key) == std::string_view::npos
       && payload.find('\\') == std::string_view::npos)

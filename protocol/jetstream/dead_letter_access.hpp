@@ -23,6 +23,9 @@ inline bool may_be_consumer_call(std::string_view subject) {
   return subject.find("CONSUMER.") != std::string_view::npos;
 }
 
+/// By any prefix, too.
+bool is_consumer_creation(std::string_view subject);
+
 /// The subject for dead letters, if the message creates or updates a consumer with one.
 /// `header_bytes` is -1 without headers.
 std::string requested_dead_letter(std::string_view subject, std::string_view payload,

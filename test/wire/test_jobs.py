@@ -25,7 +25,7 @@ leafnodes { listen: "127.0.0.1:-1" }
 accounts {
   A { jetstream: enabled, exports: [{service: "$JS.API.CONSUMER.>"}, {service: "dead.pay"}]
       imports: [{stream: {account: B, subject: feed}, to: "dead.feed"}]
-      mappings: {"dead.mapped": [{destination: "pay.out", weight: 1}]}
+      mappings: {"dead.mapped": [{destination: "pay.out", weight: 1}], make: "$JS.API.CONSUMER.CREATE.S.C"}
       users: [{user: owner, password: p}, {user: worker, password: p, permissions: {publish: {deny: "pay.>"}}}] }
   B { jetstream: enabled, users: [{user: importer, password: p}], exports: [{stream: feed}]
       imports: [{service: {account: A, subject: "$JS.API.CONSUMER.>"}, to: "THEIRS.CONSUMER.>"}, {service: {account: A, subject: "dead.pay"}}] }
@@ -215,6 +215,7 @@ class Replicas(ReplicaCase):
                                       (importer, "THEIRS", {"pay.set": None, "dead.s": 10094})):
             self.at(leader).consumer(metadata={"troupe.dead_letter": "pay.set"})
             self.assertEqual({subject: code(caller.insist(f"{api}.CONSUMER.CREATE.S.C", request(subject))) for subject in expected}, expected)
+        self.assertEqual([code(Caller(self, leaf).insist("make", request(subject))) for subject in ("pay.set", "pay.out")], [None, 10094])
         # The importer's own stream sends the request.
         audit = self.reader(leader, "$JS.EVENT.ADVISORY.API")
         importer.create("RELAY", subjects=["relay"], republish={"src": "relay", "dest": "THEIRS.CONSUMER.CREATE.S.C"})
