@@ -50,6 +50,7 @@ struct stream_status {
   std::uint64_t restarts = 0;
   std::chrono::nanoseconds uptime{};
   bool awaits_release = false; // offline, and its files are kept for the later one that wrote them
+  bool is_in_transit = false;  // a change of peers fills or removes this replica
 };
 
 /// Of an account that has JetStream. Lists are in the order of the names.

@@ -23,9 +23,10 @@ std::string meta_fault(const observe::meta_snapshot& meta) {
   return meta.has_applied_catalog ? "" : "JetStream is still recovering meta layer";
 }
 
-std::string stream_fault(const observe::stream_status& s) {
+std::string stream_fault(const observe::stream_status& s, bool is_named) {
   if (!s.offline.empty()) return "could not be recovered: " + s.offline;
   if (!s.write_error.empty()) return "write error: " + s.write_error;
+  if (s.is_in_transit && !is_named) return "";
   return s.replica_trouble.empty() ? "" : "is not current: " + s.replica_trouble;
 }
 
@@ -36,7 +37,7 @@ std::vector<health_error> broken_streams(const health_request& r,
   std::vector<health_error> errors;
   for (const observe::jetstream_account_snapshot& account : all.accounts)
     for (const observe::stream_status& s : account.statuses)
-      if (const std::string why = stream_fault(s);
+      if (const std::string why = stream_fault(s, r.stream == s.name);
           !why.empty() && (!s.awaits_release || r.stream == s.name))
         errors.push_back({"STREAM", account.name, s.name, "",
                           "JetStream stream '" + account.name + " > " + s.name + "' " + why});

@@ -16,6 +16,8 @@ namespace troupe::http {
 namespace {
 
 constexpr std::chrono::seconds client_patience{2}, link_patience{2};
+/// An origin that scales or moves is away for a moment.
+constexpr std::chrono::seconds origin_patience{2};
 constexpr std::chrono::seconds stall_patience{30}, lag_patience{60};
 constexpr std::chrono::days certificate_notice{14};
 constexpr uint64_t lag_messages = 10'000;
@@ -361,7 +363,8 @@ private:
     const auto check_origin = [&](const stream_source_info& origin) {
       if (origin.error)
         add(kind::source_failed, title(" cannot read from " + go_quote(origin.name)),
-            origin.error->description);
+            origin.error->description)
+            .patience = origin_patience;
     };
     if (stream.info.mirror) check_origin(*stream.info.mirror);
     std::ranges::for_each(stream.info.sources, check_origin);

@@ -97,7 +97,7 @@ void check_replica(const observe::jetstream_account_snapshot& account,
   const cluster_info& group = *stream->info.cluster;
   if (group.leader.empty())
     add(problem_kind::no_stream_leader, " has no leader", why_leaderless(group), election_patience);
-  else if (!has_hole)
+  else if (!has_hole && !s.is_in_transit)
     add(problem_kind::replica_behind, " is not current on this server",
         s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
 }

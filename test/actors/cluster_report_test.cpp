@@ -4,6 +4,7 @@
 #include "actors/jetstream/report/election_grace.hpp"
 #include "actors/jetstream/report/figure_outbox.hpp"
 #include "actors/jetstream/report/leader_watch.hpp"
+#include "actors/jetstream/report/transit_grace.hpp"
 #include "test/catch.hpp"
 
 namespace troupe::jetstream {
@@ -110,6 +111,23 @@ TEST_CASE("cluster report: a short election is healthy, but not after a restart"
   CHECK(grace.step(electing, 20s));
   CHECK_FALSE(grace.step(faulty, 20s));
   CHECK_FALSE(grace.step(electing, 20s));
+}
+
+TEST_CASE("cluster report: only an added or removed replica is in transit", "[jetstream]") {
+  const transit_grace::standing learner{false, false, true}, lagging{false, true, true};
+  const transit_grace::standing current{true, true, true}, settled{false, true, false};
+  CHECK_FALSE(transit_grace(false).step(learner, 0s));
+  transit_grace added(true);
+  CHECK(added.step(lagging, 0s)); // without a log it takes all peers for voters
+  CHECK(added.step(learner, 1h));
+  CHECK_FALSE(added.step(current, 1h));
+  CHECK_FALSE(added.step(lagging, 1h));
+  CHECK(added.step(learner, 1h));
+  transit_grace stuck(true);
+  CHECK(stuck.step(settled, 10s));
+  CHECK(stuck.next_due() == 13s);
+  CHECK_FALSE(stuck.step(settled, 13s));
+  CHECK(stuck.next_due() == transit_grace::time::max());
 }
 
 TEST_CASE("cluster report: messages of figures are bounded, and leave none out", "[jetstream]") {

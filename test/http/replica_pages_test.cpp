@@ -80,6 +80,29 @@ TEST_CASE("replica pages: a catch-up is unhealthy at once and a problem after a 
   CHECK(node.problems_after(1s) == "replica_behind");
 }
 
+TEST_CASE("replica pages: a replica in transit counts only by name, or if it fails", "[http]") {
+  following_node node;
+  node.status.replica_trouble = "stream catching up";
+  node.status.is_in_transit = true;
+  CHECK(node.fault().empty());
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(1h).empty());
+  health_request named;
+  named.account = "A";
+  named.stream = "S";
+  CHECK(node.fault(named) == "JetStream stream 'A > S' is not current: stream catching up");
+  node.status.write_error = "no space";
+  CHECK(node.fault() == "JetStream stream 'A > S' write error: no space");
+}
+
+TEST_CASE("replica pages: an origin may be away for a moment", "[http]") {
+  following_node node;
+  node.stream.info.cluster->leader_since.emplace();
+  node.stream.info.mirror.emplace().error.emplace();
+  CHECK(node.problems_after(0s).empty());
+  CHECK(node.problems_after(2s) == "source_failed");
+}
+
 TEST_CASE("replica pages: an election is no problem unless it lasts", "[http]") {
   following_node node;
   node.status.replica_trouble = "group has no leader";

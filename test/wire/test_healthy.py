@@ -1,27 +1,34 @@
 """A sound cluster does all kinds of ordinary work, and no probe, problem or alert fires. Add each new feature here."""
 
+import contextlib
+import json
 import os
 import pathlib
 import re
 import threading
 import time
 import unittest
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from harness import Server, wait_until
+from harness import Server, connect_line, free_port, wait_until
+from harness.backup import restore, snapshot
+from harness.certificates import client_context
 from harness.client import RawClient
 from harness.commands import command
 from harness.consumers import LONG, MS
-from harness.jetstream import header
+from harness.jetstream import Asker, header
 from harness.jetstream_accounts import accounts
 from harness.jetstream_cluster import Node
 from harness.leaf_case import remote
+from harness.member_case import MemberCase
 from harness.mqtt import MqttClient, mqtt_port
 from harness.mqtt_cluster import block
 from harness.reload_case import troupe_only
-from harness.replica_case import ON, Caller, ReplicaCase
+from harness.replica_case import ON, Caller
 from harness.status_case import metric
+from harness.tls_case import CA, tls
 
 # The steady load lasts so long. Some problems show only after a minute.
 SECONDS = float(os.environ.get("TROUPE_HEALTHY_SECONDS", "0"))
@@ -36,9 +43,7 @@ def is_about_the_machine(problem: Any) -> bool:
 
 
 @troupe_only
-class OrdinaryWork(ReplicaCase):
-    login = {"user": "A", "pass": "p"}
-
+class OrdinaryWork(MemberCase):
     def watch(self, done: threading.Event) -> set[str]:
         found, is_last = set(), False
         while not is_last:
@@ -126,6 +131,61 @@ class OrdinaryWork(ReplicaCase):
             time.sleep(0.1)  # the rate: the source neither rests nor fills its window, so it does not ack
         self.await_messages("ALL", count)
 
+    def form_two_regions(self) -> list[Node]:
+        """With TLS for routes, gateways and clients."""
+        secure = tls(f'ca_file: "{CA.file}"', "timeout: 10")
+        nodes = self.plan([CONFIG + secure + "allow_non_tls: true\n"] * 6)
+        regions, at = {"west": nodes[:3], "east": nodes[3:]}, {node: f"127.0.0.1:{free_port()}" for node in nodes}
+        remotes = json.dumps([{"name": name, "urls": [f"nats://{at[node]}" for node in region]} for name, region in regions.items()])
+        for name, region in regions.items():
+            for node in region:
+                node.cluster, node.routes, node.cluster_options = name, region, secure
+                node.config += f'gateway {{ name: {name}, listen: "{at[node]}", gateways: {remotes}\n{secure} }}\n'
+        self.cluster.start()
+        wait_until(lambda: all(node.server.json("/gatewayz")["outbound_gateways"] for node in nodes), "all gateways")
+        return nodes
+
+    def use_tls(self, node: Node) -> None:
+        port_check, client = self.raw(node.server), self.raw(node.server)
+        port_check.read_info()
+        port_check.close()
+        client.read_info()
+        client.start_tls(client_context(CA)).send(connect_line(**self.login) + b"PING\r\n").expect("PONG\r\n")
+        node.reload(node.config + "max_connections: 1000\n")
+        client.fence().close()
+
+    def scale_and_move(self) -> None:
+        self.stream("S", 1, placement={"cluster": "west"})
+        self.a.create("MIRROR", mirror={"name": "S"}, num_replicas=3, placement={"cluster": "east"})
+        self.a.consumer()
+        self.a.store("s.a")
+        self.await_messages("MIRROR", 1)
+        for seq, (replicas, region) in enumerate(((3, "west"), (1, "west"), (1, "east"), (3, "east"), (3, "west")), 1):
+            self.assertNotIn("error", self.update(num_replicas=replicas, placement={"cluster": region}))
+            self.assertEqual({self.named(name).cluster for name in self.settled(replicas)}, {region})
+            leader = self.leader()
+            self.at(leader).store("s.a")
+            job = self.reader(leader).pull().next()
+            self.assertEqual(job.seq, seq)
+            self.at(leader).ask(job.reply)
+        self.ok("$JS.API.CONSUMER.DELETE.S.C")
+
+    def save_and_restore(self, node: Node) -> None:
+        self.stream("KEPT")
+        self.a.store("kept.a")
+        client, folder = Asker(self, node.server, **self.login), os.path.join(self.folder(), "backup")
+        config, archive = snapshot(client, "KEPT")
+        command(node.server, "backup", folder, "--account", "A", "--stream", "KEPT")
+        for by_command in (False, True):
+            self.ok("$JS.API.STREAM.DELETE.KEPT")
+            wait_until(lambda: not self.holders("KEPT"), "the deletion")
+            if by_command:
+                command(node.server, "restore", folder)
+            else:
+                self.assertNotIn("error", restore(client, config, archive))
+            self.settled(3, "KEPT")
+            self.await_messages("KEPT", 1)
+
     def check_alerts(self, server: Server) -> None:
         """Those that do not repeat a problem."""
         self.assertEqual(re.findall(r"alert: (\w+)\s+expr: (?!troupe_problems)", ALERTS.read_text()),
@@ -140,22 +200,34 @@ class OrdinaryWork(ReplicaCase):
         self.assertLessEqual(total("troupe_raft_elections_won_total"), 3 * total("troupe_raft_groups"))
         self.assertEqual(metric(server, "troupe_healthy"), 1)
 
-    def test_nothing_fires(self) -> None:
-        n0, n1, n2 = self.form(CONFIG)
-        self.a, done = self.at(n0), threading.Event()
+    @contextlib.contextmanager
+    def nothing_fires(self) -> Iterator[None]:
+        self.a, done = self.at(self.cluster.nodes[0]), threading.Event()
         with ThreadPoolExecutor() as pool:
             complaints = pool.submit(self.watch, done)
             try:
-                self.use_streams()
-                self.use_jobs(n1)
-                self.use_other_ways_in(n2)
-                self.operate(n1)
-                self.keep_working(n2)
+                yield
             finally:
                 done.set()
         self.assertEqual(complaints.result(), set())
         for node in self.cluster.nodes:
             self.check_alerts(node.server)
+
+    def test_nothing_fires(self) -> None:
+        _, n1, n2 = self.form(CONFIG)
+        with self.nothing_fires():
+            self.use_streams()
+            self.use_jobs(n1)
+            self.use_other_ways_in(n2)
+            self.operate(n1)
+            self.keep_working(n2)
+
+    def test_nothing_fires_while_streams_move_between_regions(self) -> None:
+        nodes = self.form_two_regions()
+        with self.nothing_fires():
+            self.use_tls(nodes[2])
+            self.scale_and_move()
+            self.save_and_restore(nodes[1])
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
+#include "actors/observe/jetstream_snapshot.hpp"
 
 namespace troupe::jetstream {
 
@@ -57,17 +58,19 @@ public:
     front_->advise_out_of_space(stream_);
   }
   void set_version(std::uint64_t version) override { version_ = version; }
-  void set_replica_trouble(std::string_view reason) override {
+  void set_replica_trouble(std::string_view reason, bool is_in_transit) override {
     const std::lock_guard lock(mutex_);
     replica_trouble_ = reason;
+    is_in_transit_ = is_in_transit;
   }
 
   // Any thread.
   std::uint64_t version() const { return version_; }
   std::int64_t consumers() const { return consumers_; }
-  std::string replica_trouble() const {
+  void describe_replica(observe::stream_status& to) const {
     const std::lock_guard lock(mutex_);
-    return replica_trouble_;
+    to.replica_trouble = replica_trouble_;
+    to.is_in_transit = is_in_transit_;
   }
   bool is_attached() const { return attached_; }
   api_gate& gate() const { return gate_; }
@@ -87,6 +90,7 @@ private:
   std::atomic<bool> attached_{false};
   mutable std::mutex mutex_; // of what follows
   std::string write_error_, replica_trouble_;
+  bool is_in_transit_ = false;
 };
 
 } // namespace troupe::jetstream

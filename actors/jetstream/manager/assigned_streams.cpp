@@ -25,6 +25,9 @@ std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const 
   const peer_change& change = stream.moves.change;
   auto wish = std::make_shared<peer_wish>();
   wish->wanted = change.wanted;
+  wish->origin = change.origin;
+  wish->adds_this_node = !has_node(change.origin, parts.tools->cluster->self)
+                         && stream.version > plan.memory_sound_after;
   wish->shown.created = api_time::at(change.began);
   if (const auto at = plan.clusters.find(change.wanted.front()); at != plan.clusters.end())
     wish->shown.name = at->second;

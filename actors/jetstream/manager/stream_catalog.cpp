@@ -25,7 +25,7 @@ observe::stream_status status_of(const stream_entry& stream) {
   out.is_replicated = stream.meta.group != 0;
   if (!stream.actor) return out;
   out.write_error = stream.link->write_error();
-  out.replica_trouble = stream.link->replica_trouble();
+  stream.link->describe_replica(out);
   out.uptime = std::chrono::steady_clock::now() - stream.started;
   return out;
 }

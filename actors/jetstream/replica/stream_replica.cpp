@@ -55,8 +55,9 @@ stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
       member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
-      recall_(s_.core.store().totals().last), report_(s_, {member_, port_, tools_}, files_),
-      repair_(s_, member_, port_, report_) {
+      // The founder of a group has inherited all ids, and its peers have no others.
+      recall_(s_.setup.group->is_sound ? stream_seq{} : s_.core.store().totals().last),
+      report_(s_, {member_, port_, tools_}, files_), repair_(s_, member_, port_, report_) {
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
 }

@@ -28,7 +28,8 @@ std::string group_name_of(const stream_setup& stream) {
 
 replica_report::replica_report(const replica_parts& stream, const group_view& group,
                                const std::optional<storage::replica_files>& files)
-    : s_(stream), group_(group), files_(files), grace_(s_.setup.group->is_sound) {
+    : s_(stream), group_(group), files_(files), grace_(s_.setup.group->is_sound),
+      transit_(s_.setup.place.wish && s_.setup.place.wish->adds_this_node) {
   s_.setup.facts.describe_group = [this] { return describe(); };
   s_.setup.facts.on_consumer_created = [this](const std::string& name) {
     if (has_advisories(s_.service.consumers()->find(name)->config()))
@@ -54,7 +55,7 @@ void replica_report::on_turn(standing now) {
               s_.setup.config.name);
   if (what == leader_watch::event::quorum_lost || what == leader_watch::event::quorum_still_lost)
     advise_lost_quorum();
-  s_.alarm.not_after(std::min(watch_.next_due(), grace_.next_due()));
+  s_.alarm.not_after(std::min({watch_.next_due(), grace_.next_due(), transit_.next_due()}));
   advisories_.send_some(s_, group_);
 }
 
@@ -94,6 +95,14 @@ void replica_report::on_scrubbed(std::uint64_t bytes) const {
 
 // State.
 
+/// The change is a repair then, and the group does need its new replica.
+bool replica_report::lacks_former_peer() const {
+  const auto is_down = [this](raft::node_id node) {
+    return node != group_.member.self() && !group_.port.is_up(node);
+  };
+  return s_.setup.place.wish && std::ranges::any_of(s_.setup.place.wish->origin, is_down);
+}
+
 void replica_report::report_health() {
   const raft::group_member& member = group_.member;
   std::string_view trouble;
@@ -103,8 +112,16 @@ void replica_report::report_health() {
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
   else if (is_recalling_ids_) trouble = "replica is fetching message ids";
+  const transit_grace::standing found{.is_current = trouble.empty(),
+                                      .is_voter = member.members().is_voter(member.self()),
+                                      .is_changing = s_.setup.place.wish != nullptr};
+  const bool is_in_transit =
+      transit_.step(found, group_.port.home().now()) && !has_hole_ && !lacks_former_peer();
   if (counts_as_current(group_, !has_hole_ && !is_recalling_ids_, grace_)) trouble = {};
-  if (std::exchange(trouble_, trouble) != trouble) s_.setup.manager->set_replica_trouble(trouble);
+  if (trouble == trouble_ && is_in_transit == is_in_transit_) return;
+  trouble_ = trouble;
+  is_in_transit_ = is_in_transit;
+  s_.setup.manager->set_replica_trouble(trouble, is_in_transit);
 }
 
 cluster_info replica_report::describe() const {

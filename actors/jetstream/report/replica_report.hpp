@@ -12,6 +12,7 @@
 #include "actors/jetstream/report/election_grace.hpp"
 #include "actors/jetstream/report/group_advisories.hpp"
 #include "actors/jetstream/report/leader_watch.hpp"
+#include "actors/jetstream/report/transit_grace.hpp"
 #include "actors/observe/meta_snapshot.hpp"
 #include "protocol/jetstream/consumer_info.hpp"
 
@@ -49,6 +50,7 @@ public:
 
 private:
   void report_health();
+  bool lacks_former_peer() const;
   void advise_lost_quorum();
   bool has_advisories(const consumer_config& config) const;
 
@@ -57,9 +59,11 @@ private:
   const std::optional<storage::replica_files>& files_;
   leader_watch watch_;
   election_grace grace_;
+  transit_grace transit_;
   group_advisories advisories_;
   std::optional<api_time> leader_since_; // while it serves
   std::string_view trouble_;             // as told to the manager
+  bool is_in_transit_ = false;           // the same
   bool has_hole_ = false, is_recalling_ids_ = false;
 };
 

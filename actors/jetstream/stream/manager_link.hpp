@@ -85,7 +85,7 @@ public:
   /// Of a leader: its group has committed this version of the configuration.
   virtual void set_version(std::uint64_t version) = 0;
   /// Why the replica is not current, for /healthz; empty once it is.
-  virtual void set_replica_trouble(std::string_view reason) = 0;
+  virtual void set_replica_trouble(std::string_view reason, bool is_in_transit) = 0;
 };
 
 } // namespace troupe::jetstream

@@ -16,6 +16,9 @@ struct peer_wish {
   desired_info shown;                // without replicas and status
   /// Any thread: the group has committed this version, and exactly these voters.
   std::function<void()> on_reached;
+  /// The node was no peer before the change, and has not restarted since it heard of this version.
+  bool adds_this_node = false;
+  std::vector<raft::node_id> origin{}; // the peers before the change
 };
 
 /// The position of a replica whose group lacks a quorum, for a rescue. Any thread.

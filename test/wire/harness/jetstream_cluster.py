@@ -17,6 +17,7 @@ class Node:
         self.url = f"nats://127.0.0.1:{free_port()}"
         self.routes: list[Node] = []
         self.cluster = "west"  # empty: it has no cluster block
+        self.cluster_options = ""
         self.is_up = False
         self.binary: str | None = None
         self.env: dict[str, str] = {}
@@ -29,7 +30,8 @@ class Node:
         if not self.cluster:
             return self.config
         routes = ", ".join(f'"{node.url}"' for node in self.routes)
-        return f'{self.config}\ncluster {{ name: {self.cluster}, listen: "{self.url.removeprefix("nats://")}", routes: [{routes}] }}\n'
+        listen = self.url.removeprefix("nats://")
+        return f'{self.config}\ncluster {{ name: {self.cluster}, listen: "{listen}", routes: [{routes}]\n{self.cluster_options} }}\n'
 
     def start(self) -> None:
         assert not self.is_up, f"{self} runs already"
