@@ -122,6 +122,7 @@ member& link_shard::member_of(const remote_server& server, const server_link& li
   member& joined = interest_.join(link.role());
   members_[&server] = &joined;
   if (joined.kind == link_kind::route) offers_.follow_peers(home().now());
+  wake_by(offers_.deadline());
   if (joined.kind == link_kind::hub && !link.role().is_troupe) {
     joined.trial_ends = home().now() + hub_trial_time;
     wake_by(*joined.trial_ends);
@@ -331,10 +332,9 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
 }
 
 void link_shard::take_from_leaf(passage& p, server_link& by) {
-  const offer_scope scope =
-      p.how.sender->kind == link_kind::hub && !by.role().limits_groups
-          ? offers_.scope_of(*p.how.sender, p.m.subject, p.how.queues, home().now())
-          : offer_scope::server;
+  const offer_scope scope = p.how.sender->kind == link_kind::hub && !by.role().limits_groups
+                                ? offers_.scope_of(p.how.queues, home().now())
+                                : offer_scope::server;
   const bool is_chosen = scope != offer_scope::none;
   // It was passed on for a queue member that had left: plain subscribers have had it, mapped or
   // not.
@@ -511,8 +511,10 @@ void link_shard::timer_fired(void* self, nanos now) {
 void link_shard::on_timer(nanos now) {
   replies_.on_deadline(now);
   forecasts_.on_deadline(now);
+  offers_.on_deadline(now);
   if (!interest_.sweep(sweep_slice)) wake_by(now + sweep_pause);
-  wake_by(std::min({replies_.deadline(), forecasts_.deadline(), interest_.end_trials(now)}));
+  wake_by(std::min(
+      {replies_.deadline(), forecasts_.deadline(), offers_.deadline(), interest_.end_trials(now)}));
   publish_later();
 }
 

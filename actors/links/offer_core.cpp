@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/links/audience.hpp"
 #include "protocol/peer/gateway_reply.hpp"
 #include "protocol/peer/offer_group.hpp"
 
@@ -34,12 +33,27 @@ void offer_core::follow_peers(nanos now) {
     group = std::string(offer_group_prefix) + gateway_hash(std::string(lowest) + account_);
   if (group == group_) return;
   std::erase_if(former_, [now](const former_group& one) { return one.until <= now; });
-  if (has_hub) former_.push_back({group_, now + handover_time});
-  const bool was_alone = std::exchange(group_, std::move(group)).empty();
+  if (has_hub && !group_.empty()) former_.push_back({group_, now + handover_time});
+  const bool was_alone = group_.empty() || hands_over();
+  deadline_ = has_hub && has_peers && was_alone ? now + handover_time : nanos::max();
+  has_probed_ = false;
+  group_ = std::move(group);
+  witness_ = group_ + '.' + server_hash_;
   announce(now);
-  if (!was_alone || subjects_.empty()) return;
-  for (const auto& server : interest_.members())
-    if (server->kind == link_kind::hub && server->link != nullptr) server->link->probe();
+}
+
+/// The handover ends behind a PONG of each hub, so no backlog of an uplink shortens it.
+void offer_core::on_deadline(nanos now) {
+  constexpr std::chrono::milliseconds look_again{100};
+  if (now < deadline_) return;
+  const bool probes = !std::exchange(has_probed_, true) && !subjects_.empty();
+  deadline_ = nanos::max();
+  for (const auto& server : interest_.members()) {
+    if (server->kind != link_kind::hub || server->link == nullptr) continue;
+    if (probes) server->link->probe();
+    if (server->link->is_probing()) deadline_ = now + look_again;
+  }
+  if (!hands_over()) announce(now);
 }
 
 /// New claims come first, so the hub is never without one.
@@ -47,6 +61,7 @@ void offer_core::announce(nanos now) {
   for (const std::string& subject : subjects_) {
     interest_.set(to_leafs_, subject, {}, 1, now);
     interest_.set(to_hubs_, subject, group_, 1, now);
+    if (hands_over()) interest_.set(to_hubs_, subject, witness_, 1, now);
     if (mapped_.contains(subject)) interest_.set(to_hubs_, subject, {}, 1, now);
   }
   const auto has_ended = [this](const wanted_filter& filter) {
@@ -54,32 +69,23 @@ void offer_core::announce(nanos now) {
   };
   interest_.erase_if(to_leafs_, has_ended);
   interest_.erase_if(to_hubs_, [&](const wanted_filter& filter) {
+    if (has_ended(filter)) return true;
+    if (hands_over() && (filter.queue().empty() || filter.queue() == witness_)) return false;
     if (filter.queue().empty() && mapped_.contains(filter.subject())) return false;
-    return has_ended(filter) || filter.queue() != group_;
+    return filter.queue() != group_;
   });
 }
 
-bool offer_core::asks_plainly(const member& hub, std::string_view subject) const {
-  for (const routing::subscription* indexed : interest_.match(subject).plain) {
-    const wanted_filter& filter = interest_.filter_of(*indexed);
-    for (const claim& one : filter.claims)
-      if (hears(hub, *one.by, filter)) return true;
-  }
-  return false;
-}
-
-offer_scope offer_core::scope_of(const member& hub, std::string_view subject,
-                                 std::span<const std::string_view> queues, nanos now) const {
+offer_scope offer_core::scope_of(std::span<const std::string_view> queues, nanos now) const {
   const auto is_own = [&](std::string_view group) {
     return group == group_ || std::ranges::any_of(former_, [&](const former_group& one) {
              return now < one.until && one.name == group;
            });
   };
   if (std::ranges::any_of(queues, is_own)) return offer_scope::cluster;
-  if (group_.empty() || (hub.link != nullptr && hub.link->is_probing())) return offer_scope::server;
-  // The hub's peers hear of the group later. But a copy for a mapping or a subscriber also comes
-  // when the hub has picked a peer.
-  const bool was_asked_alone = is_own({}) && queues.empty() && !asks_plainly(hub, subject);
+  const bool was_asked_alone =
+      group_.empty()
+      || (hands_over() && std::ranges::find(queues, std::string_view(witness_)) == queues.end());
   return was_asked_alone ? offer_scope::server : offer_scope::none;
 }
 

@@ -9,6 +9,10 @@
 // The source of a mapping is plain interest as well: each server maps for its own subscribers, or a
 // publisher's messages would take ways of different length. The group is for services and queue
 // groups behind it.
+//
+// The servers of a hub learn of the group one by one. A server that was alone therefore keeps its
+// plain interest for a *handover*, and announces a *witness* behind the group: a group with no
+// other member. A message that names the witness was routed by a server that knew the group too.
 #pragma once
 
 #include <set>
@@ -38,9 +42,10 @@ public:
   void set_subjects(subject_set services, subject_set mapped, nanos now);
   /// Call after a peer has joined or left.
   void follow_peers(nanos now);
-  /// `queues`: the groups that the message names. Invalidates the plan of `delivery_core`.
-  offer_scope scope_of(const member& hub, std::string_view subject,
-                       std::span<const std::string_view> queues, nanos now) const;
+  /// `queues`: the groups that the message names.
+  offer_scope scope_of(std::span<const std::string_view> queues, nanos now) const;
+  nanos deadline() const { return deadline_; }
+  void on_deadline(nanos now);
 
 private:
   struct former_group {
@@ -49,13 +54,16 @@ private:
   };
 
   void announce(nanos now);
-  bool asks_plainly(const member& hub, std::string_view subject) const;
+  bool hands_over() const { return deadline_ != nanos::max(); }
 
   interest_core& interest_;
   const std::string account_, server_hash_;
   subject_set subjects_, mapped_; // all, and the sources of mappings among them
   std::string group_;             // empty without peers
+  std::string witness_;           // of `group_`
   std::vector<former_group> former_;
+  nanos deadline_ = nanos::max(); // the next step of the handover
+  bool has_probed_ = false;
   interest_source to_leafs_{.kind = source_kind::offer_to_leafs};
   interest_source to_hubs_{.kind = source_kind::offer_to_hubs};
 };

@@ -20,7 +20,10 @@ using lines = std::vector<std::string>;
 struct recording_link final : server_link {
   member* self = nullptr;
   lines sent;
+  bool awaits_pong = false;
 
+  void probe() override { awaits_pong = true; }
+  bool is_probing() const override { return awaits_pong; }
   void send(std::string_view bytes) override {
     sent.emplace_back(bytes.substr(0, bytes.size() - crlf.size()));
   }
@@ -164,20 +167,29 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
   recording_link &hub = connect(link_kind::hub, "core"), &leaf = connect(link_kind::leaf, "below");
   offers.set_subjects({"charge"}, {}, now);
   CHECK(hub.take() == lines{"LS+ charge"});
-  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::server);
+  CHECK(offers.scope_of({}, now) == offer_scope::server);
 
   recording_link& peer = connect(link_kind::route, "peer");
   offers.follow_peers(now);
   const std::string group = group_in(hub.sent.at(0));
   const std::vector<std::string_view> named{"q", group}, foreign{"$SYS..OFFER.other"};
-  CHECK(hub.take() == lines{"LS+ charge " + group + " 1", "LS- charge"});
+  const std::string witness = group_in(hub.sent.at(1));
+  CHECK(hub.take() == lines{"LS+ charge " + group + " 1", "LS+ charge " + witness + " 1"});
   CHECK(leaf.take() == lines{"LS+ charge"});
   CHECK(peer.take().empty());
-  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::server); // it was on its way
+  CHECK(offers.scope_of({}, now) == offer_scope::server); // it was on its way
   now += offer_core::handover_time;
-  CHECK(offers.scope_of(*hub.self, "charge", {}, now) == offer_scope::none);
-  CHECK(offers.scope_of(*hub.self, "charge", foreign, now) == offer_scope::none);
-  CHECK(offers.scope_of(*hub.self, "charge", named, now) == offer_scope::cluster);
+  offers.on_deadline(now);
+  now += 1h;
+  offers.on_deadline(now);
+  CHECK(offers.scope_of({}, now) == offer_scope::server); // the uplink has a backlog
+  hub.awaits_pong = false;
+  now = offers.deadline();
+  offers.on_deadline(now);
+  CHECK(hub.take() == lines{"LS- charge " + witness, "LS- charge"});
+  CHECK(offers.scope_of({}, now) == offer_scope::none);
+  CHECK(offers.scope_of(foreign, now) == offer_scope::none);
+  CHECK(offers.scope_of(named, now) == offer_scope::cluster);
 
   SECTION("its peer names the same group, another site or account does not") {
     const auto group_of = [](const char* account, const char* self, const char* other) {
@@ -206,23 +218,21 @@ TEST_CASE_METHOD(routing_bench, "offers: a server with peers asks its hub as one
     interest.leave(*peer.self);
     offers.follow_peers(now);
     CHECK(hub.take() == lines{"LS+ charge", "LS- charge " + group});
-    CHECK(offers.scope_of(*hub.self, "charge", named, now) == offer_scope::cluster);
+    CHECK(offers.scope_of(named, now) == offer_scope::cluster);
   }
 }
 
 TEST_CASE_METHOD(routing_bench, "offers: a server that was alone claims no copy for others") {
   offer_core offers(interest, "A", "self");
-  const member& hub = *connect(link_kind::hub, "core").self;
-  offers.set_subjects({"charge", "watched"}, {"mapped.>"}, now);
-  interest.set(clients, "watched", {}, 1, now);
-  CHECK(offers.scope_of(hub, "mapped.x", {}, now) == offer_scope::server);
-  tell(connect(link_kind::route, "peer"), "charge");
+  recording_link& hub = connect(link_kind::hub, "core");
+  offers.set_subjects({}, {"mapped.>"}, now);
+  connect(link_kind::route, "peer");
   offers.follow_peers(now);
-  const std::vector<std::string_view> workers{"q"};
-  CHECK(offers.scope_of(hub, "charge", {}, now) == offer_scope::server);
-  CHECK(offers.scope_of(hub, "charge", workers, now) == offer_scope::none);
-  CHECK(offers.scope_of(hub, "mapped.x", {}, now) == offer_scope::none);
-  CHECK(offers.scope_of(hub, "watched", {}, now) == offer_scope::none);
+  const std::string group = group_in(hub.sent.at(1)), witness = group_in(hub.sent.at(2));
+  using names = std::vector<std::string_view>;
+  CHECK(offers.scope_of(names{"q"}, now) == offer_scope::server);
+  CHECK(offers.scope_of(names{witness}, now) == offer_scope::none);
+  CHECK(offers.scope_of(names{witness, group}, now) == offer_scope::cluster);
 }
 
 TEST_CASE_METHOD(routing_bench, "forecasts: a gateway is expected to want what it creates") {

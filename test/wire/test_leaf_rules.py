@@ -79,9 +79,12 @@ class LeafCluster(LeafCase):
         service = self.user(first, "shop").send("SUB charge 1\r\n").fence()
         self.spoke(more=SHOP + self.cluster("edge", first))
         group = hub.line_with("LS+ pay $SYS").split()[2].decode()
+        witness = hub.line_with("LS+ pay $SYS").split()[2].decode()
+        hub.send(f"PONG\r\nLMSG pay | {witness} 1\r\na\r\nLMSG pay 1\r\nb\r\n")  # b: by a peer of the hub that lags
         hub.line_with("PING")
-        hub.send(f"PONG\r\nLMSG pay 1\r\na\r\nPONG\r\nLMSG pay 1\r\nb\r\nLMSG pay | {group} 1\r\nc\r\n")
-        self.assertEqual([service.read_op().split()[-1] for _ in range(2)], [b"a", b"c"])
+        hub.send("LMSG pay 1\r\nc\r\nPONG\r\n").line_with(f"LS- pay {witness}")
+        hub.send(f"LMSG pay 1\r\nd\r\nLMSG pay | {group} 1\r\ne\r\n")
+        self.assertEqual([service.read_op().split()[-1] for _ in range(3)], [b"b", b"c", b"e"])
 
     def test_a_group_gets_a_mapped_message_once(self) -> None:
         hub = self.hub()
