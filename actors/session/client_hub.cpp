@@ -371,7 +371,7 @@ bool client_hub::count(hub_client& c) {
   clients_.emplace_hint(clients_.end(), value(c.report.id()), &c);
   counters_->connection_opened();
   const int64_t sessions = node_->sessions.fetch_add(1) + 1;
-  return sessions <= policy_->max_connections;
+  return sessions - node_->exempt_sessions() <= policy_->max_connections;
 }
 
 bool client_hub::join(hub_client& c) {
@@ -392,6 +392,7 @@ void client_hub::forget(hub_client& c, bool counted) {
   logins_told_.erase(value(c.report.id()));
   counters_->connection_closed();
   node_->sessions.fetch_sub(1);
+  if (c.has_departed()) node_->departed.fetch_sub(1);
 }
 
 void client_hub::remove(hub_client& c, observe::connection_snapshot last_words,
@@ -443,6 +444,7 @@ uint64_t client_hub::close_some(const close_clients& what) {
   if (what.at_most == close_clients{}.at_most)
     for (hub_client* c : upgrading_) c->close(what.reason);
   const bool full = what.reason == closed_reason::max_connections_exceeded;
+  if (full) std::erase_if(order, [](const hub_client* c) { return c->has_departed(); });
   if (full) std::reverse(order.begin(), order.end());
   if (order.size() > what.at_most) order.resize(what.at_most);
   for (hub_client* c : order)

@@ -142,8 +142,14 @@ auth_outcome client_login::admit(const auth_decision& decision) {
     return {.ok = true};
   }
   if (!access.bind(std::move(account))) return full();
+  const bool is_first = !access.rules();
   access.take_rules(decision.user);
   access.apply_bounds();
+  if (const rate_pacing* rate = client_.pacing.rate();
+      is_first && rate && rate->is_crowded(client_.home().now())) {
+    rate->report_refusal();
+    return full();
+  }
   follow_expiry();
   return {.ok = true};
 }

@@ -271,7 +271,8 @@ void hub_client::on_half_closed() {
 
 void hub_client::on_departed() {
   if (!is_open() || has_departed_) return;
-  if (!pacing.rate()->on_departed(home().now())) return close(closed_reason::client_closed);
+  pacing.rate()->on_departed();
+  hub_->node().departed.fetch_add(1);
   has_departed_ = true;
   protocol_.on_departed();
   update_interest();

@@ -5,6 +5,7 @@
 // reactor runs; afterwards read by all, written only through atomics and `publish`.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -90,11 +91,15 @@ struct node_context {
   std::atomic<uint64_t> next_client_id{1};
   std::atomic<int64_t> open_clients{0};  // every socket of a client
   std::atomic<int64_t> sessions{0};  // without WebSocket connections that are not upgraded yet
+  std::atomic<int64_t> departed{0};  // sessions whose client has left while input waits for a rate limit
   std::atomic<bool> lame_duck{false};
   uint64_t closed_kept = max_closed_clients_kept;  // of the whole node
   std::atomic<uint64_t> closed{0};  // sessions that ended so far
   link_roster roster;
   rate_buckets rates;
+
+  /// The sessions that `max_connections` does not count. Bounded, since each keeps a socket.
+  int64_t exempt_sessions() const { return std::min<int64_t>(departed.load(), 65'536); }
 
   /// The servers behind routes and gateways. Any thread; costs a lock and a pointer's copy.
   link_census_ptr census() const { return roster.census(); }

@@ -67,9 +67,14 @@ bool rate_gate::admit(std::size_t bytes, nanos now, nanos early) {
   return false;
 }
 
-bool rate_gate::on_departed(nanos now) {
-  const int most = due_ <= now + soon ? most_departed_due_soon : most_departed;
-  return std::exchange(has_departed_, true) || first().add_departed(1) <= most;
+void rate_gate::on_departed() {
+  if (!std::exchange(has_departed_, true)) first().add_departed(1);
+}
+
+bool rate_gate::is_crowded(nanos now) const {
+  const bool is_due_soon = std::ranges::all_of(
+      buckets_, [now](const auto& bucket) { return !bucket || bucket->is_full(now + soon); });
+  return first().departed() >= (is_due_soon ? most_departed_due_soon : most_departed);
 }
 
 std::shared_ptr<rate_bucket> rate_buckets::find(const std::string& account,

@@ -36,8 +36,9 @@ public:
   /// For a message that will not be published.
   void refund(std::size_t bytes);
   bool is_full(nanos now) const;
-  /// Counts the connections that wait here although their client has left. Returns their number.
-  int add_departed(int change) { return departed_ += change; }
+  /// Counts the connections that wait here although their client has left.
+  void add_departed(int change) { departed_ += change; }
+  int departed() const { return departed_; }
 
 private:
   const config::rate_limit limit_;
@@ -71,8 +72,9 @@ public:
   bool holds_message() const { return reserved_in_ != 0; }
   nanos due() const { return due_; }
   bool waits_for_user() const { return reserved_in_ == 1; }
-  /// The client has left. False: too many such connections wait already.
-  bool on_departed(nanos now);
+  void on_departed();
+  /// So many connections wait without their clients that a new one is refused.
+  bool is_crowded(nanos now) const;
 
 private:
   void refund(std::size_t buckets);

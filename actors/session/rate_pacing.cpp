@@ -93,7 +93,7 @@ void rate_pacing::choose(hub_client& client, std::unique_ptr<rate_pacing>& kept)
       kept, of_user || of_account ? std::make_unique<rate_pacing>(client, buckets) : nullptr);
   client.protocol().set_rate_limited(kept != nullptr);
   if (before && kept) kept->acks_ = std::move(before->acks_);
-  if (kept && client.has_departed()) kept->on_departed(client.home().now());
+  if (kept && client.has_departed()) kept->on_departed();
   if (before) before->resume();
 }
 
@@ -144,6 +144,15 @@ void rate_pacing::report_unread_input() const {
   static observe::log_interval interval;
   if (interval.is_due())
     log::warn("{} - Paced messages may be lost: {}", client_.report.label(), event.detail);
+  observe::record_incident(std::move(event));
+}
+
+void rate_pacing::report_refusal() const {
+  observe::incident event = pacing_incident(client_);
+  event.category = event.reason = "refused";
+  event.detail = "too many closed connections wait for its rate limit";
+  static observe::log_interval interval;
+  if (interval.is_due()) client_.report.log_error("Login refused: " + event.detail);
   observe::record_incident(std::move(event));
 }
 

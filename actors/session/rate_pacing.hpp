@@ -37,8 +37,9 @@ public:
     if (std::exchange(is_charged_, false)) gate_.refund_last();
   }
   void on_delivered(std::string_view reply) { acks_.on_delivered(reply); }
-  /// The client has left. False: its input cannot wait.
-  bool on_departed(nanos now) { return gate_.on_departed(now); }
+  void on_departed() { gate_.on_departed(); }
+  bool is_crowded(nanos now) const { return gate_.is_crowded(now); }
+  void report_refusal() const;
   bool waits() const { return until_ != nanos::max(); }
   nanos deadline() const { return until_; }
   /// Whether it has waited since the last call.

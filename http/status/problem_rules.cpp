@@ -171,7 +171,8 @@ private:
                  (goes_by_user ? "User " + go_quote(e.user) : client_title(e.client_name))
                      + (e.category == "unread"
                             ? " may have lost messages that waited for a rate limit"
-                            : " is paced by a rate limit"));
+                        : e.category == "refused" ? " is refused by a rate limit"
+                                                  : " is paced by a rate limit"));
   }
 
   void add_dropped_acks(observe::incident e) {

@@ -70,17 +70,17 @@ TEST_CASE("rate limit: only so many connections wait without their clients") {
   const rate_gate::bucket_pair buckets{
       nullptr, std::make_shared<rate_bucket>(config::rate_limit{.msgs = 1})};
   std::list<rate_gate> gates;
-  const auto stays = [&](nanos left_at) {
-    gates.emplace_back(buckets).admit(0, 1h);
-    if (gates.back().on_departed(left_at)) return true;
-    gates.pop_back();
-    return false;
+  const auto fill = [&](nanos now) {
+    while (!rate_gate(buckets).is_crowded(now)) {
+      gates.emplace_back(buckets).admit(0, 1h);
+      gates.back().on_departed();
+    }
   };
-  while (stays(1h)) {
-  }
+  fill(1h);
   CHECK(gates.size() == rate_gate::most_departed);
-  while (stays(gates.back().due())) {
-  }
+  gates.pop_back();
+  CHECK_FALSE(rate_gate(buckets).is_crowded(1h));
+  fill(3h);
   CHECK(gates.size() == rate_gate::most_departed_due_soon);
 }
 

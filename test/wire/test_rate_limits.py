@@ -115,14 +115,18 @@ class RateLimits(MqttCase):
     def test_clients_that_have_left_get_nothing_and_are_bounded(self) -> None:
         self.begin(config("bytes: 1"))
         self.of("slow").send(pub("b", "x" * 3000)).fence()
-        for _ in range(130):
-            self.of("slow").send(b"SUB work q 1\r\n" + pub("a", "waits")).close()
-        self.node.wait_log("Paced messages may be lost")
-        wait_until(lambda: 'User "slow" may have lost messages' in str(problems(self.node, "rate_limited")), "the loss")
-        wait_until(lambda: sorted(c["subscriptions"] for c in self.node.json("/connz")["connections"]) == [0] * 129 + [1], "128 of them")
+        for c in [self.of("slow") for _ in range(130)]:
+            c.send("SUB work q 1\r\n").fence().send(pub("a", "waits")).close()
+        wait_until(lambda: sorted(c["subscriptions"] for c in self.node.json("/connz")["connections"]) == [0] * 131 + [1], "130 of them")
+        self.node.reload(config("bytes: 1") + "max_connections: 4")
+        self.of("free").fence()
+        late = self.raw(self.node)
+        late.read_info()
+        late.send(connect_line(user="slow", **{"pass": "p"})).expect("-ERR 'maximum account active connections exceeded'\r\n")
+        wait_until(lambda: "is refused by a rate limit" in str(problems(self.node, "rate_limited")), "the refusal")
         self.assertEqual(self.reader.read_to_fence(), [])
         self.node.reload(config())
-        self.read(128)
+        self.read(130)
 
     def test_a_refused_message_does_not_count(self) -> None:
         text = config(account="bytes: 1").replace("A {", "A { mappings: {old: a},")
