@@ -319,6 +319,31 @@ void node_actor::stop(int exit_code) {
   another_waits_ = false;
   if (parts_.reload && parts_.reload->give_up) parts_.reload->give_up();
   if (reloader_) send_exit(reloader_, caf::exit_reason::user_shutdown);
+  if (exit_code != 0 || parts_.context->rates.empty()) return stop_devices();
+  paced_ = paced_stage{std::chrono::steady_clock::now() + stop_patience, 0, 0};
+  await_paced_input();
+}
+
+/// Input that waits for a rate limit goes first, while streams and subscribers still take it.
+void node_actor::await_paced_input() {
+  paced_->hubs_asked = parts_.hubs.size();
+  paced_->clients_behind = 0;
+  for (auto& hub : parts_.hubs)
+    request(hub, hub_patience, lift_rate_limits{})
+      .then([this](uint64_t behind) { on_limits_lifted(behind); },
+            [this](const caf::error&) { on_limits_lifted(0); });
+}
+
+void node_actor::on_limits_lifted(uint64_t clients_behind) {
+  paced_->clients_behind += clients_behind;
+  if (--paced_->hubs_asked > 0) return;
+  if (paced_->clients_behind > 0 && std::chrono::steady_clock::now() < paced_->until)
+    return delayed_send(this, stop_check_every, stop_check{});
+  paced_.reset();
+  stop_devices();
+}
+
+void node_actor::stop_devices() {
   if (parts_.mqtt) parts_.mqtt->close_clients();
   checks_left_ = static_cast<int>(stop_patience / stop_check_every);
   await_devices();
@@ -355,6 +380,7 @@ void node_actor::close_clients_everywhere() {
 
 void node_actor::check_stopped() {
   if (state_ != state::stopping) return;
+  if (paced_) return await_paced_input();
   if (devices_stop_) return await_devices();
   if (streams_stop_) return stop_streams_then_clients();
   if (parts_.context->open_clients.load() > 0 && --checks_left_ > 0) {

@@ -151,6 +151,9 @@ private:
   void close_one_by_one(size_t left, size_t hubs_to_ask);
   void stop(int exit_code);
   void close_clients_everywhere();
+  void await_paced_input();
+  void on_limits_lifted(uint64_t clients_behind);
+  void stop_devices();
   void await_devices();
   void stop_streams_then_clients();
   void check_stopped();
@@ -165,6 +168,12 @@ private:
   int exit_code_ = 0;
   bool devices_stop_ = false, streams_stop_ = false;
   int checks_left_ = 0;
+  struct paced_stage {
+    std::chrono::steady_clock::time_point until;
+    size_t hubs_asked;
+    uint64_t clients_behind;
+  };
+  std::optional<paced_stage> paced_;  // the first stage of a stop
   std::optional<lame_duck_core> lame_duck_;
   lame_duck_core::step step_{};
   size_t next_hub_ = 0;

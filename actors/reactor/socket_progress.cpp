@@ -20,4 +20,9 @@ int64_t unacknowledged_bytes(int fd) {
   return ::ioctl(fd, SIOCOUTQ, &bytes) == 0 ? bytes : 0;
 }
 
+int64_t unread_socket_bytes(int fd) {
+  int bytes = 0;
+  return ::ioctl(fd, SIOCINQ, &bytes) == 0 ? bytes : 0;
+}
+
 } // namespace troupe

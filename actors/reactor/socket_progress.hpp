@@ -11,5 +11,7 @@ namespace troupe {
 int64_t acknowledged_bytes(int fd);
 /// The bytes that the socket has taken and the peer's side has not acknowledged; as above.
 int64_t unacknowledged_bytes(int fd);
+/// The bytes that have arrived from the peer and are not read yet; as above.
+int64_t unread_socket_bytes(int fd);
 
 } // namespace troupe

@@ -63,6 +63,7 @@ client_hub::behavior_type client_hub::make_behavior() {
     [this](const lame_duck_notice&) {
       for (auto& [id, c] : clients_) c->protocol().announce_lame_duck();
     },
+    [this](const lift_rate_limits&) { return lift_limits(); },
     [this](const close_clients& what) { return close_in_order(what); },
     [this](const close_one& what) -> uint64_t {
       hub_client* c = find(what.id);
@@ -430,6 +431,18 @@ void client_hub::tell_untaken(const routing::untaken_request& what) const {
   if (what.producer.reactor < hubs_.size()) caf::anon_send(hubs_[what.producer.reactor], what);
 }
 
+/// At the end of the turn: a message may be handled between a client's read and its parsing.
+caf::result<uint64_t> client_hub::lift_limits() {
+  auto promise = make_response_promise<uint64_t>();
+  once_all_obey([this, promise]() mutable {
+    uint64_t behind = 0;
+    for (auto& [id, c] : clients_)
+      if (rate_pacing* rate = c->pacing.rate(); rate && c->is_open() && !rate->lift()) ++behind;
+    promise.deliver(behind);
+  });
+  return promise;
+}
+
 /// Who has to go because of new rules goes first.
 caf::result<uint64_t> client_hub::close_in_order(const close_clients& what) {
   auto promise = make_response_promise<uint64_t>();
@@ -441,15 +454,19 @@ uint64_t client_hub::close_some(const close_clients& what) {
   std::vector<hub_client*> order;
   for (auto& [id, c] : clients_)
     if (!c->closing()) order.push_back(c);
-  if (what.at_most == close_clients{}.at_most)
+  const bool all = what.at_most == close_clients{}.at_most;
+  if (all)
     for (hub_client* c : upgrading_) c->close(what.reason);
   const bool full = what.reason == closed_reason::max_connections_exceeded;
-  if (full) std::erase_if(order, [](const hub_client* c) { return c->has_departed(); });
   if (full) std::reverse(order.begin(), order.end());
-  if (order.size() > what.at_most) order.resize(what.at_most);
-  for (hub_client* c : order)
+  uint64_t closed = 0;
+  for (hub_client* c : order) {
+    if (closed == what.at_most) break;
+    if (full ? c->has_departed() : !all && c->has_paced_input()) continue;
     full ? c->protocol().end(err_text::max_connections, what.reason) : c->close(what.reason);
-  return order.size();
+    ++closed;
+  }
+  return closed;
 }
 
 void close_surplus(const std::vector<hub_handle>& hubs, const routing::account_ptr& account) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/socket_progress.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/session/client_hub.hpp"
@@ -198,6 +199,15 @@ struct hub_client::reader {
 bool hub_client::reads() const {
   return !closing() && links_full_ == 0 && protocol_.reads(pacing.is_held()) && !login.waits()
          && !pacing.is_paced() && !(opening_ && opening_->waits());
+}
+
+/// The beginning of an operation does not count: its rest may never come.
+bool hub_client::has_unread_input() const {
+  if (!is_open()) return false;
+  const bool has_stopped =
+      resumes_ || pacing.is_paced() || login.waits() || !protocol_.reads(false);
+  return has_departed_ || (has_stopped && io.kept_bytes() > 0) || io.socket().has_input()
+         || unread_socket_bytes(io.socket().fd()) > 0;
 }
 
 /// While nothing is read, only this tells that a client has given up.

@@ -52,6 +52,8 @@ public:
   bool closing() const { return state_ > state::open; }
   /// The client has left, and the connection stays for input that waits for a rate limit.
   bool has_departed() const { return has_departed_; }
+  /// It has a rate limit, and input that has arrived. May cost a system call.
+  bool has_paced_input() const { return pacing.rate() != nullptr && has_unread_input(); }
   listener_kind kind() const { return kind_; }
   client_hub& hub() const { return *hub_; }
   reactor& home() const;
@@ -111,6 +113,7 @@ private:
   bool still_pinned(const node_policy& policy) const;
 
   bool reads() const;
+  bool has_unread_input() const;
   bool watches_for_end() const;
   void on_half_closed();
   void on_departed();

@@ -93,6 +93,11 @@ std::shared_ptr<rate_bucket> rate_buckets::find(const std::string& account,
   return bucket;
 }
 
+bool rate_buckets::empty() {
+  const std::lock_guard lock(mutex_);
+  return all_.empty();
+}
+
 tagged_rate_limit rate_limit_of_tags(std::span<const std::string> tags) {
   tagged_rate_limit out;
   for (const std::string_view tag : tags) {

@@ -94,6 +94,8 @@ public:
   /// `user`: nothing for the account's own. Another limit makes a new bucket.
   std::shared_ptr<rate_bucket> find(const std::string& account, std::optional<std::string> user,
                                     config::rate_limit limit, rate_bucket::nanos now);
+  /// No client has had a limit so far.
+  bool empty();
 
 private:
   std::mutex mutex_;

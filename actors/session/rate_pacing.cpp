@@ -1,7 +1,5 @@
 #include "actors/session/rate_pacing.hpp"
 
-#include <sys/ioctl.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -10,6 +8,7 @@
 #include "actors/observe/log_interval.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
+#include "actors/reactor/socket_progress.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -110,7 +109,8 @@ bool rate_pacing::admit(const op& pub) {
 bool rate_pacing::admit(std::size_t bytes) {
   if (waits()) return false;
   const nanos now = client_.home().now();
-  if (gate_.admit(bytes, now, credit_)) return true;
+  if (was_behind_) last_busy_ = now;
+  if (gate_.admit(bytes, now, is_lifted_ ? nanos::max() - now : credit_)) return true;
   until_ = std::max(gate_.due(), now + shortest_rate_pause);
   has_waited_ = true;
   client_.update_interest();
@@ -131,11 +131,21 @@ void rate_pacing::allow_last_words() {
   if (until_ <= client_.home().now() + credit_) resume();
 }
 
+bool rate_pacing::lift() {
+  // Most of a backlog may lie in the client's own socket, a round trip away.
+  constexpr std::chrono::milliseconds quiet_time{250};
+  const nanos now = client_.home().now();
+  if (!std::exchange(is_lifted_, true)) was_behind_ = client_.has_paced_input();
+  if (!was_behind_) return true;
+  resume();
+  if (client_.has_paced_input()) last_busy_ = now;
+  return now >= last_busy_ + quiet_time;
+}
+
 void rate_pacing::report_unread_input() const {
-  if (!gate_.holds_message()) return;
-  int in_socket = 0;
-  ::ioctl(client_.io.socket().fd(), FIONREAD, &in_socket);
-  const double unread = static_cast<double>(client_.io.kept_bytes()) + in_socket;
+  if (!gate_.holds_message() && !was_behind_) return;
+  const double unread = static_cast<double>(client_.io.kept_bytes())
+                        + static_cast<double>(unread_socket_bytes(client_.io.socket().fd()));
   if (unread == 0) return;
   observe::incident event = pacing_incident(client_);
   event.category = event.reason = "unread";

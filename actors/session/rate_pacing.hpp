@@ -47,6 +47,8 @@ public:
   void resume();
   /// Another connection takes its place: the rest of its input may take one more second's amount.
   void allow_last_words();
+  /// The node stops: no message waits any more. Call it until it returns true.
+  bool lift();
   /// The connection ends.
   void report_unread_input() const;
 
@@ -60,7 +62,9 @@ private:
   nanos credit_{0};          // a debt that it need not wait for
   std::uint64_t pauses_ = 0; // since the last report
   bool has_waited_ = false;
-  bool is_charged_ = false; // the last message of NATS
+  bool is_lifted_ = false, was_behind_ = false; // it had input at the first `lift`
+  nanos last_busy_{};                           // since then
+  bool is_charged_ = false;                     // the last message of NATS
 };
 
 } // namespace troupe

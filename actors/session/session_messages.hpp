@@ -56,8 +56,11 @@ struct pace_producer {
 /// Tells every client that takes it that the node is about to go; `connect_urls` of others.
 struct lame_duck_notice {};
 
+/// The node stops: input that waits for a rate limit is published at once.
+struct lift_rate_limits {};
+
 /// Closes clients: up to `at_most` of them, oldest first; newest first, and with -ERR, when the
-/// reason is that there are too many.
+/// reason is that there are too many. Lame duck mode leaves those with paced input to the stop.
 struct close_clients {
   size_t at_most = SIZE_MAX;
   closed_reason reason = closed_reason::server_shutdown;
@@ -160,6 +163,8 @@ using hub_handle = caf::typed_actor<
   caf::reacts_to<cluster_view_ptr>,
   // Lame duck mode begins.
   caf::reacts_to<lame_duck_notice>,
+  // Answers how many clients still have such input.
+  caf::replies_to<lift_rate_limits>::with<uint64_t>,
   // Closes many or one; answers how many were closed.
   caf::replies_to<close_clients>::with<uint64_t>,
   caf::replies_to<close_one>::with<uint64_t>,
@@ -195,6 +200,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::node_policy_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::pace_producer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::untaken_request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_notice)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lift_rate_limits)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::measured_answer_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::close_clients)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::close_one)

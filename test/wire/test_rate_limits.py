@@ -1,5 +1,6 @@
 """Rate limits of users and accounts."""
 
+import signal
 import socket
 import tempfile
 import time
@@ -127,6 +128,35 @@ class RateLimits(MqttCase):
         self.assertEqual(self.reader.read_to_fence(), [])
         self.node.reload(config())
         self.read(130)
+
+    def test_the_input_of_a_removed_user_is_reported_as_lost(self) -> None:
+        self.begin(config("bytes: 1"))
+        self.of("slow").send(pub("b", "x" * 3000) * 2)
+        self.node.wait_log("Publisher is paced")
+        self.node.reload(config().replace("slow", "other"))
+        self.node.wait_log("Paced messages may be lost")
+        wait_until(lambda: "may have lost messages" in str(problems(self.node, "rate_limited")), "the loss")
+
+    def test_a_stop_publishes_and_stores_the_input_that_waits(self) -> None:
+        for how in (signal.SIGINT, signal.SIGUSR2):
+            store = self.enterContext(tempfile.TemporaryDirectory())
+            text = (f'jetstream {{ store_dir: "{store}" }}\nlame_duck_grace_period: "10ms"\n'
+                    + config("bytes: 1").replace("A {", "A { jetstream: enabled,"))
+            with self.subTest(how.name):
+                self.node = Server(config=text)
+                self.addCleanup(self.node.kill)
+                owner = Asker(self, self.node, user="free", **{"pass": "p"})
+                owner.create("S", subjects=["a"])
+                owner.c.close()
+                stays = self.of("slow").send(pub("a", "x" * 3000) * 2)
+                self.node.wait_log("Publisher is paced")
+                stays.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                stays.send(pub("a", "in the socket"))
+                self.of("slow").send(pub("a", "left") * 2).close()
+                self.node.signal(how)
+                self.assertEqual(self.node.wait_exit(), 0)
+                owner = Asker(self, self.start(config=text), user="free", **{"pass": "p"})
+                self.assertEqual(owner.api("STREAM.INFO.S")["state"]["messages"], 5)
 
     def test_a_refused_message_does_not_count(self) -> None:
         text = config(account="bytes: 1").replace("A {", "A { mappings: {old: a},")
