@@ -27,10 +27,27 @@ void client_directory::note_closed(const key& id) {
 }
 
 void client_directory::release(const key& id) {
+  end_draining(id);
   const std::lock_guard lock(mutex_);
   const auto found = entries_.find(id);
   if (found != entries_.end() && found->first.second.data() == id.second.data())
     entries_.erase(found);
+}
+
+void client_directory::begin_draining(const key& id) {
+  const std::lock_guard lock(mutex_);
+  draining_.insert(id);
+}
+
+void client_directory::end_draining(const key& id) {
+  const std::lock_guard lock(mutex_);
+  const auto found = draining_.find(id);
+  if (found != draining_.end() && found->second.data() == id.second.data()) draining_.erase(found);
+}
+
+bool client_directory::is_draining(const key& id) {
+  const std::lock_guard lock(mutex_);
+  return draining_.contains(id);
 }
 
 } // namespace troupe::mqtt

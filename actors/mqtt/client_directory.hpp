@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -40,6 +41,11 @@ public:
   void note_closed(const key& id);
   /// Does nothing if another connection has the id by now.
   void release(const key& id);
+  /// An earlier holder stays for its paced input, whoever has claimed the id since.
+  void begin_draining(const key& id);
+  /// Does nothing for another connection than that one.
+  void end_draining(const key& id);
+  bool is_draining(const key& id);
 
 private:
   struct entry {
@@ -51,6 +57,7 @@ private:
 
   std::mutex mutex_;
   std::map<key, entry> entries_;
+  std::set<key> draining_;
 };
 
 } // namespace troupe::mqtt

@@ -107,6 +107,16 @@ claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
   return claim_outcome::awaited;
 }
 
+bool mqtt_connection::defer_takeover() {
+  if (!claimed_in_ || !core_.is_accepted()) return false;
+  shared_.service->directory.begin_draining({claimed_in_, core_.client_id()});
+  return true;
+}
+
+bool mqtt_connection::is_id_draining() {
+  return shared_.service->directory.is_draining({claimed_in_, core_.client_id()});
+}
+
 /// Its successor waits for the end of the actor.
 std::shared_ptr<void> mqtt_connection::lease_id() {
   if (claimed_in_) shared_.service->directory.note_closed({claimed_in_, core_.client_id()});
@@ -139,6 +149,7 @@ void mqtt_connection::shut(closed_reason reason) {
     if (core_.subscriptions().size() > 0) throw;
     log_error(std::string("internal failure: ") + e.what());
   }
+  if (claimed_in_) shared_.service->directory.end_draining({claimed_in_, core_.client_id()});
   // The end of a keep alive counts as a read error, after which nothing else flushes.
   if (reason == closed_reason::read_error) client_.pacing.flush();
 }

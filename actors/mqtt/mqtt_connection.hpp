@@ -65,6 +65,7 @@ private:
   bool hears_last_words() const override { return true; }
   void on_released() override;
   void set_rate_limited(bool is_limited) override { core_.set_rate_limited(is_limited); }
+  bool defer_takeover() override;
   void before_flush() override;
   void follow_terms() override;
   void bound(const session_bounds& bounds) override { core_.bound(bounds); }
@@ -109,6 +110,7 @@ private:
   void connected(const connect_options& who) override { client_.login.connected(who); }
   void refused(const connect_options& who, const auth_outcome& outcome) override;
   claim_outcome claim_id(std::optional<nanos> first_asked_at) override;
+  bool is_id_draining() override;
   std::shared_ptr<void> lease_id() override;
   std::string new_client_id() override;
   account_channel* channel() override {

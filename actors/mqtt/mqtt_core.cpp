@@ -293,6 +293,10 @@ void mqtt_core::on_id_free(nanos now) {
 }
 
 void mqtt_core::attach(nanos now) {
+  if (context_.port.is_id_draining()) {
+    context_.port.log_error("Messages of the client id's last connection wait for a rate limit");
+    return close(closed_reason::duplicate_client_id, reason::server_unavailable);
+  }
   account_channel* const channel = context_.port.channel();
   if (!channel) return close(closed_reason::server_shutdown, reason::success);
   const connect_packet& packet = pending_->packet;

@@ -47,6 +47,7 @@ public:
   size_t needed() const { return needed_; }
   /// Whether the client is to be read. `is_held`: a slow reader makes it wait.
   bool reads(bool is_held) const;
+  bool is_accepted() const { return phase_ == phase::connected; }
   void set_rate_limited(bool is_limited) { is_rate_limited_ = is_limited; }
 
   /// `sub` is one of its own.

@@ -55,6 +55,8 @@ public:
   virtual void refused(const connect_options& who, const auth_outcome& outcome) = 0;
   /// Takes the session's client id from any older connection. Never `too_soon` twice.
   virtual claim_outcome claim_id(std::optional<nanos> first_asked_at) = 0;
+  /// An older connection with that id still publishes input that has waited for a rate limit.
+  virtual bool is_id_draining() { return false; }
   /// The connection closes. The next one with its client id waits while the result lives.
   virtual std::shared_ptr<void> lease_id() { return nullptr; }
   virtual std::string new_client_id() = 0;

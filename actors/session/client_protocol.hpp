@@ -40,6 +40,9 @@ public:
   virtual void set_rate_limited(bool is_limited) = 0;
   /// The client has left while its input waits: it gets no more messages. Never within a match.
   virtual void on_departed() {}
+  /// Another connection wants its client id, and has to wait until `shut`. False: it has no session
+  /// yet.
+  virtual bool defer_takeover() { return false; }
   virtual nanos deadline() const = 0;
   /// `is_excused`: the server has kept the client from answering.
   virtual void on_deadline(nanos now, bool is_excused) = 0;

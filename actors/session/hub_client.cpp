@@ -67,7 +67,7 @@ client_handle::behavior_type hub_client::behavior() {
         home().flush_later(*this);
       },
       [this](const close_one& what) {
-        if (what.reason == closed_reason::duplicate_client_id) close_taken_over();
+        if (what.reason == closed_reason::duplicate_client_id) close_taken_over(true);
         else close(what.reason);
       },
       [this](const describe_query&) {
@@ -295,6 +295,7 @@ void hub_client::read_what_waits() {
 }
 
 bool hub_client::read() {
+  if (defers_takeover_) home().flush_later(*this);
   const session_figures before = protocol_.figures();
   // A pause follows a whole read, and is shorter after a narrow one.
   const bool is_wide = reads_wide_ && pacing.hurry() != haste::forced;
@@ -311,8 +312,9 @@ bool hub_client::read() {
   return true;
 }
 
-void hub_client::close_taken_over() {
+void hub_client::close_taken_over(bool successor_waits) {
   if (!is_open()) return close(closed_reason::duplicate_client_id);
+  successor_waits_ = successor_waits && (successor_waits_ || !is_taken_over_);
   is_taken_over_ = true;
   home().flush_later(*this);
 }
@@ -323,7 +325,17 @@ void hub_client::close_behind_input() {
   if (pacing.allow_last_words()) resume_input();
   for (int i = 0; i < most_reads && is_open() && protocol_.reads(false) && !login.waits(); ++i)
     if (pacing.is_paced() || !read()) break;
-  close(closed_reason::duplicate_client_id);
+  if (!successor_waits_ || !has_paced_input() || !pacing.rate()->has_ever_waited()
+      || !protocol_.defer_takeover())
+    return close(closed_reason::duplicate_client_id);
+  if (defers_takeover_) return;
+  constexpr uint32_t most_in_stages = 64 * 1024;
+  defers_takeover_ = true;
+  takeover_due_ = home().now() + rate_gate::soon;
+  arm_flow_timer();
+  last_input_ = static_cast<uint32_t>(io.kept_bytes())
+                + static_cast<uint32_t>(unread_socket_bytes(io.socket().fd()))
+                + (io.socket().has_input() ? most_in_stages : 0);
 }
 
 size_t hub_client::take_input(std::string_view bytes) {
@@ -333,6 +345,7 @@ size_t hub_client::take_input(std::string_view bytes) {
   const bool is_watched = pacing.hurry() != haste::none;
   const session_figures before = protocol_.figures();
   const size_t used = protocol_.on_bytes(bytes, home().now());
+  if (defers_takeover_) last_input_ -= std::min(last_input_, static_cast<uint32_t>(used));
   if (is_watched) [[unlikely]]
     pacing.on_read(used);
   if (const session_figures after = protocol_.figures(); after.in_msgs != before.in_msgs)
@@ -400,7 +413,7 @@ void hub_client::on_protocol_timer(nanos now) {
 
 void hub_client::arm_flow_timer() {
   if (state_ >= state::lingering) return;
-  nanos next = opening_ ? opening_->deadline() : pacing.deadline();
+  nanos next = opening_ ? opening_->deadline() : std::min(pacing.deadline(), takeover_due_);
   // What waits in the stages below is read as soon as reading is allowed again.
   if (reads() && io.socket().has_input()) next = home().now();
   if (next != nanos::max()) home().timers().arm(flow_timer_, next);
@@ -421,6 +434,7 @@ void hub_client::on_flow_timer(nanos now) {
     return;
   }
   if (!is_open()) return;
+  if (now >= takeover_due_) return close(closed_reason::duplicate_client_id);
   const bool was_paced = pacing.is_paced();
   pacing.on_deadline(now);
   if (was_paced && resumes_) resume_input(); // before more is read, or the input that waits grows
@@ -448,6 +462,9 @@ void hub_client::take_deferred_input() {
     is_taken_over_ = false;
     close_behind_input();
   }
+  // A client that goes on sending must not keep the id.
+  if (defers_takeover_ && !has_departed_ && (last_input_ == 0 || !has_unread_input()))
+    close(closed_reason::duplicate_client_id);
   if (opening_ && opening_->take_step_result()) on_io(0);
 }
 

@@ -41,7 +41,8 @@ public:
   /// Ends the connection at the end of this turn.
   void close(closed_reason reason);
   /// The same for a connection whose client id another one has: the input that waits still counts.
-  void close_taken_over();
+  /// `successor_waits`: paced input may take up to `rate_gate::soon`.
+  void close_taken_over(bool successor_waits = false);
   /// A reload: the hub's new policy, which lives until all sessions obey the next one.
   void obey(const node_policy& policy);
   /// Whether it obeys the hub's newest.
@@ -161,15 +162,18 @@ private:
   std::unique_ptr<observe::connection_snapshot> last_words_; // taken when closing begins
   timer protocol_timer_;
   timer flow_timer_; // write deadline, hold of producers, own hold, linger, opening
-  nanos armed_for_ = nanos::max();
+  nanos armed_for_ = nanos::max(), takeover_due_ = nanos::max();
   uint64_t links_full_ = 0;     // the links to other reactors that this producer waits for
+  uint32_t last_input_ = 0;     // with `defers_takeover_`: bytes that came before it and are unread
   bool has_stages_ : 1 = false; // beyond TCP
   bool has_opened_ : 1 = false;
   bool has_departed_ : 1 = false;
   bool is_half_closed_ : 1 = false; // the client closed its side during its login
   bool reads_wide_ : 1 = false;     // large payloads come faster than they are read
   bool is_taken_over_ : 1 = false;  // it closes in this turn
-  bool resumes_ : 1 = false;        // the input that waits is offered again in this turn
+  bool successor_waits_ : 1 = false;
+  bool defers_takeover_ : 1 = false; // it closes behind its paced input
+  bool resumes_ : 1 = false;         // the input that waits is offered again in this turn
 };
 
 } // namespace troupe

@@ -135,7 +135,8 @@ bool rate_pacing::lift() {
   // Most of a backlog may lie in the client's own socket, a round trip away.
   constexpr std::chrono::milliseconds quiet_time{250};
   const nanos now = client_.home().now();
-  if (!std::exchange(is_lifted_, true)) was_behind_ = client_.has_paced_input();
+  if (!std::exchange(is_lifted_, true))
+    was_behind_ = has_ever_waited() && client_.has_paced_input();
   if (!was_behind_) return true;
   resume();
   if (client_.has_paced_input()) last_busy_ = now;

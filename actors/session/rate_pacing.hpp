@@ -44,6 +44,7 @@ public:
   nanos deadline() const { return until_; }
   /// Whether it has waited since the last call.
   bool take_excuse() { return std::exchange(has_waited_, waits()); }
+  bool has_ever_waited() const { return reports_at_ != nanos::min(); }
   void resume();
   /// Another connection takes its place: the rest of its input may take one more second's amount.
   void allow_last_words();

@@ -79,6 +79,17 @@ TEST_CASE("mqtt core: packets wait for the login and for the client id", "[mqtt]
   CHECK(s.published == std::vector<std::string>{"early"});
 }
 
+TEST_CASE("mqtt core: no takeover cuts off paced input", "[mqtt]") {
+  mqtt_session s;
+  s.claim = claim_outcome::awaited;
+  s.id_drains = true;
+  s.hear(mqtt_connect{}.packet());
+  CHECK(s.sent.empty());
+  s.pass(mqtt_core::takeover_patience);
+  s.shut();
+  CHECK(s.sent == std::vector{encode_connack(old, reason::server_unavailable)});
+}
+
 TEST_CASE("mqtt core: a client that never got its CONNACK has no will", "[mqtt]") {
   mqtt_session s;
   s.claim = claim_outcome::awaited;

@@ -158,6 +158,16 @@ class RateLimits(MqttCase):
                 owner = Asker(self, self.start(config=text), user="free", **{"pass": "p"})
                 self.assertEqual(owner.api("STREAM.INFO.S")["state"]["messages"], 5)
 
+    def test_a_takeover_waits_for_the_input_of_the_old_connection(self) -> None:
+        self.begin(config("msgs: 20"))
+        bodies, began = [b"%d" % n for n in range(51)], time.monotonic()
+        old = self.connected("d", self.node, user="slow", password="p")
+        old.send(b"".join(publish_packet("a", body) for body in bodies[:-1]))
+        self.node.wait_log("Publisher is paced")
+        self.connected("d", self.node, user="slow", password="p").send(publish_packet("a", bodies[-1]))
+        self.assertEqual([self.reader.read_op().split()[-1] for _ in bodies], bodies)
+        self.assertGreater(time.monotonic() - began, 1.5)
+
     def test_a_refused_message_does_not_count(self) -> None:
         text = config(account="bytes: 1").replace("A {", "A { mappings: {old: a},")
         self.begin(text.replace("user: slow,", 'user: slow, permissions: {publish: {deny: ">"}},'))
