@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include "protocol/peer/handover_group.hpp"
+
 namespace troupe::links {
 namespace {
 
@@ -11,6 +13,7 @@ uint32_t cap_of(const wanted_filter& filter) { return filter.queue().empty() ? 1
 
 source_kinds sources_heard_by(const member& listener, const wanted_filter& filter) {
   if (listener.link == nullptr || listener.kind == link_kind::outbound_gateway) return 0;
+  if (filter.queue() == local_gate_group) return 0;
   const source_kinds own = kinds(kind::reactor, kind::leaf);
   if (listener.kind == link_kind::route) return own;
   if (listener.kind == link_kind::inbound_gateway) return own | kinds(kind::peer, kind::peer_leaf);

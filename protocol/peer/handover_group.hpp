@@ -15,6 +15,8 @@ inline constexpr std::string_view handover_group_prefix = "_sys_.";
 inline constexpr std::string_view any_handover_group = "_sys_.*";
 /// The gates' group; the option `domain` follows as a further token.
 inline constexpr std::string_view gate_group = "_sys_.api";
+/// Of gates that only refuse their own node's clients. No other server hears of it.
+inline constexpr std::string_view local_gate_group = "_sys_..local";
 
 constexpr bool is_handover_group(std::string_view queue) {
   return queue.starts_with(handover_group_prefix);

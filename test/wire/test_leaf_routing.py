@@ -134,3 +134,12 @@ class DefaultDomain(LeafCase):
         for name in "ST":
             self.assertTrue(a.api(f"STREAM.CREATE.{name}", {"name": name}).get("did_create"))
             a.c.fence()
+
+    @troupe_only
+    def test_a_server_without_jetstream_has_no_responders(self) -> None:
+        both = 'default_js_domain { A: "" }\naccounts { A { jetstream: %s, users: [{user: a, password: pw}] } }\n'
+        plain = self.hub(more=both % "disabled" + self.cluster("core"))
+        peer = self.hub(more="jetstream {}\n" + both % "disabled" + self.cluster("core", plain))
+        a = self.user(plain, "a")
+        self.reaches(a, self.user(peer, "a"), "routed")
+        self.assertIn(b"NATS/1.0 503", a.send(b"SUB answer 1\r\n" + pub("$JS.API.INFO", "", "answer")).read_op())

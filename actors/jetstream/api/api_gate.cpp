@@ -107,8 +107,10 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
 
 std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_account& served) {
   routing::account& in = *served.account;
-  const std::string queue =
-      is_clustered() && !served.defers_to_leaf ? api_queue_group(front_.identity().domain) : "";
+  std::string queue;
+  if (is_clustered())
+    queue = served.defers_to_leaf ? std::string(local_gate_group)
+                                  : api_queue_group(front_.identity().domain);
   std::vector<routing::subscription*> made;
   const auto add = [&](std::string_view filter) {
     if (auto* const sub = in.shard(home_.index()).subscribe(this, filter, queue, in.name()))
@@ -181,8 +183,6 @@ bool api_gate::has_interest(routing::account& in, std::string_view subject) cons
 bool api_gate::is_served_elsewhere(const served_account& served, const routing::message& m) const {
   if (served.counters) return false;
   routing::account& in = *served.account;
-  if (served.defers_to_leaf && (m.producer.is_remote() || in.leafs() + in.leafs_elsewhere() > 0))
-    return true;
   // An account without JetStream may import the API of another one under the same subjects. If it
   // imports INFO, clients expect no responders for the calls that it does not import.
   const routing::shard_actor& shard = in.shard(home_.index());
@@ -204,9 +204,11 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
     return is_answer_subject(m.subject) ? take_answer(served, m)
            : in.is_system()             ? take_detoured(served, m)
                                         : take_forwarded(served, m);
+  // In a group, an untaken request would visit each further gate.
+  if (served.defers_to_leaf && (m.producer.is_remote() || in.leafs() + in.leafs_elsewhere() > 0))
+    return is_clustered();
   const api_subject what = parse_api_subject(m.subject);
-  const bool is_origin =
-      (is_clustered() && !served.defers_to_leaf) || &front_.gate_of(m.producer) == this;
+  const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
   request_route route;
   if (is_origin
       && (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore

@@ -93,7 +93,7 @@ private:
     std::vector<routing::subscription*> subscriptions;       // their sid is the account's name
     std::vector<std::vector<routing::subscription*>> extras; // for each unit of extra weight
     bool takes_forwarded = false;
-    /// Its JetStream may be across a leaf connection. The gates stay out of the queue group, where
+    /// Its JetStream may be across a leaf connection. The gates join `local_gate_group`, or
     /// they would take that side's requests. The client's node refuses while there is no such
     /// connection.
     bool defers_to_leaf = false;
