@@ -422,7 +422,8 @@ TEST_CASE_METHOD(consumer_bench, "consumer: with replicas it shows what its filt
   create(config);
   for (const char* subject : {"a", "b", "b"})
     publish(subject);
-  CHECK(pull("2") == numbers{1});
+  const bool waits = GENERATE(true, false);
+  CHECK(pull(waits ? "2" : R"({"batch":2,"no_wait":true})") == numbers{1});
   reopen();
   CHECK(c().info(now).delivered.stream_seq == (config.num_replicas > 1 ? 3U : 1U));
   CHECK(c().ack_floor() == stream_seq{});

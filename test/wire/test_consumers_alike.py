@@ -25,6 +25,7 @@ class Side:
         self.a.create("S", subjects=["s.>"], retention=self.rng.choice(["limits", "limits", "interest", "workqueue"]),
                       **self.rng.choice([{}, {"max_msgs": 8}, {"max_msgs_per_subject": 2}]))
         self.unacked: dict[str, dict[int, Delivery]] = {}
+        self.passed: dict[str, dict[str, int]] = {}  # the least positions of each consumer, if it had replicas
 
     def step(self) -> Any:
         rng = self.rng
@@ -52,7 +53,7 @@ class Side:
                   "deliver_policy": self.rng.choice(["all", "all", "last", "new"]), **self.rng.choice(FILTERS)}
         answer = self.a.api(f"CONSUMER.CREATE.S.{name}", {"stream_name": "S", "config": config})
         if "error" not in answer:
-            self.unacked[name] = {}
+            self.unacked[name], self.passed[name] = {}, {"delivered": 0, "ack_floor": 0}
             del answer["created"], answer["ts"], answer["config"]["metadata"]["_nats.ver"]
             if self.a.c.replicas > 1:
                 del answer["cluster"]
@@ -64,12 +65,24 @@ class Side:
         while len(got) < batch and not (one := self.r.next()).status:
             self.unacked[name][one.seq] = one
             got.append((one.subject, one.seq, one.consumer_seq, one.deliveries, one.pending))
+        if 0 < len(got) < batch:
+            self.passed[name]["delivered"] = self.a.api("STREAM.INFO.S")["state"]["last_seq"]
         return got
 
-    def counts(self) -> Any:
+    def as_replicated(self, info: Any) -> Any:
+        """With replicas, nats-server shows that a fetch has looked to the stream's end. The last ack moves the floor there."""
+        passed = self.passed[info["name"]]
+        if info["num_ack_pending"] == 0:
+            passed["ack_floor"] = passed["delivered"]
+        for key, seq in passed.items():
+            info[key]["stream_seq"] = max(info[key]["stream_seq"], seq)
+        return info
+
+    def counts(self, as_replicated: bool = False) -> Any:
+        infos = self.a.api("CONSUMER.LIST.S")["consumers"]
         consumers = [(c["name"], c["num_pending"], c["num_ack_pending"], c["num_redelivered"], c["delivered"]["consumer_seq"],
                       c["delivered"]["stream_seq"], c["ack_floor"]["consumer_seq"], c["ack_floor"]["stream_seq"])
-                     for c in self.a.api("CONSUMER.LIST.S")["consumers"]]
+                     for c in (map(self.as_replicated, infos) if as_replicated else infos)]
         return self.a.api("STREAM.INFO.S")["state"]["messages"], consumers
 
 
@@ -87,10 +100,11 @@ class Alike(StreamCase):
 
     def compare(self, theirs: Side, ours: Side) -> None:
         history = []
+        is_replicated = ours.a.c.replicas > theirs.a.c.replicas
         for _ in range(80):
             history.append(theirs.step())
             self.assertEqual(ours.step(), history[-1], history[::-1])
             try:  # nats-server tells its consumers of a change after it has answered
-                wait_until(lambda: ours.counts() == theirs.counts(), "the same counts")
+                wait_until(lambda: ours.counts() == theirs.counts(is_replicated), "the same counts")
             except Timeout:
-                self.fail(f"{ours.counts()} != {theirs.counts()} after, newest first, {history[::-1]}")
+                self.fail(f"{ours.counts()} != {theirs.counts(is_replicated)} after, newest first, {history[::-1]}")

@@ -83,8 +83,8 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
       return std::nullopt;
     }
     if (next.what == found::none) {
+      skip_to_end();
       pulls_.on_drained();
-      if (config_.is_push() || !pulls_.empty()) skip_to_end();
       return delivery_step{};
     }
     if (next.sequence > host_.committed) return delivery_step{step::uncommitted};
