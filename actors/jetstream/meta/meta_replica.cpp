@@ -16,7 +16,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds checkpoint_after{1}, save_again_after{10}, ask_for_catalog_after{1};
-constexpr std::size_t most_held_replies = 64 * 1024, applied_weight_per_turn = 256 * 1024;
+constexpr std::size_t applied_weight_per_turn = 256 * 1024;
 
 raft::member_setup meta_member_setup(const meta_context& context, storage::stored_group stored) {
   raft::member_setup out;
@@ -140,7 +140,7 @@ void meta_replica::check_leadership() {
         random_seed());
     if (auto order = std::exchange(seizure_, std::nullopt)) {
       leader_->members().on_seized(order->first.survivors);
-      held_.push_back({member_.last().index, 0, {}, std::move(order->second)});
+      hold({member_.last().index, 0, {}, std::move(order->second), call_shares::owner()});
     }
     leader_->on_view(view_);
   }
@@ -151,6 +151,7 @@ void meta_replica::check_leadership() {
   for (; !held_.empty(); held_.pop_front()) {
     held_reply& oldest = held_.front();
     if (oldest.after > member_.committed() || oldest.round > member_.confirmed_round()) return;
+    held_shares_.remove(oldest.owner);
     oldest.send(std::move(oldest.reply));
   }
   if (const auto to = successor_) {
@@ -211,9 +212,15 @@ void meta_replica::seize(const seize_call& call, call_port::on_reply reply) {
   member_.seize();
 }
 
+void meta_replica::hold(held_reply reply) {
+  held_shares_.add(reply.owner);
+  held_.push_back(std::move(reply));
+}
+
 void meta_replica::stop_leading() {
   leader_.reset();
   successor_.reset();
+  held_shares_ = {};
   for (const held_reply& one : std::exchange(held_, {})) {
     call_reply reply;
     reply.outcome = one.reply.has_changed ? call_outcome::unknown : call_outcome::again;
@@ -225,7 +232,8 @@ void meta_replica::serve(raft::node_id from, call_body call, call_port::on_reply
   if (const auto* order = std::get_if<seize_call>(&call)) return seize(*order, std::move(reply));
   const bool needs_all =
       std::holds_alternative<barrier_call>(call) || std::holds_alternative<change_call>(call);
-  if (!leads() || successor_ || held_.size() >= most_held_replies
+  call_shares::owner owner = call_shares::owner_of(from, call);
+  if (!leads() || successor_ || !held_shares_.has_room(owner)
       || (needs_all && !leader_->is_complete())) {
     call_reply again;
     again.outcome = call_outcome::again;
@@ -234,7 +242,7 @@ void meta_replica::serve(raft::node_id from, call_body call, call_port::on_reply
   call_reply decided = decide(from, std::move(call));
   const raft::log_index after = decided.index = member_.last().index;
   const std::uint64_t round = decided.has_changed ? 0 : member_.begin_round();
-  held_.push_back({after, round, std::move(decided), std::move(reply)});
+  hold({after, round, std::move(decided), std::move(reply), std::move(owner)});
 }
 
 call_reply meta_replica::decide(raft::node_id from, call_body call) {

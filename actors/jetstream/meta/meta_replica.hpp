@@ -62,6 +62,7 @@ private:
     std::uint64_t round = 0;
     call_reply reply;
     call_port::on_reply send;
+    call_shares::owner owner;
   };
 
   void load(const std::optional<catalog_snapshot>& snapshot);
@@ -69,6 +70,7 @@ private:
   void apply(const raft::log_entry& entry);
   void consider_handover();
   void check_leadership();
+  void hold(held_reply reply);
   void stop_leading();
   bool leads() const { return leader_ && member_.is_leader() && member_.term() == leader_term_; }
   void want_voters();
@@ -98,6 +100,7 @@ private:
   std::optional<meta_core> leader_;
   raft::term_number leader_term_{};
   std::deque<held_reply> held_;
+  call_shares held_shares_;
   std::optional<std::pair<seize_call, call_port::on_reply>> seizure_; // until it leads
   std::optional<raft::node_id> successor_;
   disk_pace pace_;
