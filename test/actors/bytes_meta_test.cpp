@@ -163,7 +163,7 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
   r.check<catalog_command>("removals_done", removals_done{.node = node_id{3}, .ids = {4, 5}});
   r.check<catalog_command>("domain_state", state);
 
-  // The catalog builds its `catalog_lists` itself, and a `stream_tombstone` for the removal.
+  // The catalog builds its lists itself, and a `stream_tombstone` for the removal.
   stream_assignment successor = assignment();
   successor.id = 33;
   meta_catalog catalog;

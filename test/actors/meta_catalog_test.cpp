@@ -125,3 +125,13 @@ TEST_CASE("meta catalog: the file of a large one waits until its changes outweig
   SECTION("it has shrunk") { saves.on_change(0, 1000, seconds(7)); }
   CHECK(saves.due() == seconds(8));
 }
+
+TEST_CASE("meta catalog: a list of more than 2^20 entries is read back") {
+  catalog_image image;
+  image.tombstones.resize(std::size_t{1} << 20);
+  image.tombstones.push_back({7, "A", "S", nodes({1})});
+  const std::string bytes = std::exchange(image, {}).encode();
+  const auto read = meta_catalog::decode(bytes);
+  REQUIRE(read);
+  CHECK(read->tombstones().at(7).name == "S");
+}

@@ -133,6 +133,22 @@ TEST_CASE("manager orders: one that throws ends with an error, and can be repeat
   CHECK(f.carry_out<result<void>>(save_catalog{}));
 }
 
+TEST_CASE("manager orders: a catalog is encoded and parsed for its transfer") {
+  ordered_manager f(std::make_shared<throwing_disk>());
+  meta_leader leader(1);
+  REQUIRE(leader.create("S") == 0);
+  encode_catalog sent;
+  sent.snapshot.domain = ordered_domain;
+  const auto transfer = [&](raft::domain_id to) {
+    const auto bytes = f.carry_out<result<std::string>>(sent);
+    return f.carry_out<result<found_catalog>>(parse_catalog{*bytes, to});
+  };
+  CHECK_FALSE(transfer(ordered_domain));
+  sent.snapshot.image = std::make_shared<const catalog_image>(leader.catalog.image());
+  CHECK(transfer(ordered_domain)->value().catalog.find("A", "S"));
+  CHECK_FALSE(transfer(raft::domain_id{8})->has_value());
+}
+
 TEST_CASE("manager orders: a node that joins forgets a founding that a crash has cut short") {
   ordered_manager f(std::make_shared<throwing_disk>());
   storage::log_write begun{.group = raft::meta_group};

@@ -17,13 +17,19 @@ constexpr std::string_view catalog_magic = "TRPcat\r\n";
 
 order_outcome domain_files::carry_out(const local_order& order) {
   const auto* domain = std::get_if<open_domain>(&order);
+  const auto* sent = std::get_if<encode_catalog>(&order);
+  const auto* received = std::get_if<parse_catalog>(&order);
   try {
+    if (sent != nullptr) return result<std::string>(encode_snapshot(sent->snapshot, sent->level));
+    if (received != nullptr) return parse_snapshot(received->bytes, received->domain);
     if (domain != nullptr) return open(*domain);
     if (std::holds_alternative<save_dismissal>(order)) return parts_.storage->mark_removed();
     return save(std::get<save_catalog>(order));
   } catch (const std::exception& e) {
     const error thrown{errc::unavailable, e.what()};
     if (domain != nullptr) return result<stored_meta>(thrown);
+    if (sent != nullptr) return result<std::string>(thrown);
+    if (received != nullptr) return result<found_catalog>(thrown);
     return result<void>(thrown);
   }
 }
@@ -68,17 +74,19 @@ result<void> domain_files::save(const save_catalog& order) const {
                                storage::encode_sealed_file(catalog_magic, content, store.keys));
 }
 
-result<std::optional<catalog_snapshot>> domain_files::read_catalog(raft::domain_id domain) const {
-  using found = std::optional<catalog_snapshot>;
+result<found_catalog> domain_files::read_catalog(raft::domain_id domain) const {
   node_storage& store = *parts_.storage;
   const auto bytes = storage::read_file(*store.disk, catalog_path());
-  if (!bytes && bytes.error().code == errc::not_found) return found{};
+  if (!bytes && bytes.error().code == errc::not_found) return found_catalog{};
   if (!bytes) return bytes.error();
   const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
   if (!content && content.error().code != errc::malformed)
     return error{content.error().code, catalog_path() + ": " + content.error().context};
-  found snapshot = content ? decode_snapshot(*content) : std::nullopt;
-  if (!snapshot || snapshot->domain != domain) return found{};
+  if (!content) return found_catalog{};
+  auto snapshot = parse_snapshot(*content, domain);
+  if (!snapshot)
+    return error{snapshot.error().code, "its catalog cannot be read: " + snapshot.error().context};
+  if (!*snapshot) return snapshot;
   // Written anew, so that a new `key` takes effect before `prev_key` is gone.
   if (!store.keys.key.empty())
     if (auto ok =

@@ -3,7 +3,6 @@
 // Waits for the disk. One thread at a time.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "actors/jetstream/manager/manager_parts.hpp"
@@ -14,7 +13,8 @@ class domain_files {
 public:
   explicit domain_files(const manager_parts& parts) : parts_(parts) {}
 
-  /// An `open_domain`, a `save_catalog` or a `save_dismissal`. An exception becomes the outcome.
+  /// An `open_domain`, a `save_dismissal` or an order for the catalog. An exception becomes the
+  /// outcome.
   order_outcome carry_out(const local_order& order);
 
 private:
@@ -22,7 +22,7 @@ private:
   result<void> begin_domain(const open_domain& order);
   result<void> set_identity(raft::domain_id domain, level_number level) const;
   result<void> save(const save_catalog& order) const;
-  result<std::optional<catalog_snapshot>> read_catalog(raft::domain_id domain) const;
+  result<found_catalog> read_catalog(raft::domain_id domain) const;
   std::string catalog_path() const;
 
   const manager_parts& parts_;

@@ -18,7 +18,7 @@ namespace troupe::jetstream {
 /// The stored state of the meta group.
 struct stored_meta {
   storage::stored_group group;
-  std::optional<catalog_snapshot> snapshot; // nothing: the file is missing or damaged
+  found_catalog file; // nothing: the file is missing or damaged
 };
 
 /// Reads it. If the store has no domain or another one, it first forgets that one's meta group.
@@ -32,6 +32,16 @@ struct open_domain {
 struct save_catalog {
   catalog_snapshot snapshot;
   level_number level = first_level;
+};
+
+/// For a transfer, on the thread of the catalog's file.
+struct encode_catalog {
+  catalog_snapshot snapshot;
+  level_number level = first_level;
+};
+struct parse_catalog {
+  std::string bytes;
+  raft::domain_id domain{};
 };
 
 /// Brings this node's streams in line with a committed catalog. Its outcome follows those of all
@@ -85,10 +95,12 @@ struct release_copy {
   std::vector<storage::stored_consumer> consumers; // of the other copies
 };
 
-using local_order = std::variant<open_domain, save_dismissal, save_catalog, apply_plan,
-                                 offer_streams, report_node, hand_over_copy, release_copy>;
-using order_outcome = std::variant<result<void>, result<stored_meta>, result<consumer_page>,
-                                   offer_call, node_report, stream_outcome>;
+using local_order =
+    std::variant<open_domain, save_dismissal, save_catalog, apply_plan, offer_streams, report_node,
+                 hand_over_copy, release_copy, encode_catalog, parse_catalog>;
+using order_outcome =
+    std::variant<result<void>, result<stored_meta>, result<consumer_page>, offer_call, node_report,
+                 stream_outcome, result<std::string>, result<found_catalog>>;
 
 struct numbered_order {
   std::uint64_t number = 0; // from 1

@@ -8,12 +8,6 @@
 
 namespace troupe::jetstream {
 
-struct catalog_lists {
-  std::vector<catalog_node> nodes;
-  std::vector<stream_assignment> streams;
-  std::vector<stream_tombstone> tombstones;
-};
-
 void fields(auto& io, catalog_node& x) { io(x.id, x.name, x.cluster, x.tags, x.has_offered); }
 void fields(auto& io, stream_tombstone& x) { io(x.id, x.account, x.name, x.nodes); }
 void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
@@ -25,7 +19,6 @@ void fields(auto& io, stream_moves& x) {
   io(x.group, x.founder, x.leaving, x.change);
   io.since(shrinking_evacuation.since, x.evacuated);
 }
-void fields(auto& io, catalog_lists& x) { io(x.nodes, x.streams, x.tombstones); }
 void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
 
 void catalog_account::put(stream_assignment stream, const stream_config& config) {
@@ -241,6 +234,20 @@ std::uint64_t meta_catalog::weight() const {
 
 // Bytes.
 
+namespace {
+
+/// Without the bound that `field_reader` has for a list, since the writer has none.
+template <class T>
+std::vector<T> read_catalog_list(field_reader& in) {
+  std::vector<T> list;
+  std::uint64_t left = 0;
+  for (in(left); left > 0 && in.is_ok(); --left)
+    in(list.emplace_back());
+  return list;
+}
+
+} // namespace
+
 catalog_image meta_catalog::image() const {
   catalog_image out;
   for (const auto& [id, node] : nodes_)
@@ -257,7 +264,6 @@ catalog_image meta_catalog::image() const {
   return out;
 }
 
-/// Begins with the bytes of `catalog_lists`.
 std::string catalog_image::encode() const {
   auto out = field_writer::marked(domain.level);
   out(nodes, streams.size());
@@ -273,25 +279,26 @@ std::string catalog_image::encode() const {
 }
 
 result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
-  catalog_lists lists;
   domain_state state;
   std::vector<stream_assignment> restores;
   auto in = field_reader::marked(bytes);
-  in(lists);
+  const auto members = read_catalog_list<catalog_node>(in);
+  auto streams = read_catalog_list<stream_assignment>(in);
+  const auto deleted = read_catalog_list<stream_tombstone>(in);
   if (!in.is_done()) {
     in(state);
-    for (stream_assignment& stream : lists.streams)
+    for (stream_assignment& stream : streams)
       in(stream.moves);
-    in.since(reserved_restores.since, restores);
+    if (in.level() >= reserved_restores.since) restores = read_catalog_list<stream_assignment>(in);
   }
   if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   meta_catalog out;
   if (auto ok = out.set_domain(state); !ok) return ok.error();
-  for (const catalog_node& node : lists.nodes)
+  for (const catalog_node& node : members)
     out.nodes_[node.id] = node;
-  for (stream_assignment& stream : lists.streams)
+  for (stream_assignment& stream : streams)
     if (auto ok = out.put(std::move(stream)); !ok) return ok.error();
-  for (const stream_tombstone& tombstone : lists.tombstones)
+  for (const stream_tombstone& tombstone : deleted)
     out.add_tombstone(tombstone);
   for (const stream_assignment& stream : restores)
     if (auto ok = out.begin_restore(stream); !ok) return ok.error();
@@ -326,6 +333,14 @@ std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes) {
   auto snapshot = decode_fields<catalog_snapshot>(bytes);
   if (snapshot && !is_sorted(snapshot->members)) return std::nullopt;
   return snapshot;
+}
+
+result<found_catalog> parse_snapshot(std::string_view bytes, raft::domain_id domain) {
+  auto snapshot = decode_snapshot(bytes);
+  if (!snapshot || snapshot->domain != domain) return found_catalog{};
+  auto catalog = meta_catalog::decode(snapshot->catalog);
+  if (!catalog) return catalog.error();
+  return found_catalog{parsed_catalog{std::move(*snapshot), std::move(*catalog)}};
 }
 
 } // namespace troupe::jetstream

@@ -243,6 +243,15 @@ struct catalog_snapshot {
 std::string encode_snapshot(const catalog_snapshot& snapshot, level_number level);
 std::optional<catalog_snapshot> decode_snapshot(std::string_view bytes);
 
+struct parsed_catalog {
+  catalog_snapshot snapshot;
+  meta_catalog catalog;
+};
+using found_catalog = std::optional<parsed_catalog>;
+/// Nothing: it is no snapshot of that domain. Errors: those of `meta_catalog::decode`. It reads
+/// each configuration, so call it on no reactor.
+result<found_catalog> parse_snapshot(std::string_view bytes, raft::domain_id domain);
+
 /// Without `moves`, which follow where they are needed.
 void fields(auto& io, stream_assignment& x) {
   io(x.id, x.account, x.name, x.config, x.created, x.peers, x.assigned, x.version);

@@ -34,18 +34,16 @@ meta_replica::meta_replica(const meta_context& context, raft::domain_id domain, 
     : context_(context), domain_(domain),
       member_(meta_member_setup(context, std::move(stored.group)),
               {context.wake, context.courier}) {
-  load(stored.snapshot);
+  load(std::move(stored.file));
   index_at_start_ = std::max(member_.last().index, loaded_);
 }
 
 meta_replica::~meta_replica() { stop_leading(); }
 
-void meta_replica::load(const std::optional<catalog_snapshot>& snapshot) {
-  if (snapshot) {
-    auto read = meta_catalog::decode(snapshot->catalog);
-    if (!read) throw std::runtime_error("its catalog cannot be read: " + read.error().context);
-    catalog_ = std::move(*read);
-    loaded_ = snapshot->at.index;
+void meta_replica::load(found_catalog file) {
+  if (file) {
+    catalog_ = std::move(file->catalog);
+    loaded_ = file->snapshot.at.index;
   }
   for (const auto& [id, node] : catalog_.nodes())
     context_.tools.set_name(id, node.name);
@@ -53,10 +51,10 @@ void meta_replica::load(const std::optional<catalog_snapshot>& snapshot) {
     log::error("JetStream: the file of the catalog is missing or damaged; it is copied from the "
                "meta leader");
     member_.begin_receiving();
-  } else if (snapshot && loaded_ > member_.last().index) {
-    member_.install(snapshot->at, snapshot->members, {});
-  } else if (snapshot) {
-    member_.note_committed(snapshot->at);
+  } else if (file && loaded_ > member_.last().index) {
+    member_.install(file->snapshot.at, file->snapshot.members, {});
+  } else if (file) {
+    member_.note_committed(file->snapshot.at);
   }
   if (const auto applied = decode_fields<raft::log_position>(member_.checkpoint_state()))
     member_.note_committed(*applied);
@@ -308,13 +306,13 @@ void meta_replica::exchange_catalog() {
     copy_ = {member_.term(), {}, context_.now(), {}};
   pieces_.expire(context_.now());
   std::map<raft::node_id, head_request> asking;
-  for (const raft::group_note& one : member_.take_notes()) {
+  for (raft::group_note& one : member_.take_notes()) {
     const replica_note note =
         one.body.empty() ? head_request{} : decode_note(one.body).value_or(replica_note{});
     if (const auto* asked = std::get_if<head_request>(&note)) asking[one.from] = *asked;
     else if (one.from != member_.leader() || !member_.is_receiving() || is_saving_) continue;
     else if (const auto* piece = std::get_if<note_piece>(&note)) on_piece(*piece);
-    else on_snapshot(one.body);
+    else on_snapshot(std::move(one.body));
   }
   if (member_.is_leader() && member_.applied().index >= loaded_)
     for (const auto& [to, asked] : asking)
@@ -326,14 +324,22 @@ void meta_replica::exchange_catalog() {
 /// The follower asks again for a note that the port drops.
 void meta_replica::send_catalog(raft::node_id to, const head_request& asked) {
   const level_number level = catalog_.domain().level;
-  if (level < pieced_transfers.since) {
-    member_.send_note(to, encode_snapshot(snapshot(), level));
+  if (auto piece = pieces_.next(to, asked, context_.now())) {
+    member_.send_note(to, encode_note(std::move(*piece), level));
     return;
   }
-  auto piece = pieces_.next(to, asked, context_.now());
-  if (!piece)
-    piece = pieces_.begin(to, asked.transfer, encode_snapshot(snapshot(), level), context_.now());
-  member_.send_note(to, encode_note(std::move(*piece), level));
+  if (!encoding_for_.insert(to).second) return;
+  const auto then = [this, to, level, transfer = asked.transfer,
+                     term = member_.term()](result<std::string> bytes) {
+    encoding_for_.erase(to);
+    if (!bytes) return log::error("JetStream cannot send its catalog: {}", bytes.error().context);
+    if (!member_.is_leader() || member_.term() != term) return;
+    std::string note = std::move(*bytes);
+    if (level >= pieced_transfers.since)
+      note = encode_note(pieces_.begin(to, transfer, std::move(note), context_.now()), level);
+    member_.send_note(to, note);
+  };
+  context_.order<result<std::string>>(encode_catalog{snapshot(), level}, alive_, then);
 }
 
 void meta_replica::ask_for_catalog() {
@@ -350,27 +356,32 @@ void meta_replica::ask_for_catalog() {
 
 void meta_replica::on_piece(const note_piece& piece) {
   if (!copy_.pieces.add(piece)) return;
-  if (const auto whole = copy_.pieces.take()) return on_snapshot(*whole);
+  if (auto whole = copy_.pieces.take()) return on_snapshot(std::move(*whole));
   ask_at_ = context_.now();
   copy_.timeout = 2 * (ask_at_ - std::exchange(copy_.began, ask_at_));
 }
 
-void meta_replica::on_snapshot(std::string_view bytes) {
-  if (const auto theirs = decode_snapshot(bytes); theirs && theirs->domain == domain_)
-    install(*theirs);
+void meta_replica::on_snapshot(std::string bytes) {
+  is_saving_ = true;
+  const auto then = [this](result<found_catalog> parsed) {
+    is_saving_ = false;
+    if (!parsed)
+      throw std::runtime_error("the leader's catalog cannot be read: " + parsed.error().context);
+    if (found_catalog& theirs = *parsed; theirs && member_.is_receiving())
+      install(std::move(*theirs));
+  };
+  context_.order<result<found_catalog>>(parse_catalog{std::move(bytes), domain_}, alive_, then);
 }
 
-void meta_replica::install(const catalog_snapshot& snapshot) {
-  auto theirs = meta_catalog::decode(snapshot.catalog);
-  if (!theirs)
-    throw std::runtime_error("the leader's catalog cannot be read: " + theirs.error().context);
+void meta_replica::install(parsed_catalog theirs) {
+  catalog_snapshot& snapshot = theirs.snapshot;
   // A leader that has not applied all yet: this node's streams may be newer than its catalog.
   if (snapshot.at.index < loaded_ || snapshot.at.index < member_.applied().index) return;
   is_saving_ = true;
-  const level_number level = theirs->domain().level;
+  const level_number level = theirs.catalog.domain().level;
   const auto then =
       [this, at = snapshot.at, members = snapshot.members,
-       next = std::make_shared<meta_catalog>(std::move(*theirs))](const result<void>& how) {
+       next = std::make_shared<meta_catalog>(std::move(theirs.catalog))](const result<void>& how) {
         is_saving_ = false;
         if (!how) return log::error("JetStream cannot store its catalog: {}", how.error().context);
         catalog_ = std::move(*next);
@@ -381,7 +392,7 @@ void meta_replica::install(const catalog_snapshot& snapshot) {
         member_.install(at, members, {});
         log::info("JetStream has copied the catalog from the meta leader");
       };
-  context_.order<result<void>>(save_catalog{snapshot, level}, alive_, then);
+  context_.order<result<void>>(save_catalog{std::move(snapshot), level}, alive_, then);
 }
 
 void meta_replica::save_if_due() {

@@ -65,7 +65,7 @@ private:
     call_shares::owner owner;
   };
 
-  void load(const std::optional<catalog_snapshot>& snapshot);
+  void load(found_catalog file);
   void apply_commands();
   void apply(const raft::log_entry& entry);
   void consider_handover();
@@ -82,8 +82,8 @@ private:
   void send_catalog(raft::node_id to, const head_request& asked);
   void ask_for_catalog();
   void on_piece(const note_piece& piece);
-  void on_snapshot(std::string_view bytes);
-  void install(const catalog_snapshot& snapshot);
+  void on_snapshot(std::string bytes);
+  void install(parsed_catalog theirs);
   void save_if_due();
   void checkpoint(raft::log_position saved);
   catalog_snapshot snapshot() const;
@@ -114,9 +114,11 @@ private:
   };
   catalog_copy copy_;
   piece_sender pieces_;
+  std::set<raft::node_id> encoding_for_;
   save_schedule saves_;
   nanos checkpoint_at_ = nanos::max(), ask_at_{};
-  bool is_saving_ = false, has_been_current_ = false;
+  bool is_saving_ = false; // or parsing a copy, in order to save it
+  bool has_been_current_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
 

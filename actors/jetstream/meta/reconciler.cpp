@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <iterator>
 #include <utility>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
@@ -12,6 +14,7 @@ namespace {
 
 constexpr std::chrono::seconds plan_again_after{5}, leader_patience{2};
 constexpr std::chrono::milliseconds tell_again_after{200};
+constexpr std::ptrdiff_t most_told_removals = 16'384;
 
 listed_stream listing_of(const meta_catalog& catalog, const stream_assignment& stream) {
   const stream_config& config = *catalog.account(stream.account).registry.find(stream.name);
@@ -177,8 +180,10 @@ void reconciler::tell_leader() {
   else if (offer_) calls_.call(leader, partial_offer{*offer_}, deadline, ignore);
   // The empty one has freed the names of the streams that waited here.
   if (offer_ && offer_->is_empty() && has_offered()) offer_.reset();
-  if (!removed_.empty())
-    calls_.call(leader, removals_done{{}, {removed_.begin(), removed_.end()}}, deadline, ignore);
+  if (removed_.empty()) return;
+  // The list becomes an entry of the log, whose reader bounds it.
+  const auto last = std::next(removed_.begin(), std::min(std::ssize(removed_), most_told_removals));
+  calls_.call(leader, removals_done{{}, {removed_.begin(), last}}, deadline, ignore);
 }
 
 } // namespace troupe::jetstream
