@@ -52,11 +52,17 @@ struct cluster_stream {
   std::uint64_t messages = 0, bytes = 0, consumers = 0;
 };
 
+/// Two streams of the catalog that take the same messages, each with one such subject.
+struct stream_overlap {
+  std::string account, stream, subject, other_stream, other_subject;
+};
+
 struct replication_snapshot {
   std::string system_account;
   replication_counters counters;
   std::vector<stream_incident> repairs, drops;
-  std::vector<cluster_stream> streams; // if the query asks for them; by account and name
+  std::vector<cluster_stream> streams;  // if the query asks for them; by account and name
+  std::vector<stream_overlap> overlaps; // for a survey
 };
 
 } // namespace troupe::observe

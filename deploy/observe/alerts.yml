@@ -199,6 +199,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream has fewer replicas than it asks for"
           runbook_url: docs/troubleshooting.md#too_few_replicas
+      - alert: TroupeSubjectsOverlap
+        expr: troupe_problems{kind="subjects_overlap"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Two streams store and confirm the same messages"
+          runbook_url: docs/troubleshooting.md#subjects_overlap
       - alert: TroupeHandoverFailed
         expr: troupe_problems{kind="handover_failed"} > 0
         for: 0m

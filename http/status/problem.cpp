@@ -79,6 +79,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"too_few_replicas", "warning", "",
      "Add a server that fits its placement and has room for it, or lower its replicas with `nats "
      "stream edit`."},
+    {"subjects_overlap", "warning", "",
+     "Take the subject from one of the two with `nats stream edit --subjects`; it keeps its "
+     "messages."},
     {"handover_failed", "warning", "",
      "None of them was confirmed, so clients that await an answer send them again. Check the "
      "stream's other servers and the routes to them."},

@@ -40,6 +40,7 @@ enum class problem_kind : uint8_t {
   replica_repaired,
   replica_behind,
   too_few_replicas,
+  subjects_overlap,
   handover_failed,
   server_removed,
   log_damaged,

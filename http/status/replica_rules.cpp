@@ -140,6 +140,17 @@ void add_drop(const observe::stream_incident& drop, std::vector<finding>& found)
   f.stream = drop.stream;
 }
 
+void add_overlap(const observe::stream_overlap& pair, std::vector<finding>& found) {
+  finding& f =
+      add_cluster_finding(found, problem_kind::subjects_overlap,
+                          fmt::format("Streams {} and {} have subjects that overlap",
+                                      go_quote(pair.stream), go_quote(pair.other_stream)),
+                          fmt::format("both store and confirm the messages that match {} and {}",
+                                      go_quote(pair.subject), go_quote(pair.other_subject)));
+  f.account = pair.account;
+  f.stream = pair.stream;
+}
+
 } // namespace
 
 void find_replica_problems(const survey& node, std::vector<finding>& found) {
@@ -159,6 +170,8 @@ void find_replica_problems(const survey& node, std::vector<finding>& found) {
     add_repair(repair, found);
   for (const observe::stream_incident& drop : node.jetstream->replication->drops)
     add_drop(drop, found);
+  for (const observe::stream_overlap& pair : node.jetstream->replication->overlaps)
+    add_overlap(pair, found);
 }
 
 } // namespace troupe::http

@@ -191,7 +191,7 @@ class Stores(ReplicaCase):
         wait_until(lambda: self.at(nodes[0]).api("STREAM.NAMES")["streams"] == ["OWN", "S"], "the adoption")
         self.assertEqual([self.at(nodes[2]).bodies(name) for name in ("S", "OWN")], [{1: b"cluster"}, {1: b"n2"}])
 
-    def test_a_later_node_with_a_taken_subject_is_logged(self) -> None:
+    def test_a_later_node_with_a_taken_subject_is_a_problem(self) -> None:
         nodes = self.plan([ON] * 3)
         self.fill_alone(nodes[2], OWN=1)
         for node in nodes[:2]:
@@ -201,7 +201,9 @@ class Stores(ReplicaCase):
         self.cluster.start(nodes[2])
         a = self.at(nodes[2])
         wait_until(lambda: "> OWN' joins the cluster with subjects that overlap" in self.cluster.log(), "the warning")
+        wait_until(lambda: all("subjects_overlap" in node.problems() for node in nodes), "the problem")
         self.assertNotIn("error", a.insist("$JS.API.STREAM.UPDATE.OWN", {"name": "OWN", "subjects": ["own"]}))
+        wait_until(lambda: all("subjects_overlap" not in node.problems() for node in nodes), "the end of the problem")
         a.store("OWN", "once")
         self.assertEqual([a.bodies(name) for name in ("FIRST", "OWN")], [{1: b"once"}, {1: b"n2"}])
 

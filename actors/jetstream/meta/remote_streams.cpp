@@ -46,7 +46,7 @@ void add_other_nodes(observe::jetstream_account_snapshot& account, cluster_board
 
 void add_cluster(observe::jetstream_snapshot& all, const observe::jetstream_query& query,
                  const cluster_tools& tools) {
-  all.replication = tools.board->snapshot(tools, query.with_cluster_streams);
+  all.replication = tools.board->snapshot(tools, query.with_cluster_streams, query.is_survey);
   if (query.depth < observe::jetstream_depth::streams) return;
   for (observe::jetstream_account_snapshot& account : all.accounts)
     add_other_nodes(account, *tools.board);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/report/stream_overlaps.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -87,13 +89,23 @@ std::vector<stream_figures> cluster_board::take_posted() {
   return out;
 }
 
+std::vector<observe::stream_overlap> cluster_board::overlaps() {
+  const std::lock_guard lock(overlaps_mutex_);
+  const std::uint64_t changes = with_directory([](const auto& all) { return all.changes(); });
+  if (changes != searched_changes_)
+    overlaps_ = overlaps_among(with_directory([](const auto& all) { return all.entries(); }));
+  searched_changes_ = changes;
+  return overlaps_;
+}
+
 std::shared_ptr<const observe::replication_snapshot>
-cluster_board::snapshot(const cluster_tools& tools, bool with_streams) {
+cluster_board::snapshot(const cluster_tools& tools, bool with_streams, bool with_overlaps) {
   auto out = std::make_shared<observe::replication_snapshot>();
   out->system_account = tools.system_account;
   if (with_streams)
     for (const auto& one : with_directory([](const auto& all) { return all.entries(); }))
       out->streams.push_back(shown_listing(one, tools));
+  if (with_overlaps) out->overlaps = overlaps();
   const std::lock_guard lock(mutex_);
   out->counters = counters_;
   out->repairs = repairs_;

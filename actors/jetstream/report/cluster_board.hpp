@@ -61,10 +61,12 @@ public:
     return use(directory_);
   }
 
-  std::shared_ptr<const observe::replication_snapshot> snapshot(const cluster_tools& tools,
-                                                                bool with_streams);
+  std::shared_ptr<const observe::replication_snapshot>
+  snapshot(const cluster_tools& tools, bool with_streams, bool with_overlaps = false);
 
 private:
+  std::vector<observe::stream_overlap> overlaps();
+
   const std::weak_ptr<routing::account> system_account_;
   std::mutex mutex_; // of the next four
   observe::replication_counters counters_;
@@ -72,6 +74,9 @@ private:
   std::vector<std::shared_ptr<figure_slot>> posted_;
   std::mutex directory_mutex_;
   stream_directory directory_;
+  std::mutex overlaps_mutex_; // of the next two; no reactor takes it
+  std::vector<observe::stream_overlap> overlaps_;
+  std::uint64_t searched_changes_ = 0; // of the directory
   std::atomic<bool> has_catalog_{false};
 };
 

@@ -29,6 +29,7 @@ void stream_directory::put(listed_stream stream) {
 }
 
 void stream_directory::erase(const name& stream) {
+  ++changes_;
   const auto gone = by_name_.extract(stream);
   if (!gone) return;
   const entry& old = gone.mapped();

@@ -66,6 +66,8 @@ public:
   }
   /// Zeros if there are none.
   stream_figures figures_of(std::uint64_t id) const;
+  /// Rises with each `put` and `erase`.
+  std::uint64_t changes() const { return changes_; }
   /// By account and name.
   std::vector<entry> entries() const;
   /// Of the account's streams without a replica on this node.
@@ -81,6 +83,7 @@ private:
   void keep_unlisted(const entry& what);
 
   raft::node_id self_;
+  std::uint64_t changes_ = 0;
   std::map<name, entry> by_name_;
   std::map<std::uint64_t, entry*> by_id_;
   std::map<std::uint64_t, entry> unlisted_;
