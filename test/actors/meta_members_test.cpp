@@ -157,6 +157,11 @@ TEST_CASE("members: without a replacement an evacuation leaves a stream one repl
     f.set_up(2, false);
     CHECK(f.order(api_call::server_evacuate, "n1") == 10075);
     f.set_up(2, true);
+    f.report(2); // as the stream's former leader
+    f.report(1);
+    f.report(2); // it has deleted its replica
+    CHECK(f.stream("S").goal() == nodes({1, 3}));
+    f.report(2);
   }
   SECTION("it is scaled") {
     REQUIRE(f.update("S", with_replicas(2)) == 0);

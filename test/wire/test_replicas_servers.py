@@ -196,6 +196,9 @@ class Removal(ServersCase):
         self.assertEqual((answer["success"], answer["type"]), (True, "io.nats.jetstream.api.v1.meta_server_evacuate_response"))
         self.assertEqual(self.settled(2, "ALL"), {"n0", "n1"})
         self.assertEqual(nodes[0].meta()["cluster_size"], 3)
+        nodes[2].stop()
+        self.cluster.start(nodes[2])
+        self.assertEqual(self.settled(3, "ALL"), {"n0", "n1", "n2"})
 
 
 @troupe_only

@@ -67,6 +67,11 @@ void member_core::on_report(raft::node_id from, const peers_report& report) {
   for (const stream_version& which : report.streams) {
     std::optional<stream_assignment> stream = entry_at(which);
     if (!stream) continue;
+    if (stream->is_evacuated_from(from)) {
+      std::erase(stream->moves.evacuated, from);
+      propose_mended(std::move(*stream));
+      continue;
+    }
     if (has_node(stream->moves.leaving, from)) confirm_leaving(*stream, from);
     else if (may_settle(*stream, from)) settle_peers(*stream);
     else continue;
@@ -90,9 +95,8 @@ std::vector<stream_assignment> member_core::rescue(const rescue_call& call) {
 void member_core::forget_departed(stream_assignment& stream) const {
   std::erase_if(stream.moves.leaving,
                 [this](raft::node_id node) { return catalog_.is_gone(node); });
-  std::erase_if(stream.moves.evacuated, [this](raft::node_id node) {
-    return catalog_.is_gone(node) || !view_.is_up(node);
-  });
+  std::erase_if(stream.moves.evacuated,
+                [this](raft::node_id node) { return catalog_.is_gone(node); });
 }
 
 void member_core::propose_mended(stream_assignment stream) {

@@ -68,7 +68,7 @@ struct step_down_call {
 };
 
 /// The caller has done its part for these entries: as the leader it has reached the wanted voters,
-/// or as a leaving node it has deleted its replica.
+/// as a leaving node it has deleted its replica, or as an evacuated one it has restarted.
 struct peers_report {
   std::vector<stream_version> streams;
 };

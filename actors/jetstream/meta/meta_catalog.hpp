@@ -69,7 +69,7 @@ struct stream_moves {
   /// The group has removed these nodes: the order to delete their replicas, until they confirm it.
   std::vector<raft::node_id> leaving;
   peer_change change;
-  /// The replica that the stream lacks does not go back to these nodes, until they have been down.
+  /// The replica that the stream lacks does not go back to these nodes, until they have restarted.
   std::vector<raft::node_id> evacuated{};
 };
 
@@ -89,6 +89,11 @@ struct stream_assignment {
   std::string unsupported{};
 
   bool is_changing() const { return !moves.change.wanted.empty(); }
+  /// The node is barred, and has deleted its replica.
+  bool is_evacuated_from(raft::node_id node) const {
+    return has_node(moves.evacuated, node) && !has_node(peers, node)
+           && !has_node(moves.leaving, node);
+  }
   /// The peers that it has once no change is under way.
   const std::vector<raft::node_id>& goal() const {
     return is_changing() ? moves.change.wanted : peers;

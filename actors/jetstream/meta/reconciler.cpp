@@ -74,6 +74,7 @@ void reconciler::plan() {
   if (!changes.is_all && changes.streams.empty() && !has_new_role) return;
   cluster_board& board = *context_.tools.board;
   board.with_directory([&](stream_directory& all) { list_changes(all, catalog, changes); });
+  const bool is_first_plan = !board.has_catalog(); // the board outlives a failed meta member
   if (changes.is_all) board.on_catalog_listed();
   apply_plan next;
   next.domain = domain_;
@@ -92,6 +93,8 @@ void reconciler::plan() {
       if (assignment_ptr stream = catalog.find(account, name))
         next.streams.push_back(std::move(stream));
   }
+  for (const assignment_ptr& stream : next.streams)
+    report_restart(*stream, is_first_plan);
   const raft::group_member& member = meta_.member();
   // The founder has been sound from before the first entry.
   next.files_sound_after = member.is_in_doubt() ? raft::log_index{UINT64_MAX}
@@ -139,6 +142,15 @@ void reconciler::on_outcome(const stream_outcome& outcome) {
   }
   removed_.insert(outcome.id);
   tell_at_ = std::min(tell_at_, context_.now() + tell_again_after);
+}
+
+/// The meta leader cannot tell a restart from a lost route, and may be new itself.
+void reconciler::report_restart(const stream_assignment& stream, bool is_first_plan) {
+  const raft::node_id self = context_.port.self();
+  if (!has_node(stream.moves.evacuated, self)) evacuated_.erase(stream.id);
+  else if (is_first_plan) evacuated_.insert(stream.id);
+  if (evacuated_.contains(stream.id) && stream.is_evacuated_from(self))
+    add_report({stream.account, stream.name, stream.version});
 }
 
 void reconciler::add_report(const stream_version& done) {

@@ -34,6 +34,7 @@ private:
   void plan();
   void ask_for_offer();
   void prune_offer();
+  void report_restart(const stream_assignment& stream, bool is_first_plan);
   void add_report(const stream_version& done);
   void tell_leader();
   bool has_offered() const;
@@ -42,9 +43,10 @@ private:
   raft::domain_id domain_;
   meta_replica& meta_;
   call_port& calls_;
-  std::set<std::uint64_t> removing_; // the manager has their tombstones
-  std::set<std::uint64_t> removed_;  // while their tombstones name this node
-  std::optional<offer_call> offer_;  // until the catalog has its streams
+  std::set<std::uint64_t> removing_;  // the manager has their tombstones
+  std::set<std::uint64_t> removed_;   // while their tombstones name this node
+  std::set<std::uint64_t> evacuated_; // the streams that bar this node from before its start
+  std::optional<offer_call> offer_;   // until the catalog has its streams
   std::map<std::pair<std::string, std::string>, raft::log_index> reports_; // until entries change
   nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
   bool awaits_offer_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
