@@ -397,6 +397,10 @@ TEST_CASE("meta core: at the first level a restore is only checked") {
   const raft::log_index before = f.last;
   CHECK(f.change(api_call::stream_restore, "S") == 0);
   CHECK(f.last == before);
+  REQUIRE(f.create("S") == 0);
+  const std::uint64_t rival = f.stream("S").id;
+  f.core.on_offer(raft::node_id{1}, {{{assignment(10, "S", nodes({1})), 5}}});
+  CHECK(f.stream("S").id == rival);
 }
 
 TEST_CASE("meta core: an imported copy that waits keeps its subjects") {

@@ -1,11 +1,14 @@
 """A JetStream cluster in trouble stays within bounds of memory and work, and tries again what has failed."""
 
+import os
 import pathlib
 import shutil
 import signal
 
 from harness.account_server import AccountServer
+from harness.backup import snapshot
 from harness.client import pub
+from harness.jetstream import Asker
 from harness.jetstream_accounts import TokenAsker, accounts, code
 from harness.nkeys import ACCOUNT, Key, Operator
 from harness.replica_case import ON, ReplicaCase
@@ -120,3 +123,30 @@ class Tenant(ReplicaCase):
         self.assertNotIn("error", a.api("STREAM.RESTORE.S", {"config": config, "state": {}}))
         self.kill(nodes[2])
         wait_until(lambda: codes() == [None] * 3, "the end of the reservation")
+
+    def test_a_restore_fails_if_its_subject_was_taken_while_its_server_was_away(self) -> None:
+        nodes = self.form(self.config)
+        leader = self.named(nodes[0].meta()["leader"])
+        away = self.others(leader)[0]
+        a, other = self.at(away), self.at(leader)
+        other.create("S", subjects=["s"])
+        other.store("s", os.urandom(50_000))
+        config, archive = snapshot(Asker(self, leader.server, **self.login), "S")
+        other.api("STREAM.DELETE.S")
+        subject = a.api("STREAM.RESTORE.S", {"config": config, "state": {}})["deliver_subject"]
+        away.server.signal(signal.SIGSTOP)
+        try:
+            wait_until(lambda: any(one.get("offline") for one in leader.meta()["replicas"]), "the silence")
+            other.create("T", subjects=["s"])
+        finally:
+            away.server.signal(signal.SIGCONT)
+        rest = iter(archive)
+
+        def is_refused() -> bool:
+            a.ask(subject, bytes([next(rest)]))  # silence would end the transfer
+            return "has lost its reservation" in away.server.log()
+
+        wait_until(is_refused, "the renewal")
+        a.ask(subject, bytes(rest))
+        self.assertEqual(code(a.publish(subject)), 10065)
+        self.assertEqual(other.api("STREAM.NAMES")["streams"], ["T"])

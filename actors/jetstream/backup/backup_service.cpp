@@ -182,6 +182,10 @@ void backup_service::complete(const restore_job_ptr& job) {
   if (std::erase(receiving_, job) == 0) return;
   if (is_departing_ && !job->failure)
     job->failure = make_api_error(api_errc::stream_restore, server_departs);
+  // By now a migration may have deleted the original.
+  if (const request_route& route = job->of.request->route;
+      route.restore && route.purpose != request_purpose::migration && !job->failure)
+    job->failure = route.restore->refusal();
   end_restore(job, [this, job](stream_info_ptr info) {
     if (info && parts_.on_unlisted) parts_.on_unlisted();
     if (!info || !is_in_domain()) return answer(*job, info);

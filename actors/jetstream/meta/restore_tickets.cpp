@@ -1,8 +1,35 @@
 #include "actors/jetstream/meta/restore_tickets.hpp"
 
+#include <string>
+#include <string_view>
 #include <utility>
 
+#include "actors/observe/logger.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/json/reader.hpp"
+
 namespace troupe::jetstream {
+namespace {
+
+/// A lack of servers is none: the adoption adds the replicas once they are back.
+std::optional<api_error> refusal_of_renewal(std::string_view response) {
+  json_reader reader;
+  const auto root = reader.read(response);
+  const auto get = [&root](std::string_view pointer, auto& into) {
+    return root && root->at_pointer(pointer).get(into) == simdjson::SUCCESS;
+  };
+  std::uint64_t code = 0, number = 0;
+  std::string_view text;
+  if (!get("/error/code", code) || !get("/error/err_code", number)
+      || !get("/error/description", text))
+    return std::nullopt;
+  api_error why{static_cast<std::uint16_t>(code), static_cast<std::uint16_t>(number),
+                std::string(text)};
+  if (is(why, api_errc::cluster_no_peers)) return std::nullopt;
+  return why;
+}
+
+} // namespace
 
 std::shared_ptr<restore_ticket> restore_tickets::open(std::uint64_t id) {
   auto ticket = std::make_shared<restore_ticket>();
@@ -11,19 +38,38 @@ std::shared_ptr<restore_ticket> restore_tickets::open(std::uint64_t id) {
 }
 
 void restore_tickets::survey() {
-  const auto ignore = [](const call_reply&) {};
-  report_ended(ignore);
+  report_ended([](const call_reply&) {});
   const raft::node_id leader = router_.meta_leader();
   if (leader == raft::node_id{} || context_.port.level() < reserved_restores.since) return;
   const meta_catalog& catalog = router_.catalog();
   for (auto& [id, one] : open_) {
     if (!one.granted || context_.now() < one.renew_at) continue;
     const change_call& call = *one.granted;
-    if (catalog.find_restore(call.account, call.stream) || catalog.find(call.account, call.stream))
+    const assignment_ptr reserved = catalog.find_restore(call.account, call.stream);
+    const std::shared_ptr<restore_ticket> ticket = one.ticket.lock();
+    if (!ticket || catalog.find(call.account, call.stream)) continue;
+    if (reserved && reserved->id == id) {
+      ticket->set_refusal(std::nullopt); // the renewal's reply may be lost
       continue;
+    }
     one.renew_at = context_.now() + timeout;
-    calls_.call(leader, call, one.renew_at, ignore);
+    calls_.call(
+        leader, call, one.renew_at,
+        [this, renewed = call.restore](const call_reply& reply) { on_renewal(renewed, reply); });
   }
+}
+
+void restore_tickets::on_renewal(std::uint64_t id, const call_reply& reply) {
+  const auto at = open_.find(id);
+  if (at == open_.end() || reply.outcome != call_outcome::done) return;
+  const std::shared_ptr<restore_ticket> ticket = at->second.ticket.lock();
+  const std::optional<change_call>& call = at->second.granted;
+  const std::optional<api_error> why = refusal_of_renewal(reply.response);
+  if (!ticket || !call || why == ticket->refusal()) return;
+  ticket->set_refusal(why);
+  if (why)
+    log::warn("The restore of stream '{} > {}' has lost its reservation: {}", call->account,
+              call->stream, go_quote(why->description));
 }
 
 void restore_tickets::report_ended(const call_port::on_reply& then) {

@@ -1,6 +1,7 @@
 // The restores that this node runs. It has the meta leader end each reservation that names this
 // node and has no open ticket: after a failure, a restart, or a call whose outcome was unknown.
-// It reserves again for a restore that runs without, as after a lost route.
+// It reserves again for a restore that runs without, as after a lost route, and notes a refusal
+// in its ticket.
 //
 // Part of the meta actor.
 #pragma once
@@ -36,6 +37,8 @@ private:
     nanos renew_at{};
   };
   static constexpr std::chrono::seconds timeout{2};
+
+  void on_renewal(std::uint64_t id, const call_reply& reply);
 
   const meta_context& context_;
   const api_router& router_;

@@ -13,18 +13,36 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "actors/jetstream/requests/forwarded_request.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/routing/message.hpp"
+#include "protocol/jetstream/api_error.hpp"
 
 namespace troupe::jetstream {
 
 /// Keeps the reservation of a restore in the cluster's catalog, until it is closed or dropped.
 struct restore_ticket {
   std::atomic<bool> is_closed{false};
+
+  /// The reservation is lost, and the meta leader has refused the last renewal. Any thread.
+  std::optional<api_error> refusal() const {
+    const std::lock_guard lock(mutex_);
+    return refusal_;
+  }
+  void set_refusal(std::optional<api_error> why) {
+    const std::lock_guard lock(mutex_);
+    refusal_ = std::move(why);
+  }
+
+private:
+  mutable std::mutex mutex_;
+  std::optional<api_error> refusal_;
 };
 
 /// How far a request has come on its way through a cluster.
