@@ -128,6 +128,7 @@ void reconciler::ask_for_offer() {
                              [this](offer_call offer) {
                                awaits_offer_ = false;
                                offer_ = std::move(offer);
+                               ++offer_number_;
                                prune_offer();
                                tell_at_ = context_.now();
                              });
@@ -188,10 +189,16 @@ void reconciler::tell_leader() {
   for (const auto& [stream, version] : reports_)
     report.streams.push_back({stream.first, stream.second, version});
   if (!reports_.empty()) calls_.call(leader, std::move(report), deadline, ignore);
-  if (offer_ && offer_->held.empty()) calls_.call(leader, *offer_, deadline, ignore);
+  // An empty offer frees the names of the streams that waited here, which only its reply shows.
+  const auto on_offered = [this, alive = std::weak_ptr<void>(alive_), number = offer_number_,
+                           is_last = offer_ && offer_->is_empty()
+                                     && has_offered()](const call_reply& reply) {
+    if (is_last && reply.outcome == call_outcome::done && !alive.expired()
+        && number == offer_number_)
+      offer_.reset();
+  };
+  if (offer_ && offer_->held.empty()) calls_.call(leader, *offer_, deadline, on_offered);
   else if (offer_) calls_.call(leader, partial_offer{*offer_}, deadline, ignore);
-  // The empty one has freed the names of the streams that waited here.
-  if (offer_ && offer_->is_empty() && has_offered()) offer_.reset();
   if (removed_.empty()) return;
   // The list becomes an entry of the log, whose reader bounds it.
   const auto last = std::next(removed_.begin(), std::min(std::ssize(removed_), most_told_removals));

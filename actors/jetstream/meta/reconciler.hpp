@@ -48,6 +48,7 @@ private:
   std::set<std::uint64_t> evacuated_; // the streams that bar this node from before its start
   std::optional<offer_call> offer_;   // until the catalog has its streams
   std::map<std::pair<std::string, std::string>, raft::log_index> reports_; // until entries change
+  std::uint64_t offer_number_ = 0;
   nanos plan_at_ = nanos::max(), tell_at_ = nanos::max();
   bool awaits_offer_ = false, wants_unlisted_ = true, has_applied_catalog_ = false;
   bool is_departing_ = false; // as the manager knows it
