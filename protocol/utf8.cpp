@@ -1,5 +1,7 @@
 #include "protocol/utf8.hpp"
 
+#include "protocol/ascii_run.hpp"
+
 namespace troupe {
 namespace {
 
@@ -64,13 +66,21 @@ decoded_rune decode_rune(std::string_view text) {
 }
 
 std::string replace_invalid_utf8(std::string_view text) {
-  std::string out;
-  out.reserve(text.size() + 16);
-  while (!text.empty()) {
-    const decoded_rune r = decode_rune(text);
-    out += r.valid ? text.substr(0, r.bytes) : replacement_utf8;
-    text.remove_prefix(r.bytes);
+  const size_t ascii = end_of_ascii_run<>(text, 0);
+  std::string out(text.substr(0, ascii));
+  text.remove_prefix(ascii);
+  size_t valid = 0; // bytes at the front of `text`
+  while (valid < text.size()) {
+    const decoded_rune r = decode_rune(text.substr(valid));
+    if (r.valid) {
+      valid += r.bytes;
+      continue;
+    }
+    out.append(text.substr(0, valid)).append(replacement_utf8);
+    text.remove_prefix(valid + r.bytes);
+    valid = 0;
   }
+  if (!text.empty()) out += text;
   return out;
 }
 

@@ -13,9 +13,7 @@ size_t count_json_values(std::string_view text) {
   // Beyond that depth the text is invalid, and the parser stops too.
   for (size_t i = 0; i < text.size() && depth <= max_json_depth; ++i) {
     const char c = text[i];
-    if (c == '"')
-      for (++i; i < text.size() && text[i] != '"';)
-        i += text[i] == '\\' ? 2 : 1;
+    if (c == '"') i = end_of_json_string(text, i);
     // Each value but a container's first follows a comma. `null` may be a document of many.
     if (c == ',' || c == '{' || c == '[' || c == 'n') ++values;
     if (c == '{' || c == '[') ++depth;

@@ -70,14 +70,6 @@ std::string unquoted(std::string_view text) {
   return out;
 }
 
-/// The bytes of the string literal at the front of `text`.
-size_t string_bytes(std::string_view text) {
-  size_t i = 1;
-  while (i < text.size() && text[i] != '"')
-    i += text[i] == '\\' ? 2 : 1;
-  return i + 1;
-}
-
 /// The bytes of the value at the front of `text`, which is well formed.
 size_t value_bytes(std::string_view text) {
   size_t depth = 0;
@@ -85,7 +77,7 @@ size_t value_bytes(std::string_view text) {
   do {
     const char c = text[i];
     if (c == '"') {
-      i += string_bytes(text.substr(i));
+      i = end_of_json_string(text, i) + 1;
       continue;
     }
     if (c == '{' || c == '[') ++depth;
@@ -115,6 +107,7 @@ std::string_view kind_of(char first) {
 } // namespace
 
 void json_decoder::skip_blanks() {
+  if (!rest_.empty() && rest_.front() > ' ') return;
   rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
 }
 

@@ -13,6 +13,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +21,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "protocol/ascii_run.hpp"
 #include "protocol/json/decoder.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/syntax.hpp"
@@ -115,9 +117,26 @@ constexpr bool embeds = requires {
   json_record<T>::embedded;
 };
 
+constexpr uint64_t bit_of_length(std::string_view name) {
+  return uint64_t{1} << (name.size() % 64);
+}
+
+template <class T>
+uint64_t lengths_of_fields() {
+  uint64_t bits = 0;
+  for (const record_field<T>& f : json_record<T>::fields)
+    bits |= bit_of_length(f.name);
+  return bits;
+}
+
 template <class T>
 const record_field<T>* find_field(std::string_view name, bool exact) {
+  static const uint64_t lengths = lengths_of_fields<T>();
+  // Only beyond ASCII can a name of another length mean a field.
+  const bool needs_length = exact || end_of_ascii_run<>(name, 0) == name.size();
+  if (needs_length && (lengths & bit_of_length(name)) == 0) return nullptr;
   for (const record_field<T>& f : json_record<T>::fields) {
+    if (needs_length && f.name.size() != name.size()) continue;
     if (exact ? f.name == name : same_field_name(name, f.name)) return &f;
   }
   return nullptr;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/ascii_run.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe {
@@ -193,7 +194,7 @@ private:
   }
 
   bool string() {
-    for (++at_; at_ < text_.size(); ++at_) {
+    for (at_ = end_of_ascii_run<'"', '\\'>(text_, at_ + 1); at_ < text_.size(); ++at_) {
       const char c = text_[at_];
       if (c == '"') {
         ++at_;
@@ -270,6 +271,13 @@ json_extent find_whole_json_value(std::string_view text) {
   found.end = static_cast<size_t>(rest - text.begin()) + 1;
   found.fault = "invalid character " + quoted_byte(*rest) + " after top-level value";
   return found;
+}
+
+size_t end_of_json_string(std::string_view text, size_t at) {
+  at = end_of_ascii_run<'"', '\\'>(text, at + 1);
+  while (at < text.size() && text[at] != '"')
+    at += text[at] == '\\' ? 2 : 1;
+  return at;
 }
 
 bool looks_like_json_container(std::string_view text) {

@@ -34,6 +34,9 @@ json_extent find_json_value(std::string_view text);
 /// what is wrong.
 json_extent find_whole_json_value(std::string_view text);
 
+/// The place of the quote that closes the one at `at`; at least the size if there is none.
+size_t end_of_json_string(std::string_view text, size_t at);
+
 /// Whether the first byte that is no blank begins an object or an array.
 bool looks_like_json_container(std::string_view text);
 

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "protocol/ascii_run.hpp"
 #include "protocol/decimal.hpp"
 #include "protocol/utf8.hpp"
 
@@ -68,7 +69,7 @@ void append_json_string(std::string& out, std::string_view text) {
   while (i < text.size()) {
     const auto c = static_cast<unsigned char>(text[i]);
     if (is_plain(c)) {
-      ++i;
+      i = end_of_ascii_run<'"', '\\', '<', '>', '&'>(text, i + 1);
       continue;
     }
     if (c < 0x80) {

@@ -1,3 +1,4 @@
+#include "protocol/ascii_run.hpp"
 #include "protocol/utf8.hpp"
 
 #include <string>
@@ -51,4 +52,16 @@ TEST_CASE("utf8: what is no text in any known encoding is named", "[protocol]") 
 TEST_CASE("utf8: a message shows what cannot be seen", "[protocol]") {
   CHECK(escape_unprintable("a \"b\" \\ \xC3\xB6\x1b[31m\xE2\x80\x8B\xFF")
         == "a \"b\" \\ \xC3\xB6\\x1b[31m\\u200b\\xff");
+}
+
+TEST_CASE("ascii run: ends at each special byte, at each place of a word") {
+  for (int byte = 0; byte < 256; ++byte) {
+    for (size_t at = 1; at < 20; ++at) {
+      std::string text(20, ' ');
+      text[at] = static_cast<char>(byte);
+      const bool stops = byte < 0x20 || byte > 0x7F || byte == '<' || byte == '&';
+      const size_t end = troupe::end_of_ascii_run<'<', '&'>(text, 1);
+      REQUIRE(end == (stops ? at : text.size()));
+    }
+  }
 }
