@@ -16,6 +16,8 @@ namespace {
 
 /// Subjects that the server itself uses need a stream that does not answer.
 refusal check_reserved(std::string_view subject) {
+  if (!subject.starts_with('$') && !subject.starts_with('*') && !subject.starts_with('>'))
+    return std::nullopt;
   for (const std::string_view reserved : {"$JS.>", "$JSC.>", "$NRG.>"}) {
     if (subjects_collide(subject, reserved) && !is_subset_match(subject, "$JS.EVENT.>")) {
       return invalid_config("subjects that overlap with jetstream api require no-ack to be true");

@@ -5,9 +5,25 @@ namespace {
 
 constexpr size_t tokens_per_weight = 8, bytes_per_weight = 128;
 
+// Most tokens have a few bytes, for which a call of memchr or memcmp costs more than its work.
+
+inline std::string_view token_from(std::string_view key, size_t at) {
+  constexpr size_t short_token = 8;
+  size_t end = at;
+  while (end < key.size() && key[end] != token_separator)
+    if (++end - at == short_token) end = std::min(key.find(token_separator, end), key.size());
+  return {key.data() + at, end - at};
+}
+
+inline char first_byte(std::string_view token) { return token.empty() ? '\0' : token.front(); }
+
 /// The relations of subject.hpp take some tokens that merely begin with a wildcard for one.
-bool may_be_wildcard(std::string_view token) {
-  return token.starts_with('*') || token.starts_with('>');
+inline bool may_be_wildcard(char first) { return first == '*' || first == '>'; }
+
+inline bool sorts_before(std::string_view a, std::string_view b) {
+  const auto x = static_cast<unsigned char>(first_byte(a));
+  const auto y = static_cast<unsigned char>(first_byte(b));
+  return x != y ? x < y : a < b;
 }
 
 } // namespace
@@ -30,12 +46,17 @@ collision_search::verdict collision_search::look_at(std::string_view key) {
   budget_.spend(1 + key.size() / bytes_per_weight);
   if (how_ == reach::earlier && key >= filter_) return verdict::end;
   size_t n = 0, prefix = 0;
-  for (const std::string_view theirs : subject_tokens{key}) {
+  while (prefix <= key.size()) {
     if (n == tokens_.size()) return jump_behind(key.substr(0, prefix));
-    const std::string_view own = tokens_[n++];
-    const bool takes_any = how_ != reach::covering && may_be_wildcard(own);
-    if (theirs == any_tail || (takes_any && own == any_tail)) return confirm(key);
-    if (!takes_any && !may_be_wildcard(theirs) && own != theirs)
+    const std::string_view own = tokens_[n++], theirs = token_from(key, prefix);
+    const char own_first = first_byte(own), their_first = first_byte(theirs);
+    const bool takes_any = how_ != reach::covering && may_be_wildcard(own_first);
+    if ((their_first == '>' && theirs.size() == 1)
+        || (own_first == '>' && own.size() == 1 && takes_any))
+      return confirm(key);
+    const bool differs = own_first != their_first || own.size() != theirs.size();
+    if (!takes_any && !may_be_wildcard(their_first)
+        && (differs || (own.size() > 1 && own != theirs)))
       return jump_within(key, prefix, own);
     if (n % tokens_per_weight == 0) budget_.spend(1);
     prefix += theirs.size() + 1;
@@ -61,7 +82,8 @@ collision_search::verdict collision_search::jump_within(std::string_view key, si
   std::string_view nearest;
   for (const std::string_view start :
        {any_token, any_tail, wanted.substr(0, rest.size() + bytes_per_weight)})
-    if (start > rest && (nearest.empty() || start < nearest)) nearest = start;
+    if (sorts_before(rest, start) && (nearest.empty() || sorts_before(start, nearest)))
+      nearest = start;
   if (nearest.empty()) return jump_behind(key.substr(0, prefix));
   target_.assign(key.substr(0, prefix)).append(nearest);
   return verdict::jump;

@@ -7,8 +7,6 @@
 namespace troupe {
 namespace {
 
-constexpr std::string_view forbidden = " \t\n\r\f";
-
 bool is_wildcard(std::string_view token) { return token == any_token || token == any_tail; }
 
 struct wildcards {
@@ -51,7 +49,8 @@ token_buffer::token_buffer(std::string_view subject) {
 }
 
 bool is_valid_subject(std::string_view subject) {
-  if (subject.find_first_of(forbidden) != std::string_view::npos) return false;
+  for (const char c : subject)
+    if (c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f') return false;
   bool tail_seen = false;
   for (const std::string_view token : subject_tokens{subject}) {
     if (token.empty() || tail_seen) return false;
@@ -81,9 +80,8 @@ bool is_valid_publish_subject(std::string_view subject) {
 }
 
 bool has_wildcard(std::string_view subject) {
-  constexpr std::string_view wildcard_chars = "*>";
-  for (size_t i = subject.find_first_of(wildcard_chars); i != std::string_view::npos;
-       i = subject.find_first_of(wildcard_chars, i + 1)) {
+  for (size_t i = 0; i < subject.size(); ++i) {
+    if (subject[i] != '*' && subject[i] != '>') continue;
     const bool starts = i == 0 || subject[i - 1] == token_separator;
     const bool ends = i + 1 == subject.size() || subject[i + 1] == token_separator;
     if (starts && ends) return true;

@@ -121,6 +121,7 @@ std::optional<api_error> stream_registry::check_size(const stream_config& config
 }
 
 std::optional<api_error> stream_registry::check_others(const stream_config& config) const {
+  if (subjects_.empty()) return std::nullopt;
   const api_error overlap = make_api_error(api_errc::stream_subject_overlap);
   const auto is_other = [&config](const auto& entry) { return entry.second != config.name; };
   comparison_budget forward(comparisons_for(config.subjects.size()));
