@@ -278,6 +278,7 @@ void reactor::finish_turn(nanos began, bool worked) {
   return_credits(); // a connection may have read meanwhile, after its login or handshake
   retire();
   if (!trim_timer_.armed() && holds_spare_memory()) timers_.arm(trim_timer_, now_ + trim_every);
+  ++turn_number_;
   if (!worked) return;
   const nanos ended = steady_now();
   busy_ += ended - began;

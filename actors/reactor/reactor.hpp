@@ -83,6 +83,7 @@ public:
 
   /// The moment this turn began; cheap, so that hot code needs no clock call.
   nanos now() const { return now_; }
+  uint64_t turn_number() const { return turn_number_; }
   /// Any thread: the longest turn that ended within `recent_peak::window`.
   nanos longest_turn() const;
   timer_wheel& timers() { return timers_; }
@@ -217,6 +218,7 @@ private:
   timer trim_timer_;  // armed while the pool holds more than an idle reactor needs
   nanos now_{};
   nanos busy_{};
+  uint64_t turn_number_ = 1;
   recent_peak turns_;
 
   std::deque<caf::resumable*> run_queue_;

@@ -1,5 +1,6 @@
 #include "actors/jetstream/meta/account_turns.hpp"
 
+#include "actors/jetstream/requests/call_slices.hpp"
 #include "test/catch.hpp"
 
 TEST_CASE("account turns: a used slice pauses all jobs, and accounts then alternate") {
@@ -21,4 +22,38 @@ TEST_CASE("account turns: a used slice pauses all jobs, and accounts then altern
   CHECK(turns.take(15ms) == 9);
   CHECK(turns.take(15ms) == 4);
   CHECK(turns.next_due() == std::chrono::nanoseconds::max());
+  turns.on_done(17ms, 22ms);
+  turns.add("A", job_stage::begins, 5);
+  CHECK(turns.next_due() == 28ms);
+}
+
+TEST_CASE("call slices: streams share a slice in turn, and free turns follow it") {
+  using namespace std::chrono_literals;
+  using troupe::jetstream::call_slices;
+  call_slices slices;
+  std::map<char, call_slices::admission> streams;
+  std::string steps;
+  for (std::uint64_t turn = 1; turn <= 10; ++turn, steps += '.')
+    for (const char name : {'a', 'b', 'c'})
+      for (; slices.admit(turn, streams[name]); steps += name)
+        slices.on_step(2ms);
+  CHECK(steps == "aa...bb...cc...aa.");
+  // The others have ended, and hold up nobody.
+  CHECK_FALSE(slices.admit(13, streams['a']));
+  CHECK(slices.admit(14, streams['a']));
+  CHECK(slices.admit(15, streams['a']));
+}
+
+TEST_CASE("call slices: a thousand waiting streams get short slices") {
+  troupe::jetstream::call_slices slices;
+  std::list<troupe::jetstream::call_slices::admission> waiting(1000);
+  for (std::uint64_t turn = 1; turn < 100; ++turn) {
+    const std::size_t served = waiting.remove_if([&](auto& one) {
+      if (!slices.admit(turn, one)) return false;
+      slices.on_step(std::chrono::microseconds(100));
+      return true;
+    });
+    CHECK(served <= 60U);
+  }
+  CHECK(waiting.empty());
 }

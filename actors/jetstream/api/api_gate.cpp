@@ -172,8 +172,10 @@ void api_gate::at_turn_end() {
 void api_gate::attach(const std::string& account, const std::string& stream, api_target* target) {
   const auto at = accounts_.find(account);
   if (at == accounts_.end()) return;
-  if (target != nullptr) at->second.streams[stream] = target;
-  else at->second.streams.erase(stream);
+  at->second.streams.erase(stream);
+  if (target == nullptr) return;
+  target->share_slices(at->second.slices);
+  at->second.streams[stream] = target;
 }
 
 bool api_gate::has_interest(routing::account& in, std::string_view subject) const {

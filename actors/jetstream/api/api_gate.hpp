@@ -98,6 +98,7 @@ private:
     /// connection.
     bool defers_to_leaf = false;
     std::map<std::string, api_target*, std::less<>> streams;
+    std::shared_ptr<call_slices> slices = std::make_shared<call_slices>();
   };
 
   /// Leave right after the match that has brought them, before the next message.

@@ -7,6 +7,7 @@
 // Pure. The caller runs the jobs. The API's queue on each node bounds their number.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <list>
@@ -45,12 +46,15 @@ public:
   }
   void on_done(nanos began, nanos ended) {
     used_ += ended - began;
-    if (used_ >= slice) resume_at_ = ended + pause;
+    // A long job makes more work for this reactor: its entry, its stream, their subscriptions.
+    if (used_ >= slice)
+      resume_at_ = ended + std::clamp<nanos>(2 * (used_ - long_slice), pause, longest_pause);
   }
   nanos next_due() const { return waiting_.empty() ? nanos::max() : resume_at_; }
 
 private:
-  static constexpr std::chrono::microseconds slice{3000}, pause{500};
+  static constexpr std::chrono::microseconds slice{3000}, long_slice{4000};
+  static constexpr std::chrono::microseconds pause{500}, longest_pause{10'000};
 
   struct backlog {
     std::list<Job> going_on, beginning;

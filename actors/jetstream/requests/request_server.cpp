@@ -1,6 +1,5 @@
 #include "actors/jetstream/requests/request_server.hpp"
 
-#include <chrono>
 #include <utility>
 
 #include "protocol/jetstream/asset_options.hpp"
@@ -15,8 +14,6 @@ constexpr std::size_t most_stream_requests = 64 * 1024, most_request_bytes = 64 
 // kinds.
 constexpr std::int64_t request_slice = 1024, weight_of_api_call = 16;
 constexpr std::int64_t steps_per_weight = 4, json_per_weight = 256, payload_per_weight = 4096;
-/// A short call may copy or compare long lists, and a stream works several times in a turn.
-constexpr std::chrono::milliseconds call_time_per_turn{3};
 
 bool is_removal(api_call call) {
   return call == api_call::stream_purge || call == api_call::message_delete;
@@ -90,11 +87,11 @@ request_step request_server::serve_some(stream_core& core, consumer_set& consume
   const auto serve_one = [&] { return serve_first(core, consumers, now); };
   const bool has_no_gets = serve_lane(gets_, core, UINT64_MAX, serve_one);
   const auto serve_timed = [&] {
-    if (std::exchange(turn_, turns_.number()) != turns_.number()) call_time_ = {};
-    if (call_time_ >= call_time_per_turn) return request_step{request_step::outcome::again};
+    if (!slices_->admit(turns_.home().turn_number(), admitted_))
+      return request_step{request_step::outcome::again};
     const nanos began = steady_now();
     const request_step step = serve_one();
-    call_time_ += steady_now() - began;
+    slices_->on_step(steady_now() - began);
     return step;
   };
   if (serve_lane(calls_, core, UINT64_MAX, serve_timed) && has_no_gets) return {};

@@ -5,8 +5,10 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/consumer/consumer_api.hpp"
@@ -20,6 +22,8 @@ class request_server final : public api_target, private answer_sink {
 public:
   request_server(stream_setup& setup, stream_bus& bus, stream_turns& turns)
       : setup_(setup), bus_(bus), turns_(turns) {}
+
+  void share_slices(std::shared_ptr<call_slices> slices) override { slices_ = std::move(slices); }
 
   // In the middle of a match.
   bool take_api_request(const api_request_ptr& request) override;
@@ -81,8 +85,8 @@ private:
   std::deque<api_request_ptr> held_calls_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
-  std::uint64_t turn_ = 0;
-  nanos call_time_{}; // in that turn
+  std::shared_ptr<call_slices> slices_;
+  call_slices::admission admitted_;
   // During serve_some().
   commit_log* commits_ = nullptr;
   lane* serving_ = nullptr;

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/jetstream/requests/call_slices.hpp"
 #include "actors/jetstream/requests/forwarded_request.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/routing/message.hpp"
@@ -73,6 +74,8 @@ class api_target {
 public:
   /// Called in the middle of a match, like subscriber::deliver. False: too many requests wait.
   virtual bool take_api_request(const api_request_ptr& request) = 0;
+  /// Those of the account on this reactor; before the first request.
+  virtual void share_slices(std::shared_ptr<call_slices> slices) = 0;
 
 protected:
   ~api_target() = default;
