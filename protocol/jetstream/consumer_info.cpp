@@ -53,6 +53,13 @@ void write_json(json_writer& w, const consumer_info& info) {
   w.end_object();
 }
 
+std::string to_json(const consumer_info& info) {
+  std::string out;
+  json_writer w{out};
+  write_json(w, info);
+  return out;
+}
+
 void write_json_without_config(json_writer& w, const consumer_info& info) {
   w.begin_object();
   write_members(w, info, false);
@@ -77,13 +84,9 @@ std::string consumer_names_response(std::span<const std::string> names, const ap
   });
 }
 
-std::string consumer_list_response(std::span<const consumer_info> infos, const api_page& page,
+std::string consumer_list_response(std::span<const std::string> infos, const api_page& page,
                                    const std::map<std::string, std::string>& offline) {
-  return write_response(api_call::consumer_list, [&](json_writer& w) {
-    write_page(w, page);
-    write_list(w, "consumers", infos);
-    write_offline(w, offline);
-  });
+  return write_info_page(api_call::consumer_list, "consumers", infos, page, offline);
 }
 
 std::string consumer_pause_response(const api_time& until, std::chrono::nanoseconds remaining) {

@@ -52,14 +52,15 @@ struct consumer_info {
 };
 
 void write_json(json_writer& w, const consumer_info& info);
+std::string to_json(const consumer_info& info);
 void write_json_without_config(json_writer& w, const consumer_info& info);
 
 /// The answer to a call that creates a consumer, or asks for its info.
 std::string consumer_response(api_call call, const consumer_info& info);
 std::string consumer_reset_response(const consumer_info& info, uint64_t reset_seq);
 std::string consumer_names_response(std::span<const std::string> names, const api_page& page);
-/// `offline`: why consumers are not served, by name; they are missing in `infos`.
-std::string consumer_list_response(std::span<const consumer_info> infos, const api_page& page,
+/// `offline`: why consumers are not served, by name; they are missing in `infos`, which are JSON.
+std::string consumer_list_response(std::span<const std::string> infos, const api_page& page,
                                    const std::map<std::string, std::string>& offline = {});
 std::string consumer_pause_response(const api_time& until, std::chrono::nanoseconds remaining);
 

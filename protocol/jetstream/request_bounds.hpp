@@ -30,17 +30,8 @@ size_t count_json_values(std::string_view text);
 /// The work to read or to write it, as bytes of one long string.
 size_t json_cost(std::string_view text);
 
-/// Ends a page of infos early once their configurations cost 2 MiB.
-/// `config_of(name)` returns a pointer, which may be null.
-template <class F>
-std::span<const std::string> fit_page(std::span<const std::string> names, api_page& page,
-                                      F config_of) {
-  size_t count = 0;
-  for (size_t cost = 0; count < names.size() && cost < 2 * max_request_bytes; ++count)
-    if (const auto* config = config_of(names[count])) cost += json_cost(to_json(*config));
-  if (count < names.size()) page.limit = static_cast<int64_t>(count);
-  return names.first(count);
-}
+/// A page of infos ends early once their configurations cost so much.
+inline constexpr size_t max_page_cost = 2 * max_request_bytes;
 
 bool is_oversized_request(std::string_view body);
 api_error oversized_request_error();

@@ -61,4 +61,23 @@ inline void write_offline(json_writer& w, const std::map<std::string, std::strin
   write_member(w, "offline", offline);
 }
 
+/// `infos` are JSON.
+inline std::string write_info_page(api_call call, std::string_view name,
+                                   std::span<const std::string> infos, const api_page& page,
+                                   const std::map<std::string, std::string>& offline) {
+  size_t bytes = 256;
+  for (const std::string& info : infos)
+    bytes += info.size() + 1;
+  const auto members = [&](json_writer& w) {
+    write_page(w, page);
+    w.key(name);
+    w.begin_array();
+    for (const std::string& info : infos)
+      w.raw(info);
+    w.end_array();
+    write_offline(w, offline);
+  };
+  return write_response(call, members, bytes);
+}
+
 } // namespace troupe

@@ -148,15 +148,7 @@ std::string to_json(const stream_info& info) {
 
 std::string stream_list_response_of(std::span<const std::string> infos, const api_page& page,
                                     const std::map<std::string, std::string>& offline) {
-  return write_response(api_call::stream_list, [&](json_writer& w) {
-    write_page(w, page);
-    w.key("streams");
-    w.begin_array();
-    for (const std::string& info : infos)
-      w.raw(info);
-    w.end_array();
-    write_offline(w, offline);
-  });
+  return write_info_page(api_call::stream_list, "streams", infos, page, offline);
 }
 
 std::string stream_purge_response(uint64_t purged) {

@@ -330,3 +330,30 @@ TEST_CASE("filter index: it agrees with a test of each filter, in a few steps") 
   CHECK(wide.match("orders.eu.7").size() == 1);
   CHECK(wide.steps() == 3);
 }
+
+TEST_CASE("consumer calls: a large create and a large list take steps, and see changes between") {
+  search_bench b(retention_policy::workqueue);
+  const auto filters = [](const std::string& name) {
+    std::string list = R"("filter_subjects":[)";
+    for (int n = 0; n < 4000; ++n)
+      list.append("\"k.").append(name).append(".").append(std::to_string(n)).append("\",");
+    list.back() = ']';
+    return list;
+  };
+  b.publish("k.a.7");
+  b.publish("k.z.7");
+  int pauses = 0;
+  CHECK(b.create("a", filters("a"), [&] { ++pauses; }).find(R"("num_pending":1,)")
+        != std::string::npos);
+  CHECK(pauses >= 4);
+  pauses = 0;
+  const std::string refusal = b.create("b", filters("b"), [&] {
+    if (++pauses == 3) b.create("c", R"("filter_subject":"k.b.7")");
+  });
+  CHECK(refusal.find("10100") != std::string::npos);
+  b.create("d", filters("d"));
+  const std::string page = b.call("LIST.S", "", [&] { b.set->remove("c"); });
+  CHECK(page.find(R"("name":"a")") != std::string::npos);
+  CHECK(page.find(R"("name":"c")") == std::string::npos);
+  CHECK(page.find(R"("name":"d")") != std::string::npos);
+}

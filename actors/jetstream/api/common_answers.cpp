@@ -57,6 +57,16 @@ std::optional<api_error> read_list_request(api_call call, std::string_view body,
 std::span<const std::string> page_of(std::span<const std::string> all, api_call call,
                                      const stream_list_request& asked,
                                      const stream_registry& registry, api_page& page) {
+  const auto cost_of = [&registry](const std::string& name) -> std::size_t {
+    const stream_config* config = registry.find(name);
+    return config != nullptr ? json_cost(to_json(*config)) : 0;
+  };
+  return page_by_cost(all, call, asked, cost_of, page);
+}
+
+std::span<const std::string>
+page_by_cost(std::span<const std::string> all, api_call call, const stream_list_request& asked,
+             const std::function<std::size_t(const std::string&)>& cost_of, api_page& page) {
   page.total = static_cast<std::int64_t>(all.size());
   page.offset = std::min(asked.page.offset, page.total);
   page.limit = call == api_call::stream_names ? names_per_page : infos_per_page;
@@ -64,8 +74,11 @@ std::span<const std::string> page_of(std::span<const std::string> all, api_call 
       all.subspan(static_cast<std::size_t>(page.offset),
                   static_cast<std::size_t>(std::min(page.limit, page.total - page.offset)));
   if (call == api_call::stream_names) return names;
-  return fit_page(names, page,
-                  [&registry](const std::string& name) { return registry.find(name); });
+  std::size_t count = 0;
+  for (std::size_t cost = 0; count < names.size() && cost < max_page_cost; ++count)
+    cost += cost_of(names[count]);
+  if (count < names.size()) page.limit = static_cast<std::int64_t>(count);
+  return names.first(count);
 }
 
 } // namespace troupe::jetstream

@@ -1,6 +1,8 @@
 // The parts of the API's answers that a single node and a cluster have in common. Pure.
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -31,6 +33,10 @@ std::optional<api_error> read_list_request(api_call call, std::string_view body,
 std::span<const std::string> page_of(std::span<const std::string> all, api_call call,
                                      const stream_list_request& asked,
                                      const stream_registry& registry, api_page& page);
+/// `cost_of(name)`: the `json_cost` of that stream's configuration.
+std::span<const std::string>
+page_by_cost(std::span<const std::string> all, api_call call, const stream_list_request& asked,
+             const std::function<std::size_t(const std::string&)>& cost_of, api_page& page);
 
 template <class Map>
 std::vector<std::string> names_of(const Map& by_name) {

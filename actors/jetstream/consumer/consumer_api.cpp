@@ -16,6 +16,10 @@
 namespace troupe::jetstream {
 namespace {
 
+/// A larger create is read, checked, indexed, carried out and answered in a step each.
+constexpr std::size_t create_bytes_per_step = 8192;
+constexpr std::size_t listed_cost_per_step = max_page_cost / 8;
+
 consumer_answer refused(const consumer_call& call, const api_error& why) {
   return {error_response(call.subject.call, why)};
 }
@@ -127,18 +131,31 @@ std::optional<api_error> check_dead_letter(std::string_view headers, const consu
                             + " needs a user of the stream's account who may publish there");
 }
 
-std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
-                                     consumer_set& consumers, const consumer_core* old) {
-  const stream_config& stream = consumers.stream().config();
+consumer_rules_context rules_context_of(const consumer_call& call,
+                                        const create_consumer_request& asked,
+                                        const stream_config& stream) {
   consumer_rules_context context{call.limits.account, call.limits.server, call.facts.is_clustered(),
                                  asked.pedantic};
   if (stream.max_consumers <= 0 && context.account.max_consumers <= 0)
     context.account.max_consumers = call.limits.default_max_consumers;
+  return context;
+}
+
+std::optional<api_error> check_own_rules(const consumer_call& call, create_consumer_request& asked,
+                                         const stream_config& stream, const consumer_core* old) {
+  consumer_rules_context context = rules_context_of(call, asked, stream);
   if (auto why = check_filter_count(asked.config, old != nullptr ? &old->config() : nullptr))
     return why;
   context.keeps_filters =
-      old != nullptr && old->config().filter_subjects == asked.config.filter_subjects;
-  if (auto why = check_consumer_config(asked.config, stream, context)) return why;
+      call.progress.has_compared_filters
+      || (old != nullptr && old->config().filter_subjects == asked.config.filter_subjects);
+  return check_consumer_config(asked.config, stream, context);
+}
+
+std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
+                                     consumer_set& consumers, const consumer_core* old) {
+  const stream_config& stream = consumers.stream().config();
+  consumer_rules_context context = rules_context_of(call, asked, stream);
   if (auto why = check_level(asked.config, call.limits.level.get())) return why;
   if (auto why = check_dead_letter(call.headers, asked.config, old)) return why;
   std::vector<consumer_beside> others;
@@ -187,8 +204,17 @@ consumer_answer confirm_change(const consumer_call& call, consumer_set& consumer
 }
 
 consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
-  create_consumer_request asked;
-  if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
+  consumer_progress& progress = call.progress;
+  const bool is_large = call.body.size() > create_bytes_per_step;
+  // Each step checks the request anew, since the stream and its consumers may have changed.
+  create_consumer_request asked = progress.asked.value_or(create_consumer_request{});
+  if (!progress.asked) {
+    if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
+    if (is_large) {
+      progress.asked = std::move(asked);
+      return later();
+    }
+  }
   if (auto why = check_consumer_request(call.subject, asked, call.facts.is_clustered()))
     return refused(call, *why);
   consumer_config& config = asked.config;
@@ -204,6 +230,13 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
   if (consumers.offline().contains(config.name))
     return refused(call, absence_of(config.name, consumers));
   consumer_core* consumer = consumers.find(config.name);
+  if (auto why = check_own_rules(call, asked, consumers.stream().config(), consumer))
+    return refused(call, *why);
+  if (!std::exchange(progress.has_compared_filters, true) && is_large) return later();
+  if (is_large && consumer == nullptr && !progress.filters) {
+    progress.filters.emplace(config.filters());
+    return later();
+  }
   if (auto why = check_rules(call, asked, consumers, consumer)) return refused(call, *why);
   if (consumer != nullptr) {
     consumers.update(*consumer, config);
@@ -212,10 +245,12 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
     if (!start.value) return after(start);
     if (config.name.empty()) config.name = consumers.unused_name();
-    consumer = &consumers.create(config.name, config, *start.value);
+    consumer = &consumers.create(config.name, config, *start.value, std::move(progress.filters));
   }
-  call.progress.changed = consumer->name();
-  return confirm_change(call, consumers);
+  progress.changed = consumer->name();
+  if (!is_large) return confirm_change(call, consumers);
+  consumers.delay_answer(consumer);
+  return later();
 }
 
 /// Of the consumers that clients see, in order; copies only those of the page.
@@ -234,6 +269,25 @@ std::vector<std::string> names_on(const api_page& page, const consumer_set& cons
   return names;
 }
 
+consumer_answer list_consumer_infos(const consumer_call& call, consumer_set& consumers) {
+  consumer_listing& list = *call.progress.listing;
+  const std::uint64_t& steps = consumers.stream().store().index().steps;
+  const std::uint64_t end = steps + items_per_step;
+  const std::size_t end_cost = list.cost + listed_cost_per_step;
+  for (; list.next < list.names.size() && list.cost < max_page_cost; ++list.next) {
+    consumer_core* one = consumers.find(list.names[list.next]);
+    if (one == nullptr) continue;
+    if (steps >= end || list.cost >= end_cost || !make_exact(call, consumers, *one)) return later();
+    list.cost += json_cost(to_json(one->config()));
+    list.infos.push_back(to_json(one->info(call.now)));
+  }
+  if (list.next < list.names.size()) list.page.limit = static_cast<std::int64_t>(list.next);
+  std::map<std::string, std::string> offline;
+  for (const auto& [name, one] : consumers.offline())
+    offline[name] = one.reason;
+  return {consumer_list_response(list.infos, list.page, offline)};
+}
+
 consumer_answer list_consumers(const consumer_call& call, consumer_set& consumers) {
   consumer_list_request asked;
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
@@ -243,23 +297,8 @@ consumer_answer list_consumers(const consumer_call& call, consumer_set& consumer
                 names_only ? names_per_page : infos_per_page};
   std::vector<std::string> shown = names_on(page, consumers);
   if (names_only) return {consumer_names_response(shown, page)};
-  const std::uint64_t& steps = consumers.stream().store().index().steps;
-  const std::uint64_t end = steps + items_per_step;
-  for (const std::string& name : shown)
-    if (consumer_core* one = consumers.find(name))
-      if (steps >= end || !make_exact(call, consumers, *one)) return later();
-  const auto config_of = [&consumers](const std::string& name) {
-    const consumer_core* one = consumers.find(name);
-    return one != nullptr ? &one->config() : nullptr;
-  };
-  shown.resize(fit_page(shown, page, config_of).size());
-  std::map<std::string, std::string> offline;
-  for (const auto& [name, one] : consumers.offline())
-    offline[name] = one.reason;
-  std::vector<consumer_info> infos;
-  for (const std::string& name : shown)
-    if (consumer_core* one = consumers.find(name)) infos.push_back(one->info(call.now));
-  return {consumer_list_response(infos, page, offline)};
+  call.progress.listing = consumer_listing{page, std::move(shown), {}};
+  return list_consumer_infos(call, consumers);
 }
 
 consumer_answer pause_consumer(const consumer_call& call, consumer_set& consumers,
@@ -320,6 +359,7 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
   if (auto why = check_required_api_level(call.headers, config::jetstream_api_level))
     return refused(call, *why);
   if (!call.progress.changed.empty()) return confirm_change(call, consumers);
+  if (call.progress.listing) return list_consumer_infos(call, consumers);
   const api_call what = call.subject.call;
   if (what == api_call::consumer_create || what == api_call::consumer_durable_create)
     return create_consumer(call, consumers);

@@ -1,16 +1,25 @@
 // The requests under $JS.API.CONSUMER that a stream answers: all but MSG.NEXT. Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/jetstream/consumer/consumer_limits.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 
 namespace troupe::jetstream {
+
+struct consumer_listing {
+  api_page page;
+  std::vector<std::string> names, infos; // the infos as JSON
+  std::size_t next = 0;                  // of the names
+  std::size_t cost = 0;                  // of the configurations so far
+};
 
 /// How far a call has come that takes several steps.
 struct consumer_progress {
@@ -19,6 +28,10 @@ struct consumer_progress {
   std::string headers;                     // of that answer
   stream_seq reset_to{};
   stream_seq front{}; // of the stream, when the call first waited for an exact count
+  std::optional<create_consumer_request> asked;
+  bool has_compared_filters = false;
+  std::optional<storage::subject_filters> filters; // of `asked`
+  std::optional<consumer_listing> listing;
 };
 
 struct consumer_call {

@@ -28,11 +28,11 @@ constexpr std::int64_t earliest_stored_time = 1'000'000'000'000'000'000;
 } // namespace
 
 consumer_core::consumer_core(consumer_host& host, storage::consumer_log* log,
-                             consumer_config config, const storage::stored_consumer& from,
-                             std::int64_t now)
+                             consumer_config config, storage::subject_filters filters,
+                             const storage::stored_consumer& from, std::int64_t now)
     : host_(host), log_(log), number_(from.number), name_(from.name), created_(from.created),
       config_(std::move(config)), ledger_(log, from.number, from.state, host.clock),
-      cursor_(host.store, config_.filters()), pulls_(host.port),
+      cursor_(host.store, std::move(filters)), pulls_(host.port),
       last_delivery_(host.activities.last(number_, activity::delivery)),
       last_ack_(host.activities.last(number_, activity::ack)), last_use_(steady(now)) {
   const std::int64_t latest_start = undelayed_start(now);
@@ -312,7 +312,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
   apply_config(now);
   if (old.filters() != config_.filters()) {
     const stream_seq position = cursor_.position();
-    cursor_ = message_cursor(host_.store, config_.filters());
+    cursor_ = message_cursor(host_.store, storage::subject_filters{config_.filters()});
     seek(position);
   }
   apply_options();

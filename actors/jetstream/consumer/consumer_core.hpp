@@ -64,7 +64,8 @@ public:
 
   /// `log` is nullptr for a consumer that is not stored. `from.config` is not used.
   consumer_core(consumer_host& host, storage::consumer_log* log, consumer_config config,
-                const storage::stored_consumer& from, std::int64_t now);
+                storage::subject_filters filters, const storage::stored_consumer& from,
+                std::int64_t now);
   consumer_core(const consumer_core&) = delete;
   consumer_core& operator=(const consumer_core&) = delete;
 

@@ -82,10 +82,14 @@ std::string consumer_set::unused_name() {
   }
 }
 
-consumer_core& consumer_set::add(consumer_config&& config, const storage::stored_consumer& from) {
+consumer_core& consumer_set::add(consumer_config&& config, const storage::stored_consumer& from,
+                                 std::optional<storage::subject_filters> filters) {
+  if (!filters) filters.emplace(config.filters());
   storage::consumer_log* log = from.number == storage::consumer_number{} ? nullptr : log_;
   consumer_core& added =
-      consumers_.try_emplace(from.name, host_, log, std::move(config), from, now_).first->second;
+      consumers_
+          .try_emplace(from.name, host_, log, std::move(config), std::move(*filters), from, now_)
+          .first->second;
   if (added.config().direct) ++direct_;
   if (is_limitable(added.config())) ++limitable_;
   by_filter_.add(added);
@@ -111,7 +115,8 @@ void consumer_set::load(const storage::stored_consumer& from) {
 }
 
 consumer_core& consumer_set::create(const std::string& name, consumer_config config,
-                                    stream_seq first) {
+                                    stream_seq first,
+                                    std::optional<storage::subject_filters> filters) {
   storage::stored_consumer from;
   from.name = name;
   from.created = now_;
@@ -120,7 +125,7 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
     from.number = log_->create(name, to_json(config), now_);
     log_->reset(from.number, from.state);
   }
-  consumer_core& added = add(std::move(config), from);
+  consumer_core& added = add(std::move(config), from, std::move(filters));
   const consumer_config& its = added.config();
   if (!its.direct) added.events(now_).created();
   if (host_.settings.on_created) host_.settings.on_created(name);

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -78,7 +79,9 @@ public:
   /// Serves a consumer from its stored state. One with the number 0 is not in the log.
   void load(const storage::stored_consumer& from);
   /// `config` is checked. `first`: where it begins.
-  consumer_core& create(const std::string& name, consumer_config config, stream_seq first);
+  /// `filters`: those of `config`, if they are indexed already.
+  consumer_core& create(const std::string& name, consumer_config config, stream_seq first,
+                        std::optional<storage::subject_filters> filters = std::nullopt);
   void update(consumer_core& consumer, consumer_config config);
   /// After loading, and after an update of the stream: adjusts each `num_replicas`.
   void fit_to_stream();
@@ -106,7 +109,8 @@ public:
   request_step clean();
 
 private:
-  consumer_core& add(consumer_config&& config, const storage::stored_consumer& from);
+  consumer_core& add(consumer_config&& config, const storage::stored_consumer& from,
+                     std::optional<storage::subject_filters> filters = std::nullopt);
   void erase(consumer_core& consumer);
   void release(stream_seq seq);
   request_step retain();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <string>
@@ -154,7 +155,8 @@ private:
     }
   }
 
-  std::vector<node> nodes_ = std::vector<node>(1); // flat, since a filter may have any depth
+  // Flat, since a filter may have any depth. A vector would move all nodes in one turn.
+  std::deque<node> nodes_ = std::deque<node>(1);
   std::vector<node_id> unused_, level_, next_;
   std::string last_subject_;
   std::vector<T*> found_;

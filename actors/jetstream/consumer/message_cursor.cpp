@@ -15,7 +15,7 @@ constexpr std::size_t steps_of_seek = 128;
 
 using search_outcome = storage::search_result::outcome;
 
-message_cursor::message_cursor(const storage::stream_store& store, std::vector<std::string> filters)
+message_cursor::message_cursor(const storage::stream_store& store, storage::subject_filters filters)
     : store_(&store), filters_(std::move(filters)) {}
 
 void message_cursor::seek(stream_seq from, bool last_per_subject) {

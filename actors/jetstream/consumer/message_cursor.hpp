@@ -30,7 +30,7 @@ struct append_count {
 class message_cursor {
 public:
   /// No filters: every message. seek() follows.
-  message_cursor(const storage::stream_store& store, std::vector<std::string> filters);
+  message_cursor(const storage::stream_store& store, storage::subject_filters filters);
 
   /// Goes to `from`. With `last_per_subject`, only each subject's newest message counts among
   /// those that the stream has now. With many subjects, prepare() or peek() do the rest.

@@ -17,6 +17,7 @@
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/level_rules.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -287,7 +288,11 @@ void catalog_requests::list_with(const routed_ptr& r, const stream_list_request&
         if (!foreign.empty()) std::ranges::sort(all);
         all.erase(std::unique(all.begin(), all.end()), all.end());
         api_page page;
-        const auto names = page_of(all, r->what.call, asked, in.registry, page);
+        const auto cost_of = [&in](const std::string& name) -> std::size_t {
+          const auto at = in.streams.find(name);
+          return at != in.streams.end() ? json_cost(at->second->config) : 0;
+        };
+        const auto names = page_by_cost(all, r->what.call, asked, cost_of, page);
         if (r->what.call == api_call::stream_names)
           return r->respond(stream_names_response(names, page));
         std::vector<std::string> own, theirs;
@@ -321,13 +326,13 @@ void catalog_requests::list_infos(const routed_ptr& r, std::span<const std::stri
     wanted[node].account = r->account();
     wanted[node].streams.push_back(name);
   }
-  gather(r, wanted, [r, page, missing, known](const std::vector<node_report>& all) {
+  gather(r, wanted, [r, page, missing, known](std::vector<node_report> all) {
     std::map<std::string, std::string> offline = missing, by_name = known;
-    for (const node_report& report : all)
-      for (const stream_text& one : report.streams) {
+    for (node_report& report : all)
+      for (stream_text& one : report.streams) {
         if (!missing.contains(one.name)) continue;
         if (one.info.empty()) offline[one.name] = one.offline;
-        else if (offline.erase(one.name) > 0) by_name[one.name] = one.info;
+        else if (offline.erase(one.name) > 0) by_name[one.name] = std::move(one.info);
       }
     std::vector<std::string> infos;
     infos.reserve(by_name.size());
@@ -370,7 +375,7 @@ void catalog_requests::gather(const routed_ptr& r,
   for (const auto& [node, call] : wanted)
     calls_.call(node, call, deadline, [state](call_reply reply) {
       if (reply.outcome == call_outcome::done) state->all.push_back(std::move(reply.report));
-      if (--state->left == 0) state->then(state->all);
+      if (--state->left == 0) state->then(std::move(state->all));
     });
 }
 

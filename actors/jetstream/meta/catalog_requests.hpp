@@ -38,7 +38,7 @@ private:
     jetstream_server_limits server;
     jetstream_account_info info;
   };
-  using reports = std::function<void(const std::vector<node_report>&)>;
+  using reports = std::function<void(std::vector<node_report>)>;
 
   caller caller_of(routed_request& r) const;
   void serve_account(const routed_ptr& r, const caller& of);

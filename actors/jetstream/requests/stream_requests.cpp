@@ -32,7 +32,7 @@ void list_sequences(storage::sequence_range range, std::size_t at_most,
     list.push_back(value(range.first + i));
 }
 
-constexpr std::size_t max_listed_subject_bytes = 8 << 20;
+constexpr std::size_t max_listed_subject_bytes = 8 << 20, long_info_bytes = 256 << 10;
 
 /// One step; true at the end.
 bool list_subjects(info_progress& progress, const storage::stream_store& store) {
@@ -101,6 +101,10 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
       return refuse(request, *why, out);
   }
   const storage::stream_store& store = core.store();
+  if (!request.info->response.empty()) {
+    out.answer({}, std::exchange(request.info, nullptr)->response, store.totals().last);
+    return done;
+  }
   if (!list_subjects(*request.info, store) || !list_deleted(*request.info, store))
     return {request_step::outcome::again};
 
@@ -119,7 +123,13 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
   drop_numbers_below(info.state.first_seq, progress.deleted);
   info.state.subjects = in_brackets(std::move(progress.subjects), '{', '}');
   info.state.deleted = in_brackets(std::move(progress.deleted), '[', ']');
-  out.answer({}, stream_info_response(info, page), store.totals().last);
+  std::string response = stream_info_response(info, page);
+  if (response.size() > long_info_bytes) {
+    request.info = std::make_unique<info_progress>();
+    request.info->response = std::move(response);
+    return {request_step::outcome::again};
+  }
+  out.answer({}, response, store.totals().last);
   return done;
 }
 

@@ -70,6 +70,7 @@ struct info_progress {
   bool has_gaps = false;
   std::vector<storage::sequence_range> gaps; // not in `deleted` yet, descending
   std::string deleted;                       // a comma and a number for each
+  std::string response;                      // a long one leaves in a step of its own
 };
 
 struct purge_progress {

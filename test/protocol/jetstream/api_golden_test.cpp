@@ -253,10 +253,10 @@ private:
     consumer_list_request request;
     CHECK(!read_request(body, strict, request));
     std::vector<std::string> names;
-    std::vector<consumer_info> infos;
+    std::vector<std::string> infos;
     for (const auto& [name, config] : s.consumers) {
       names.push_back(name);
-      infos.push_back(info_of(s, config, false));
+      infos.push_back(to_json(info_of(s, config, false)));
     }
     const auto total = static_cast<int64_t>(names.size());
     const int64_t offset = std::min(request.page.offset, total);
