@@ -470,6 +470,37 @@ TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still bring
   CHECK(next_request().body.find(R"("opt_start_seq":3)") != std::string::npos);
 }
 
+TEST_CASE_METHOD(consumer_bench, "source: many begin in passes, which tell the changed inboxes") {
+  stream_config config = stream->config();
+  for (int n = 0; n < 300; ++n) {
+    config.sources.emplace_back().name = "O";
+    config.sources.back().filter_subject = std::to_string(n);
+  }
+  stream->change(config, now);
+  source_set sources({*stream, *this, "A", ""}, nullptr);
+  sources.configure();
+  held_answers out;
+  std::set<std::string> inboxes, consumers;
+  notices.clear();
+  for (int pass = 0; pass < 5; ++pass) {
+    sources.advance(now += 10'000'000);
+    for (const auto& change : sources.inbox_changes())
+      CHECK(
+          (change.second ? inboxes.insert(change.first).second : inboxes.erase(change.first) == 1));
+    CHECK(inboxes == sources.inboxes());
+    CHECK(notices.size() <= 128);
+    for (const notice& one : std::exchange(notices, {})) {
+      consumers.emplace(token_at(one.to, 6));
+      sources.on_message(
+          one.reply,
+          {"", "", "", R"({"config":{"ack_policy":"none"},"delivered":{"stream_seq":0}})"}, now,
+          out);
+    }
+  }
+  CHECK(consumers.size() == 300);
+  CHECK(inboxes.size() == 300);
+}
+
 TEST_CASE_METHOD(consumer_bench, "source: asks again after a gap or silence, and reports a stall") {
   source_host host{*stream, *this, "A", ""};
   stream_source origin;

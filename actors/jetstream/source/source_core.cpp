@@ -65,7 +65,7 @@ std::string below_prefix(const std::string& prefix, const std::string& rest) {
 
 source_core::source_core(source_host& host, stream_source config, bool is_mirror)
     : host_(host), config_(std::move(config)), is_mirror_(is_mirror), at_{source_key(config_)},
-      consumer_name_(stable_name()) {
+      is_named_by_key_(has_siblings()) {
   for (const transform_config& one : config_.subject_transforms)
     if (!one.dest.empty())
       if (auto made = subject_transform::make(one.src, one.dest))
@@ -97,14 +97,23 @@ std::string source_core::api_subject(const std::string& call) const {
                       "CONSUMER." + call + "." + config_.name);
 }
 
+bool source_core::has_siblings() const {
+  const auto of = host_.sources_by_origin.find(config_.name);
+  return !is_mirror_ && of != host_.sources_by_origin.end() && of->second > 1;
+}
+
+const std::string& source_core::consumer_name() {
+  if (consumer_name_.empty()) consumer_name_ = stable_name();
+  return consumer_name_;
+}
+
 /// The name that nats-server would choose, so that an imported store finds its consumer again.
 std::string source_core::stable_name() const {
   const stream_config& stream = host_.stream.config();
   std::string id = account_hash(stream.name + " " + host_.account
                                 + (host_.domain.empty() ? "" : " ") + host_.domain);
   if (is_mirror_) return "JS_MIRROR_" + id;
-  if (std::ranges::count(stream.sources, config_.name, &stream_source::name) > 1)
-    id += " " + at_.key;
+  if (is_named_by_key_) id += " " + at_.key;
   return "JS_SRC_" + account_hash(id);
 }
 
@@ -127,7 +136,7 @@ void source_core::choose_start(consumer_config& c) const {
 consumer_config source_core::wanted_consumer() {
   const bool has_prefix = config_.external && !config_.external->deliver.empty();
   consumer_config c;
-  c.name = origin_is_old_ ? consumer_name_ + "_" + host_.ids.next() : consumer_name_;
+  c.name = origin_is_old_ ? consumer_name() + "_" + host_.ids.next() : consumer_name();
   c.deliver_subject = below_prefix(has_prefix ? config_.external->deliver : "$JS",
                                    (is_mirror_ ? "M." : "S.") + host_.ids.next());
   choose_start(c);
@@ -183,16 +192,18 @@ void source_core::ask(std::int64_t now) {
 /// in a form that every origin refuses.
 void source_core::probe() {
   if (probe_inbox_.empty())
-    probe_inbox_ = new_reply_subject(config_.consumer ? config_.consumer->name : consumer_name_);
+    probe_inbox_ = new_reply_subject(config_.consumer ? config_.consumer->name : consumer_name());
   header_builder headers;
   headers.add("Nats-Required-Api-Level", "1000000");
   host_.port.post({request_.to, headers.finish(), "{}", probe_inbox_, true});
 }
 
 void source_core::on_siblings_changed() {
-  if (phase_ == phase::halted || consumer_name_ == stable_name()) return;
+  if (phase_ == phase::halted || is_named_by_key_ == has_siblings()) return;
   // The old consumer keeps the origin's messages until the new one is there.
-  former_name_ = std::exchange(consumer_name_, stable_name());
+  former_name_ = consumer_name();
+  is_named_by_key_ = has_siblings();
+  consumer_name_.clear();
   retry({}, 0);
 }
 

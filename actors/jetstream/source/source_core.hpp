@@ -14,7 +14,9 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +41,7 @@ struct source_host {
   subject_formats_ptr formats = std::make_shared<subject_formats>();
   nuid ids{};
   std::optional<stream_seq> wanted_read{}; // a copy was put off until this message is in memory
+  std::map<std::string, std::size_t> sources_by_origin{};
 };
 
 class source_core {
@@ -70,7 +73,7 @@ public:
   std::int64_t next_deadline() const { return deadline_; }
   void on_time(std::int64_t now);
   /// It ends for good: a work queue must not keep messages for it.
-  void end() { delete_consumer(consumer_name_); }
+  void end() { delete_consumer(consumer_name()); }
   /// The name of its consumer depends on whether another source has the same origin.
   void on_siblings_changed();
 
@@ -81,7 +84,10 @@ private:
   std::string api_subject(const std::string& call) const;
   /// For a request about this consumer of the origin.
   std::string new_reply_subject(const std::string& consumer);
+  bool has_siblings() const;
   std::string stable_name() const;
+  /// Made at its first use, since a stream may begin thousands of sources at once.
+  const std::string& consumer_name();
   void choose_start(consumer_config& c) const;
   consumer_config wanted_consumer();
   void delete_consumer(const std::string& name);
@@ -112,6 +118,7 @@ private:
   /// Of a mirror's new origin, until its first message is copied; empty while it is not known.
   std::optional<std::string> new_identity_;
   bool has_collided_ = false;
+  bool is_named_by_key_;
   std::string consumer_name_, former_name_;
 
   phase phase_ = phase::pausing;

@@ -14,8 +14,8 @@ namespace {
 constexpr std::size_t scanned_at_once = 4096;
 /// A pass visits all sources and renews their subscriptions. With more sources than this, only so
 /// many act in one pass, and a rest follows it.
-constexpr std::size_t sources_per_pass = 256;
-constexpr std::chrono::microseconds rest_per_source{8};
+constexpr std::size_t sources_per_pass = 128;
+constexpr std::chrono::microseconds rest_per_source{4};
 constexpr std::chrono::milliseconds checkpoint_delay{100};
 /// Lines of a checkpoint that are no positions.
 constexpr char start_time_mark = '@', identity_mark = '=', search_mark = '*';
@@ -26,8 +26,11 @@ void source_set::configure() {
   const stream_config& config = host_.stream.config();
   std::map<std::string, const stream_source*> wanted;
   if (config.mirror) wanted[""] = &*config.mirror;
-  for (const stream_source& one : config.sources)
+  host_.sources_by_origin.clear();
+  for (const stream_source& one : config.sources) {
     wanted[source_key(one)] = &one;
+    ++host_.sources_by_origin[one.name];
+  }
   const bool opens = !std::exchange(is_open_, true);
   if (wanted.empty() && sources_.empty()) return;
   std::set<const source_core*> ending;
@@ -47,8 +50,10 @@ void source_set::configure() {
     it = sources_.erase(it);
   }
   for (const auto& [key, one] : wanted) {
-    if (!sources_.try_emplace(key, host_, *one, key.empty()).second || key.empty()) continue;
-    unplaced_.insert(key);
+    const std::size_t before = sources_.size();
+    sources_.try_emplace(sources_.end(), key, host_, *one, key.empty());
+    if (sources_.size() == before || key.empty()) continue;
+    unplaced_.insert(unplaced_.end(), key);
     if (is_recovering_) added_lines_ += std::string("\n") + search_mark + key;
     scan_from_ = {};
     scan_end_ = host_.stream.store().totals().last + 1;
@@ -158,8 +163,9 @@ void source_set::note_position(std::string_view header, origin from) {
 
 void source_set::finish_scan() {
   for (const std::string& key : std::exchange(unknown_, {})) {
+    if (start_time_ <= 0) break;
     source_core& source = sources_.at(key);
-    if (start_time_ <= 0 || source.config().opt_start_seq > 0) continue;
+    if (source.config().opt_start_seq > 0) continue;
     source.set_start_time(start_time_);
     host_.stream.warn("has no position in its source " + go_quote(source.config().name)
                       + ", and copies what that has stored since "
@@ -219,30 +225,45 @@ void source_set::on_message(std::string_view to, const published_message& m, std
 
 request_step source_set::advance(std::int64_t wall) {
   const std::int64_t now = host_.stream.clock().steady(wall);
+  inbox_changes_.clear();
   if (const auto seq = std::exchange(host_.wanted_read, std::nullopt))
     return {request_step::outcome::needs_read, *seq};
+  // The turn that has made so many sources is long enough.
+  if (rests_until_ == 0 && sources_.size() > sources_per_pass)
+    rests_until_ = later_by(now, rest_per_source * std::ssize(sources_));
   const request_step step = unplaced_.empty() ? request_step{} : scan();
   if (now < std::max(deadline_, rests_until_)) return step;
   if (sources_.size() > sources_per_pass)
     rests_until_ = later_by(now, rest_per_source * std::ssize(sources_));
   std::size_t due = 0;
   deadline_ = never;
-  changed_ = true;
-  by_inbox_.clear();
+  if (!std::exchange(has_passed_, true) || sources_.contains("")) changed_ = true;
   for (auto& [key, source] : sources_) {
     if (unplaced_.contains(key)) continue;
     if (source.next_deadline() <= now && ++due <= sources_per_pass) source.on_time(now);
     deadline_ = std::min(deadline_, source.next_deadline());
-    for (const std::string* inbox : {&source.inbox(), &source.probe_inbox()})
-      if (!inbox->empty()) by_inbox_[*inbox] = &source;
+    index_inbox(source, source.of_inbox, source.inbox());
+    index_inbox(source, source.of_probe, source.probe_inbox());
   }
   return step;
+}
+
+void source_set::index_inbox(source_core& source, inbox_entry& entry, std::string_view inbox) {
+  if (entry && (*entry)->first == inbox) return;
+  if (entry) {
+    const auto gone = by_inbox_.extract(*entry);
+    entry.reset();
+    if (!by_inbox_.contains(gone.key())) inbox_changes_.emplace_back(gone.key(), false);
+  }
+  if (inbox.empty()) return;
+  entry = by_inbox_.emplace(inbox, &source);
+  inbox_changes_.emplace_back(inbox, true);
 }
 
 std::set<std::string> source_set::inboxes() const {
   std::set<std::string> out;
   for (const auto& [inbox, source] : by_inbox_)
-    out.insert(inbox);
+    out.insert(out.end(), inbox);
   return out;
 }
 
@@ -254,6 +275,7 @@ bool source_set::serves_direct_gets() const {
 
 void source_set::describe(stream_info& info, std::int64_t wall) const {
   const std::int64_t now = host_.stream.clock().steady(wall);
+  info.sources.reserve(sources_.size());
   for (const auto& [key, source] : sources_) {
     if (key.empty()) info.mirror = source.info(now);
     else info.sources.push_back(source.info(now));

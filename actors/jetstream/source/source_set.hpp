@@ -12,10 +12,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/jetstream/source/source_core.hpp"
@@ -52,7 +55,10 @@ public:
   /// Adds the checkpoint as it would be now, for a stream without a log that gets one.
   void add_checkpoint_to(std::vector<storage::stored_consumer>& out);
 
-  /// True once after inboxes() or serves_direct_gets() may have changed.
+  /// By the last advance(): each inbox that has come (true) or gone, in order.
+  const std::vector<std::pair<std::string, bool>>& inbox_changes() const { return inbox_changes_; }
+  /// True once if those do not tell all: after the opening, or if serves_direct_gets() may have
+  /// changed.
   bool take_change() { return std::exchange(changed_, false); }
   std::set<std::string> inboxes() const;
   /// The mirror answers direct gets of its origin.
@@ -63,6 +69,15 @@ private:
   /// Of a position; messages are older or newer than the checkpoint that was loaded.
   enum class origin : std::uint8_t { checkpoint, older_message, newer_message };
 
+  using inbox_index = std::multimap<std::string, source_core*, std::less<>>;
+  using inbox_entry = std::optional<inbox_index::iterator>;
+  struct indexed_source : source_core {
+    using source_core::source_core;
+    inbox_entry of_inbox, of_probe;
+  };
+
+  /// An empty inbox has no entry.
+  void index_inbox(source_core& source, inbox_entry& entry, std::string_view inbox);
   request_step scan();
   void finish_scan();
   void note_position(std::string_view header, origin from);
@@ -71,8 +86,9 @@ private:
 
   source_host host_;
   storage::consumer_log* log_;
-  std::map<std::string, source_core> sources_; // by source_key(); the mirror has the empty key
-  std::map<std::string, source_core*, std::less<>> by_inbox_;
+  std::map<std::string, indexed_source> sources_; // by source_key(); the mirror has the empty key
+  inbox_index by_inbox_;
+  std::vector<std::pair<std::string, bool>> inbox_changes_;
   std::set<std::string> unplaced_;     // their positions are being searched
   std::set<std::string> unknown_;      // of those, the ones that the stream had when it was opened
   std::set<std::string> checkpointed_; // of those, the ones that the checkpoint has placed
@@ -84,7 +100,7 @@ private:
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
   std::int64_t rests_until_ = 0;                          // the same
-  bool changed_ = false, is_open_ = false;
+  bool changed_ = false, is_open_ = false, has_passed_ = false;
   bool is_recovering_ = false; // the search for the positions at the opening is under way
 };
 

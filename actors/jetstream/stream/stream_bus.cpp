@@ -109,22 +109,42 @@ bool stream_bus::send_delivery(const held_message& what, routing::producer* held
 
 void bus_subscriptions::set(const std::set<std::string>& filters) {
   if (filters.empty() && subscriptions_.empty()) return;
-  routing::shard_actor& shard = bus_.shard();
   std::erase_if(subscriptions_, [&](const auto& one) {
     if (filters.contains(one.first)) return false;
-    shadows_.remove(*one.second);
-    shard.unsubscribe(one.second);
+    unsubscribe(*one.second);
     return true;
   });
-  for (const std::string& filter : filters) {
-    if (subscriptions_.contains(filter)) continue;
-    routing::subscription* sub = is_private_ ? shard.subscribe_private(this, filter, queue_, "js")
-                                             : shard.subscribe(this, filter, queue_, "js");
-    if (sub == nullptr) continue;
-    subscriptions_[filter] = sub;
-    if (!is_private_) follow_imports(filter, *sub);
-  }
+  for (const std::string& filter : filters)
+    subscribe(filter);
+  watch_imports();
+}
+
+void bus_subscriptions::set_one(const std::string& filter, bool is_wanted) {
+  const bool was_empty = subscriptions_.empty();
+  if (is_wanted) subscribe(filter);
+  else if (const auto gone = subscriptions_.extract(filter)) unsubscribe(*gone.mapped());
+  if (was_empty != subscriptions_.empty()) watch_imports();
+}
+
+void bus_subscriptions::subscribe(const std::string& filter) {
+  const auto at = subscriptions_.lower_bound(filter);
+  if (at != subscriptions_.end() && at->first == filter) return;
+  routing::shard_actor& shard = bus_.shard();
+  routing::subscription* sub = is_private_ ? shard.subscribe_private(this, filter, queue_, "js")
+                                           : shard.subscribe(this, filter, queue_, "js");
+  if (sub == nullptr) return;
+  subscriptions_.emplace_hint(at, filter, sub);
+  if (!is_private_) follow_imports(filter, *sub);
+}
+
+void bus_subscriptions::unsubscribe(routing::subscription& sub) {
+  shadows_.remove(sub);
+  bus_.shard().unsubscribe(&sub);
+}
+
+void bus_subscriptions::watch_imports() {
   if (is_private_) return;
+  routing::shard_actor& shard = bus_.shard();
   if (subscriptions_.empty()) return shard.forget_links_watcher(this);
   shard.watch_links(this, [this] {
     for (const auto& [filter, sub] : subscriptions_)

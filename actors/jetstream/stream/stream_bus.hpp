@@ -99,6 +99,8 @@ public:
 
   /// Outside of matches. The owner sets none before it ends.
   void set(const std::set<std::string>& filters);
+  /// As `set`, and leaves the other filters alone.
+  void set_one(const std::string& filter, bool is_wanted);
   /// As `set`, for filters that no client has chosen.
   void set_private(const std::set<std::string>& filters);
   void add_filters_to(std::set<std::string>& all) const {
@@ -113,6 +115,9 @@ private:
   void expired(routing::subscription&) override {}
   client_id id() const override { return bus_.id(); }
   connection_kind kind() const override { return connection_kind::jetstream; }
+  void subscribe(const std::string& filter);
+  void unsubscribe(routing::subscription& sub);
+  void watch_imports();
   void follow_imports(const std::string& filter, routing::subscription& sub);
 
   stream_bus& bus_;

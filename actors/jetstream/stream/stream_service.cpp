@@ -241,7 +241,11 @@ bool stream_service::work() {
   // A small request may have a large answer, which a leader has to hold.
   if (!blocked_.requests && commits_->takes_deliveries())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
-  if (!blocked_.sources) follow(sources_->advance(now), blocked_.sources);
+  if (!blocked_.sources) {
+    follow(sources_->advance(now), blocked_.sources);
+    for (const auto& [inbox, is_wanted] : sources_->inbox_changes())
+      source_inboxes_.set_one(inbox, is_wanted);
+  }
   if (sources_->take_change()) subscribe();
   if (tenant_) run_tenant(now);
   if (commits_->holds_output()) on_committed(0, 0); // answers leave before their turn's deliveries
