@@ -61,6 +61,12 @@ void concurrent_io(load_context& ctx, const std::string& key, const value& v) {
   if (!n || *n < 4 || *n > 8192)
     ctx.error(v, "Expected an absolute size for " + go_quote(key) + " between 4 and 8192, got " + show(v));
 }
+/// A larger one would admit configurations that no record of the store holds.
+void request_factor(load_context& ctx, const std::string& key, const value& v) {
+  auto n = v.get<int64_t>();
+  if (!n || *n < 1 || *n > 16)
+    ctx.error(v, "Expected a number for " + go_quote(key) + " between 1 and 16, got " + show(v));
+}
 void sixteen_bits(load_context& ctx, const std::string&, const value& v) {
   constexpr int64_t most = 65535;
   if (auto n = ctx.integer(v); n && (*n < 0 || *n > most))
@@ -369,6 +375,7 @@ constexpr rule rules[] = {
   {"jetstream", "max_buffered_msgs", count},
   {"jetstream", "request_queue_limit", count},
   {"jetstream", "info_queue_limit", count},
+  {"jetstream", "request_size_factor", request_factor},
   {"jetstream", "meta_compact", positive_count},
   {"jetstream", "meta_compact_size", positive_size},
   {"jetstream", "max_concurrent_io", concurrent_io},

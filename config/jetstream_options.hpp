@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,6 +45,7 @@ struct jetstream_options {
   store_cipher cipher = store_cipher::chacha;
   std::int64_t request_queue_limit = 10'000; // API requests that wait
   std::int64_t info_queue_limit = 10'000;    // ... of those that only read
+  std::size_t request_size_factor = 1;       // multiplies the limits of one API request
   std::int64_t max_concurrent_io = 0;        // 0: the default
   std::string unique_tag;
   extension_wish extension = extension_wish::unstated;

@@ -99,6 +99,7 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   if (lower_case(block.text("cipher")) == "aes") o.cipher = store_cipher::aes;
   o.request_queue_limit = positive_in(block, "request_queue_limit", o.request_queue_limit);
   o.info_queue_limit = positive_in(block, "info_queue_limit", o.request_queue_limit);
+  o.request_size_factor = static_cast<std::size_t>(positive_in(block, "request_size_factor", 1));
   o.max_concurrent_io = block.integer("max_concurrent_io");
   const std::string hint = lower_case(block.text("extension_hint"));
   if (hint == "will_extend") o.extension = extension_wish::will_extend;

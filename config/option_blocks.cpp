@@ -387,6 +387,8 @@ constexpr option_row blocks[] = {
     {"jetstream", "request_queue_limit", integer, "10000", restart, built,
      "API requests waiting."},
     {"jetstream", "info_queue_limit", integer, "10000", restart, built, "Info requests waiting."},
+    {"jetstream", "request_size_factor", integer, "1", restart, built,
+     "Troupe only: multiplies the size limits of an API request; 1 to 16."},
     {"jetstream", "meta_compact", integer, "", live, unbuilt, "Entries before a snapshot."},
     {"jetstream", "meta_compact_size", bytes, "", live, unbuilt, "Bytes before a snapshot."},
     {"jetstream", "meta_compact_sync", boolean, "", live, unbuilt, "Snapshot in line."},

@@ -182,6 +182,7 @@ jetstream::stream_facts make_stream_facts(const node_policy& policy, const std::
   facts.cluster->leader = policy.info.server_name;
   facts.max_direct_bytes = policy.options->max_pending;
   facts.strict = js.strict ? unknown_fields::refused : unknown_fields::ignored;
+  facts.size_factor = js.request_size_factor;
   facts.batches = std::make_shared<jetstream::batch_limits>();
   facts.batches->per_stream = js.batch.max_inflight_per_stream;
   facts.batches->total = js.batch.max_inflight_total;

@@ -293,6 +293,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
     {"key, prev_key and cipher", a.key != b.key || a.prev_key != b.prev_key || a.cipher != b.cipher},
     {"request_queue_limit", a.request_queue_limit != b.request_queue_limit},
     {"info_queue_limit", a.info_queue_limit != b.info_queue_limit},
+    {"request_size_factor", a.request_size_factor != b.request_size_factor},
   };
   for (const auto& [option, changed] : fixed)
     if (changed) return refuse(std::string("jetstream ") + option);

@@ -141,7 +141,8 @@ refusal check_filters(const consumer_config& c, const consumer_rules_context& co
   if (std::any_of(filters.begin(), filters.end(), is_invalid))
     return invalid_config("invalid subject");
   if (context.keeps_filters) return std::nullopt;
-  comparison_budget budget(std::max(context.comparisons, comparisons_for(filters.size())));
+  comparison_budget budget(std::max(context.comparisons, comparisons_for(filters.size()))
+                           * context.server.size_factor);
   if (has_subset(filters, budget)) return refuse(api_errc::consumer_overlapping_subject_filters);
   if (budget.is_spent()) return too_many_comparisons_error("filters");
   return std::nullopt;

@@ -109,7 +109,7 @@ void set_inactive_threshold(consumer_config& c, bool durable) {
 
 /// No other consumer of a work queue may get a message that passes the filters of `c`.
 refusal check_partition(const consumer_config& c, std::span<const consumer_beside> others,
-                        size_t comparisons = max_subject_comparisons) {
+                        size_t comparisons) {
   if (others.empty()) return std::nullopt;
   comparison_budget budget(comparisons);
   const std::vector<std::string> filters = c.filters();
@@ -208,10 +208,12 @@ refusal check_consumer_request(const api_subject& subject, create_consumer_reque
   return std::nullopt;
 }
 
-refusal check_filter_count(const consumer_config& config, const consumer_config* old) {
+refusal check_filter_count(const consumer_config& config, const consumer_config* old,
+                           size_t size_factor) {
   const size_t had = old != nullptr ? total_weight(old->filters()) : 0;
-  if (total_weight(config.filters()) <= std::max(max_listed_subjects, had)) return std::nullopt;
-  return too_many_subjects_error("filters");
+  if (total_weight(config.filters()) <= std::max(max_listed_subjects * size_factor, had))
+    return std::nullopt;
+  return too_many_subjects_error("filters", size_factor);
 }
 
 refusal check_consumer_config(consumer_config& config, const stream_config& stream,
@@ -233,7 +235,9 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
   if (limit > 0 && limitable >= static_cast<size_t>(limit))
     return make_api_error(api_errc::maximum_consumers_limit);
   if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
-    if (refusal e = check_work_queue(config, others, context.comparisons)) return e;
+    if (refusal e =
+            check_work_queue(config, others, context.comparisons * context.server.size_factor))
+      return e;
   }
   if (std::max(config.name.size(), config.durable_name.size()) > max_asset_name_bytes) {
     return make_api_error(api_errc::consumer_name_too_long, std::to_string(max_asset_name_bytes));
@@ -244,7 +248,8 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
 
 refusal check_consumer_update(const consumer_config& old, consumer_config& config,
                               consumer_action action, const stream_config& stream,
-                              std::span<const consumer_beside> others, bool has_interest) {
+                              std::span<const consumer_beside> others, bool has_interest,
+                              size_t size_factor) {
   // A consumer is paused by a request of its own.
   config.pause_until = old.pause_until;
   set_required_api_level(config);
@@ -255,7 +260,8 @@ refusal check_consumer_update(const consumer_config& old, consumer_config& confi
   }
   if (stream.retention == retention_policy::workqueue && is_limitable(config)
       && config.filters() != old.filters()) {
-    if (refusal e = check_partition(config, others)) return e;
+    if (refusal e = check_partition(config, others, max_subject_comparisons * size_factor))
+      return e;
   }
   return check_changes(old, config, has_interest);
 }

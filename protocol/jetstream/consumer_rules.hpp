@@ -40,7 +40,7 @@ std::optional<api_error> check_consumer_request(const api_subject& subject,
 
 /// `old` may be null. A consumer that is beyond the limit already may stay as large as it is.
 std::optional<api_error> check_filter_count(const consumer_config& config,
-                                            const consumer_config* old);
+                                            const consumer_config* old, size_t size_factor = 1);
 
 /// Fills in the defaults and checks every field. `config` is unspecified if there is an error.
 std::optional<api_error> check_consumer_config(consumer_config& config, const stream_config& stream,
@@ -66,7 +66,7 @@ std::optional<api_error> check_new_consumer(consumer_config& config, consumer_ac
 std::optional<api_error> check_consumer_update(const consumer_config& old, consumer_config& config,
                                                consumer_action action, const stream_config& stream,
                                                std::span<const consumer_beside> others,
-                                               bool has_interest);
+                                               bool has_interest, size_t size_factor = 1);
 
 /// 1 to 16 letters, digits and -_/=
 bool is_priority_group_name(std::string_view name);

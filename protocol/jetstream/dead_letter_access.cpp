@@ -35,7 +35,7 @@ std::string requested_dead_letter(std::string_view subject, std::string_view pay
     return {};
   create_consumer_request asked;
   payload.remove_prefix(leading_headers(payload, header_bytes).size());
-  if (is_oversized_request(payload)) return {}; // the API refuses it
+  if (is_oversized_request(payload)) return {}; // the API lets it choose no subject
   if (read_request(payload, unknown_fields::ignored, asked)) return {};
   return options_of(asked.config).dead_letter;
 }

@@ -35,9 +35,10 @@ void write_origin_headers(std::string& block, std::string_view stream,
 
 } // namespace
 
-std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out) {
+std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out,
+                                                  size_t size_factor) {
   if (body.empty()) return empty_get;
-  if (is_oversized_request(body)) return oversized_get;
+  if (is_oversized_request(body, size_factor)) return oversized_get;
   if (!decode_document(body, unknown_fields::ignored, out).empty()) return malformed_get;
   const bool by_seq = out.seq > 0;
   const bool by_last = !out.last_by_subj.empty();
@@ -49,7 +50,7 @@ std::optional<direct_get_refusal> read_direct_get(std::string_view body, message
                         || (by_seq && by_time) || (by_next && by_subjects)
                         || (out.up_to_seq > 0 && out.up_to_time.has_value());
   if (conflict) return bad_get;
-  if (total_weight(out.multi_last) > max_listed_subjects) return oversized_get;
+  if (total_weight(out.multi_last) > max_listed_subjects * size_factor) return oversized_get;
   return std::nullopt;
 }
 

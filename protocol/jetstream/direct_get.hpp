@@ -23,7 +23,8 @@ struct direct_get_refusal {
 };
 
 /// `$JS.API.DIRECT.GET.<stream>`
-std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out);
+std::optional<direct_get_refusal> read_direct_get(std::string_view body, message_get_request& out,
+                                                  size_t size_factor = 1);
 /// `$JS.API.DIRECT.GET.<stream>.<subject>`: the last message of `subject`.
 std::optional<direct_get_refusal> read_direct_get(std::string_view subject, std::string_view body,
                                                   message_get_request& out);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 
@@ -30,6 +31,8 @@ struct jetstream_server_limits {
   int64_t max_ack_pending = 0;
   int64_t max_request_batch = 0;
   std::chrono::nanoseconds duplicate_window{0};
+  /// Of request_bounds.hpp. It is not sent to other nodes: the one that checks uses its own.
+  size_t size_factor = 1;
 };
 
 /// What streams may reserve by `max_bytes` in memory or on disk, and what others have reserved

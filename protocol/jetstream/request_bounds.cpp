@@ -7,6 +7,12 @@
 #include "protocol/text.hpp"
 
 namespace troupe {
+namespace {
+
+constexpr const char* size_factor_advice =
+    "; the server option jetstream.request_size_factor raises this limit";
+
+} // namespace
 
 size_t count_json_values(std::string_view text) {
   size_t values = 0, depth = 0;
@@ -26,30 +32,33 @@ size_t json_cost(std::string_view text) {
   return text.size() + count_json_values(text) * (max_request_bytes / max_request_values);
 }
 
-bool is_oversized_request(std::string_view body) {
+bool is_oversized_request(std::string_view body, size_t size_factor) {
   body = trim(body, " \t\r\n");
-  return body.size() > max_request_bytes
-         || (body.size() > max_request_values && count_json_values(body) > max_request_values);
+  const size_t values = max_request_values * size_factor;
+  return body.size() > max_request_bytes * size_factor
+         || (body.size() > values && count_json_values(body) > values);
 }
 
-api_error oversized_request_error() {
+api_error oversized_request_error(size_t size_factor) {
   return explained_error(api_errc::bad_request,
-                         "a request may have " + std::to_string(max_request_bytes) + " bytes and "
-                             + std::to_string(max_request_values) + " JSON values");
+                         "a request may have " + std::to_string(max_request_bytes * size_factor)
+                             + " bytes and " + std::to_string(max_request_values * size_factor)
+                             + " JSON values" + size_factor_advice);
 }
 
-api_error too_many_subjects_error(std::string_view what) {
-  return make_api_error(api_errc::stream_invalid_config, "too many " + std::string(what)
-                                                             + ", maximum allowed is "
-                                                             + std::to_string(max_listed_subjects)
-                                                             + ", and long ones count as several");
+api_error beyond_bound_error(std::string_view why) {
+  return make_api_error(api_errc::stream_invalid_config, std::string(why) + size_factor_advice);
+}
+
+api_error too_many_subjects_error(std::string_view what, size_t size_factor) {
+  return beyond_bound_error("too many " + std::string(what) + ", maximum allowed is "
+                            + std::to_string(max_listed_subjects * size_factor)
+                            + ", and long ones count as several");
 }
 
 api_error too_many_comparisons_error(std::string_view what) {
-  return make_api_error(api_errc::stream_invalid_config,
-                        "too many " + std::string(what)
-                            + " with wildcards: the search for overlaps needs more than "
-                            + std::to_string(max_subject_comparisons) + " comparisons");
+  return beyond_bound_error("too many " + std::string(what)
+                            + " with wildcards for the search for overlaps");
 }
 
 } // namespace troupe

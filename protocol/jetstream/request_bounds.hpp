@@ -1,14 +1,12 @@
 // The bounds that keep one call of the API short; docs/jetstream-accounts.md states them. They hold
-// for requests: a stored stream or consumer beyond them opens.
+// for requests: a stored stream or consumer beyond them opens. A `size_factor` is the option
+// `request_size_factor`, which multiplies them.
 //
 // Pure.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <span>
-#include <string>
 #include <string_view>
 
 #include "protocol/jetstream/api_error.hpp"
@@ -33,10 +31,12 @@ size_t json_cost(std::string_view text);
 /// A page of infos ends early once their configurations cost so much.
 inline constexpr size_t max_page_cost = 2 * max_request_bytes;
 
-bool is_oversized_request(std::string_view body);
-api_error oversized_request_error();
+bool is_oversized_request(std::string_view body, size_t size_factor = 1);
+api_error oversized_request_error(size_t size_factor);
+/// Error 10052, which also names the option.
+api_error beyond_bound_error(std::string_view why);
 /// `what`: "subjects" or "filters".
-api_error too_many_subjects_error(std::string_view what);
+api_error too_many_subjects_error(std::string_view what, size_t size_factor);
 api_error too_many_comparisons_error(std::string_view what);
 
 } // namespace troupe

@@ -25,7 +25,7 @@ constexpr std::string_view api_prefix = "$JS.API";
 constexpr size_t max_transforms = 100;
 constexpr size_t max_sources = 4'096;
 
-refusal too_many_sources() { return invalid_config("too many sources"); }
+refusal too_many_sources() { return beyond_bound_error("too many sources"); }
 
 const stream_config* find_stream(const stream_rules_context& context, std::string_view name) {
   return context.find_stream ? context.find_stream(name) : nullptr;
@@ -180,9 +180,7 @@ refusal check_each_source(const stream_config& config, const stream_rules_contex
   if (!config.sources.empty() && config.allow_msg_schedules) {
     return make_api_error(api_errc::source_with_msg_schedules);
   }
-  if (config.sources.size() > max_sources) {
-    return too_many_sources();
-  }
+  if (config.sources.size() > max_sources) return invalid_config("too many sources");
   std::set<std::string> identities;
   std::set<std::string> consumers;
   for (const stream_source& source : config.sources) {
@@ -297,11 +295,11 @@ size_t comparisons_of(const stream_source& origin) {
 
 refusal check_sources(stream_config& config, const stream_rules_context& context) {
   if (!config.mirror && config.sources.empty()) return std::nullopt;
-  comparison_budget budget(max_subject_comparisons);
+  comparison_budget budget(max_subject_comparisons * context.server.size_factor);
   if (config.mirror) budget.spend(comparisons_of(*config.mirror));
   for (const stream_source& source : config.sources)
     budget.spend(comparisons_of(source));
-  if (budget.is_spent()) return invalid_config("too many subject transforms");
+  if (budget.is_spent()) return beyond_bound_error("too many subject transforms");
   origins from;
   if (refusal e = check_mirror(config, context, from)) return e;
   if (refusal e = check_each_source(config, context, from)) return e;

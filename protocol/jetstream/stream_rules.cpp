@@ -197,7 +197,7 @@ refusal check_max_bytes(const stream_config& config, const jetstream_limits& lim
   return std::nullopt;
 }
 
-refusal check_republish(stream_config& config, bool pedantic) {
+refusal check_republish(stream_config& config, bool pedantic, size_t size_factor) {
   if (!config.republish) return std::nullopt;
   republish_config& republish = *config.republish;
   if (republish.src.empty()) {
@@ -210,8 +210,9 @@ refusal check_republish(stream_config& config, bool pedantic) {
     if (pedantic) return pedantic_refusal("implicit republish based on subject transform");
     republish.src = republish.dest = config.subject_transform->dest;
   }
-  if (subject_weight(republish.dest) * config.subjects.size() > max_subject_comparisons)
-    return invalid_config("republish destination is too long for so many subjects");
+  if (subject_weight(republish.dest) * config.subjects.size()
+      > max_subject_comparisons * size_factor)
+    return beyond_bound_error("republish destination is too long for so many subjects");
   const bool cycle =
       std::any_of(config.subjects.begin(), config.subjects.end(), [&](const std::string& subject) {
         return subjects_collide(republish.dest, subject);
@@ -302,10 +303,10 @@ refusal check_stream_fields(stream_config& config, const stream_rules_context& c
   if (!is_repeated)
     if (refusal e = check_sources(config, context)) return e;
   if (!is_repeated || config.subjects.size() == 1)
-    if (refusal e = check_stream_subjects(config, existing)) return e;
+    if (refusal e = check_stream_subjects(config, existing, context.server.size_factor)) return e;
   if (refusal e = check_max_bytes(config, context.account)) return e;
   if (refusal e = check_subject_transform(config)) return e;
-  if (refusal e = check_republish(config, context.pedantic)) return e;
+  if (refusal e = check_republish(config, context.pedantic, context.server.size_factor)) return e;
   if (refusal e = check_options(config)) return e;
   if (refusal e = check_stream_lines(config)) return e;
   return check_placement(config);

@@ -42,7 +42,8 @@ refusal check_stream_subject(std::string_view subject, const stream_config& conf
 
 } // namespace
 
-refusal check_stream_subjects(stream_config& config, const stream_config* existing) {
+refusal check_stream_subjects(stream_config& config, const stream_config* existing,
+                              size_t size_factor) {
   if (config.subjects.empty()) {
     if (!config.mirror && config.sources.empty()) config.subjects.push_back(config.name);
     return std::nullopt;
@@ -53,7 +54,7 @@ refusal check_stream_subjects(stream_config& config, const stream_config* existi
       && std::ranges::count_if(config.subjects, has_wildcard) * std::ssize(config.subjects)
              > max_pairs)
     return invalid_config("too many subjects with wildcards");
-  comparison_budget budget(comparisons_for(config.subjects.size()));
+  comparison_budget budget(comparisons_for(config.subjects.size()) * size_factor);
   const auto overlap = existing != nullptr && existing->subjects == config.subjects
                            ? std::nullopt
                            : first_overlap(config.subjects, budget);

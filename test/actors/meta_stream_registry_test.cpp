@@ -56,4 +56,18 @@ TEST_CASE("stream registry: a stored stream beyond the limits stays, and does no
   CHECK(code_of_create(registry, numbered_subjects("C", 9, "c.")) == 0);
 }
 
+TEST_CASE("stream registry: the size factor raises the limits, and a refusal names it") {
+  stream_registry registry;
+  registry.put(numbered_subjects("HUGE", 33'000, "b."));
+  stream_config large = numbered_subjects("LARGE", 8192, "a.");
+  stream_registry::rules by;
+  by.server.size_factor = 2;
+  bool exists = false;
+  CHECK_FALSE(registry.check_create("LARGE", large, false, by, exists));
+  large.subjects.emplace_back("more");
+  const auto why = registry.check_create("LARGE", large, false, by, exists);
+  REQUIRE(why);
+  CHECK(why->description.find("request_size_factor") != std::string::npos);
+}
+
 } // namespace troupe::jetstream

@@ -32,6 +32,11 @@ class Shares(ReplicaCase):
         self.assertIsNone(code(b.api("STREAM.NAMES")))
         a.c.send("UNSUB 1\r\n").fence()  # the others still wait
 
+    def test_the_size_factor_holds_at_the_meta_leader(self) -> None:
+        self.tenants("request_size_factor: 2")
+        other = next(node for node in self.cluster.nodes if node is not self.here)
+        Caller(self, other.server, user="A", **{"pass": "p"}).create("S", subjects=[f"s.{n}" for n in range(4097)])
+
     def test_a_burst_keeps_its_order_over_many_slices(self) -> None:
         a, b = self.tenants()
         a.create("WIDE", subjects=[f"dev.{n}.t" for n in range(4096)])
@@ -59,6 +64,21 @@ class Sizes(AccountCase):
             self.assertEqual(code(self.a.api("STREAM.UPDATE.S", {"name": "S", "subjects": subjects})), 10052)
             self.assertEqual(self.consumer("d", filter_subjects=subjects), 10052)
             self.assertIn(b"413 Request Too Large", self.a.ask("$JS.API.DIRECT.GET.S", {"multi_last": subjects})[0])
+
+    def test_the_size_factor_admits_longer_lists(self) -> None:
+        subjects = [f"s.{n}" for n in range(16_400)]
+        config = {"name": "S", "subjects": subjects, "allow_direct": True}
+        self.assertIn("request_size_factor", self.a.api("STREAM.CREATE.S", config)["error"]["description"])
+        self.a = Asker(self, self.server_with("jetstream { request_size_factor: 5 }\n"))
+        self.assertIsNone(code(self.a.api("STREAM.CREATE.S", config)))
+        self.assertEqual(self.a.api("STREAM.UPDATE.S", {**config, "max_msgs": 7})["config"]["max_msgs"], 7)
+        self.assertIsNone(self.consumer("c", filter_subjects=subjects))
+        self.assertIn(b"404", self.a.ask("$JS.API.DIRECT.GET.S", {"multi_last": subjects})[0])
+        # Nobody has checked the right to publish there.
+        letters = {"ack_policy": "explicit", "max_deliver": 2, "metadata": {"troupe.dead_letter": "dead"}}
+        self.assertEqual(self.consumer("d", filter_subjects=subjects, **letters), 10094)
+        self.assertIsNone(self.consumer("d", **letters))
+        self.assertIsNone(self.consumer("d", filter_subjects=subjects, **letters))
 
     def test_an_oversized_body_is_refused_unread(self) -> None:
         self.a.create("S", allow_direct=True)

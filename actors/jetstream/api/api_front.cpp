@@ -14,7 +14,8 @@ namespace troupe::jetstream {
 
 api_front::api_front(driver_pool& drivers, client_id id, api_identity identity,
                      const config::jetstream_options& options)
-    : identity_(std::move(identity)), queue_(options), awaited_(random_seed()) {
+    : identity_(std::move(identity)), queue_(options), size_factor_(options.request_size_factor),
+      awaited_(random_seed()) {
   for (std::size_t r = 0; r < drivers.size(); ++r)
     gates_.push_back(
         std::make_unique<api_gate>(*this, drivers.at(static_cast<reactor_index>(r)), id));

@@ -77,12 +77,14 @@ public:
   }
 
   const api_identity& identity() const { return identity_; }
+  std::size_t size_factor() const { return size_factor_; }
   api_queue& queue() { return queue_; }
   api_counters& counters() { return counters_; }
 
 private:
   api_identity identity_;
   api_queue queue_;
+  std::size_t size_factor_; // of request_bounds.hpp
   api_counters counters_;
   std::mutex awaited_mutex_;
   awaited_answers awaited_;

@@ -223,15 +223,17 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   ++sub.delivered;
   std::string_view headers = m.headers(), body = m.payload.substr(headers.size());
   if (body.size() > max_request_bytes) body = trim(body, " \t\r\n");
+  const std::size_t factor = front_.size_factor();
   // Each stream that a server could store has to come back from its backup.
   const bool is_oversized =
-      headers.size() + body.size() > max_request_bytes
-      || (what.call != api_call::stream_restore && is_oversized_request(body));
+      headers.size() + body.size() > max_request_bytes * factor
+      || (what.call != api_call::stream_restore && is_oversized_request(body, factor));
   if (is_oversized) headers = body = {};
   auto request = std::make_shared<const api_request>(
       api_request{served.account, std::string(m.subject), std::string(m.reply),
                   std::string(headers), std::string(body), m.producer, std::move(route)});
-  if (is_oversized) front_.respond(request, error_response(what.call, oversized_request_error()));
+  if (is_oversized)
+    front_.respond(request, error_response(what.call, oversized_request_error(factor)));
   else if (is_clustered()) enter_cluster(std::move(request), what);
   else dispatch(request);
   return true;

@@ -120,15 +120,19 @@ void fit_sourcing(consumer_config& config, consumer_set& consumers) {
   }
 }
 
-std::optional<api_error> check_dead_letter(std::string_view headers, const consumer_config& config,
+std::optional<api_error> check_dead_letter(const consumer_call& call, const consumer_config& config,
                                            const consumer_core* old) {
-  if (may_choose_dead_letter(headers)) return std::nullopt;
+  // The client's server has not looked into such a request, whatever its size factor is.
+  const bool is_unchecked = is_oversized_request(call.body);
+  if (!is_unchecked && may_choose_dead_letter(call.headers)) return std::nullopt;
   const std::string subject = options_of(config).dead_letter;
   if (subject.empty() || (old != nullptr && options_of(old->config()).dead_letter == subject))
     return std::nullopt;
-  return make_api_error(api_errc::consumer_invalid_policy,
-                        "metadata " + std::string(dead_letter_key)
-                            + " needs a user of the stream's account who may publish there");
+  return make_api_error(
+      api_errc::consumer_invalid_policy,
+      "metadata " + std::string(dead_letter_key)
+          + (is_unchecked ? " can only be set by a request within the default size limits"
+                          : " needs a user of the stream's account who may publish there"));
 }
 
 consumer_rules_context rules_context_of(const consumer_call& call,
@@ -144,7 +148,8 @@ consumer_rules_context rules_context_of(const consumer_call& call,
 std::optional<api_error> check_own_rules(const consumer_call& call, create_consumer_request& asked,
                                          const stream_config& stream, const consumer_core* old) {
   consumer_rules_context context = rules_context_of(call, asked, stream);
-  if (auto why = check_filter_count(asked.config, old != nullptr ? &old->config() : nullptr))
+  if (auto why = check_filter_count(asked.config, old != nullptr ? &old->config() : nullptr,
+                                    context.server.size_factor))
     return why;
   context.keeps_filters =
       call.progress.has_compared_filters
@@ -157,7 +162,7 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   const stream_config& stream = consumers.stream().config();
   consumer_rules_context context = rules_context_of(call, asked, stream);
   if (auto why = check_level(asked.config, call.limits.level.get())) return why;
-  if (auto why = check_dead_letter(call.headers, asked.config, old)) return why;
+  if (auto why = check_dead_letter(call, asked.config, old)) return why;
   std::vector<consumer_beside> others;
   if (stream.retention == retention_policy::workqueue) {
     // The filters of an offline consumer are unknown, and another one could take its messages.
@@ -177,7 +182,8 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   if (old == nullptr)
     return check_new_consumer(asked.config, asked.action, stream, others, context);
   if (auto why = check_consumer_update(old->config(), asked.config, asked.action, stream, others,
-                                       old->is_bound() && !asked.config.sourcing))
+                                       old->is_bound() && !asked.config.sourcing,
+                                       context.server.size_factor))
     return why;
   if (old->holds_messages()
       && (old->config().filters() != asked.config.filters()

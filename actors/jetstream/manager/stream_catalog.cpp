@@ -110,6 +110,7 @@ jetstream_server_limits stream_catalog::server_limits() const {
   limits.max_ack_pending = options.max_ack_pending;
   limits.max_request_batch = options.max_request_batch;
   limits.duplicate_window = options.duplicate_window;
+  limits.size_factor = options.request_size_factor;
   return limits;
 }
 

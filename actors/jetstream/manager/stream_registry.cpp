@@ -105,26 +105,27 @@ stream_rules_context stream_registry::context_for(const stream_config& config, b
 }
 
 /// A stream that is beyond a limit already may stay as large as it is.
-std::optional<api_error> stream_registry::check_size(const stream_config& config) const {
+std::optional<api_error> stream_registry::check_size(const stream_config& config,
+                                                     std::size_t size_factor) const {
   const stream_config* old = find(config.name);
   if (weight_of_config(config)
-      > std::max(max_listed_subjects, old != nullptr ? weight_of_config(*old) : 0))
-    return too_many_subjects_error("subjects");
+      > std::max(max_listed_subjects * size_factor, old != nullptr ? weight_of_config(*old) : 0))
+    return too_many_subjects_error("subjects", size_factor);
   const std::size_t before = old != nullptr ? total_weight(old->subjects) : 0;
   const std::size_t after = total_weight(config.subjects);
-  const std::size_t most = max_account_subjects + free_subjects_per_stream * size();
+  const std::size_t most = max_account_subjects * size_factor + free_subjects_per_stream * size();
   if (after <= std::max(before, free_subjects_per_stream) || weight_ - before + after <= most)
     return std::nullopt;
-  return make_api_error(api_errc::stream_invalid_config,
-                        "too many subjects in the account, maximum allowed is "
+  return beyond_bound_error("too many subjects in the account, maximum allowed is "
                             + std::to_string(most));
 }
 
-std::optional<api_error> stream_registry::check_others(const stream_config& config) const {
+std::optional<api_error> stream_registry::check_others(const stream_config& config,
+                                                       std::size_t size_factor) const {
   if (subjects_.empty()) return std::nullopt;
   const api_error overlap = make_api_error(api_errc::stream_subject_overlap);
   const auto is_other = [&config](const auto& entry) { return entry.second != config.name; };
-  comparison_budget forward(comparisons_for(config.subjects.size()));
+  comparison_budget forward(comparisons_for(config.subjects.size()) * size_factor);
   for (const std::string& subject : config.subjects) {
     const auto [first, last] = subjects_.equal_range(subject);
     if (std::any_of(first, last, is_other)) return overlap;
@@ -133,7 +134,7 @@ std::optional<api_error> stream_registry::check_others(const stream_config& conf
   }
   if (!forward.is_spent()) return std::nullopt;
   // `dev.*.kind` visits each `dev.N.state`, while the other direction needs only a jump.
-  comparison_budget backward(max_subject_comparisons);
+  comparison_budget backward(max_subject_comparisons * size_factor);
   const overlap_finder own(config.subjects);
   for (const auto& entry : subjects_) {
     if (is_other(entry) && own.overlaps({&entry.first, 1}, backward)) return overlap;
@@ -146,7 +147,7 @@ std::optional<api_error> stream_registry::check_create(std::string_view name, st
                                                        bool pedantic, const rules& by,
                                                        bool& exists) const {
   exists = false;
-  if (auto why = check_size(config)) return why;
+  if (auto why = check_size(config, by.server.size_factor)) return why;
   return check_new(name, config, pedantic, by, exists);
 }
 
@@ -159,18 +160,18 @@ std::optional<api_error> stream_registry::check_new(std::string_view name, strea
     if (exists) return std::nullopt;
     return make_api_error(api_errc::stream_name_exist);
   }
-  return check_others(config);
+  return check_others(config, by.server.size_factor);
 }
 
 std::optional<api_error> stream_registry::check_update(std::string_view name, stream_config& config,
                                                        bool pedantic, const rules& by) const {
-  if (auto why = check_size(config)) return why;
+  if (auto why = check_size(config, by.server.size_factor)) return why;
   stream_rules_context context = context_for(config, pedantic, by);
   // The rules add only the growth of an update to the server's reservations.
   context.memory.server_reserved = by.server_reserved_memory;
   context.file.server_reserved = by.server_reserved_storage;
   if (auto why = check_stream_update(name, config, find(name), context)) return why;
-  return check_others(config);
+  return check_others(config, by.server.size_factor);
 }
 
 std::optional<api_error> stream_registry::check_restore(std::string_view name,

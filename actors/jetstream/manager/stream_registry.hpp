@@ -42,7 +42,8 @@ public:
   std::optional<api_error> check_restore(std::string_view name, stream_config& config,
                                          const rules& by) const;
   /// Only that no stream of another name has one of its subjects.
-  std::optional<api_error> check_others(const stream_config& config) const;
+  std::optional<api_error> check_others(const stream_config& config,
+                                        std::size_t size_factor = 1) const;
 
   void put(const stream_config& config);
   void erase(const std::string& name);
@@ -61,7 +62,7 @@ private:
                                    const rules& by) const;
   std::optional<api_error> check_new(std::string_view name, stream_config& config, bool pedantic,
                                      const rules& by, bool& exists) const;
-  std::optional<api_error> check_size(const stream_config& config) const;
+  std::optional<api_error> check_size(const stream_config& config, std::size_t size_factor) const;
 
   std::map<std::string, stream_config, std::less<>> configs_;
   std::multimap<std::string, std::string> subjects_; // of all streams, each with its stream

@@ -53,6 +53,7 @@ stream_registry::rules stream_admission::rules_for(const stream_config& config) 
   stream_registry::rules by;
   by.account = call_.limits;
   by.server = call_.server;
+  by.server.size_factor = view_.request_size_factor;
   stream_registry::rules::others sums;
   const auto reserve = [&sums](const stream_config& of, std::int64_t times) {
     std::int64_t& sum =
@@ -80,8 +81,8 @@ std::optional<api_error> stream_admission::check_reserved(const stream_config& c
                               : api_errc::stream_name_exist);
   const stream_config* old = catalog_.account(call_.account).registry.find(call_.stream);
   if (old != nullptr && old->subjects == config.subjects) return std::nullopt;
-  if (auto why = restores_.registry.check_others(config)) return why;
-  return waiting_.registry.check_others(config);
+  if (auto why = restores_.registry.check_others(config, view_.request_size_factor)) return why;
+  return waiting_.registry.check_others(config, view_.request_size_factor);
 }
 
 std::optional<api_error> stream_admission::check_scaling(const stream_config& next) const {

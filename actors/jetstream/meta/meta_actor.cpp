@@ -365,6 +365,7 @@ domain_view meta_actor::view_of() {
   const std::lock_guard lock(setup_.local->mutex);
   view.unique_tag = setup_.local->options.unique_tag;
   view.max_ha_assets = setup_.local->options.max_ha_assets;
+  view.request_size_factor = setup_.local->options.request_size_factor;
   return view;
 }
 

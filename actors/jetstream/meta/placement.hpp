@@ -39,6 +39,7 @@ struct domain_view {
   /// The bytes of the stream with that id, as last reported.
   std::function<std::uint64_t(std::uint64_t)> size_of = [](std::uint64_t) { return 0U; };
   level_number level = first_level; // of this node's store
+  std::size_t request_size_factor = 1;
 
   bool is_up(raft::node_id node) const {
     const auto at = std::ranges::find(nodes, node, &heard_node::id);

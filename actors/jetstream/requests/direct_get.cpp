@@ -34,7 +34,7 @@ struct direct_get_step {
       if (check_required_api_level(request.headers, config::jetstream_api_level))
         return refuse(412, "Required Api Level");
       const auto why = request.key.empty()
-                           ? read_direct_get(request.body, request.get)
+                           ? read_direct_get(request.body, request.get, facts.size_factor)
                            : read_direct_get(request.key, request.body, request.get);
       if (why) return refuse(why->status, why->description);
     }

@@ -44,6 +44,7 @@ struct stream_facts {
   std::int64_t consumers = 0;
   std::int64_t max_direct_bytes = 0; // of all answers to a request
   unknown_fields strict = unknown_fields::refused;
+  std::size_t size_factor = 1;                                              // of request_bounds.hpp
   std::shared_ptr<batch_limits> batches = std::make_shared<batch_limits>(); // the node's
   std::function<void(stream_info&)> complete; // adds the mirror and the sources
   std::function<std::vector<stream_alternate>(std::string_view nearest_cluster)> alternates;
