@@ -29,13 +29,13 @@ bool is_consumer_creation(std::string_view subject) {
 std::string requested_dead_letter(std::string_view subject, std::string_view payload,
                                   std::int32_t header_bytes) {
   if (!is_consumer_creation(subject)) return {};
+  payload = trimmed_request(payload.substr(leading_headers(payload, header_bytes).size()));
+  if (is_oversized_request(payload)) return {}; // the API lets it choose no subject
   // JSON has other spellings of the key, all with an escape.
   if (payload.find(dead_letter_key) == std::string_view::npos
       && payload.find('\\') == std::string_view::npos)
     return {};
   create_consumer_request asked;
-  payload.remove_prefix(leading_headers(payload, header_bytes).size());
-  if (is_oversized_request(payload)) return {}; // the API lets it choose no subject
   if (read_request(payload, unknown_fields::ignored, asked)) return {};
   return options_of(asked.config).dead_letter;
 }

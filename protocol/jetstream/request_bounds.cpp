@@ -4,7 +4,6 @@
 
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/json/syntax.hpp"
-#include "protocol/text.hpp"
 
 namespace troupe {
 namespace {
@@ -32,8 +31,18 @@ size_t json_cost(std::string_view text) {
   return text.size() + count_json_values(text) * (max_request_bytes / max_request_values);
 }
 
+std::string_view trimmed_request(std::string_view body) {
+  if (body.size() > 4 * max_request_bytes) return body;
+  const auto is_padding = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
+  while (!body.empty() && is_padding(body.front()))
+    body.remove_prefix(1);
+  while (!body.empty() && is_padding(body.back()))
+    body.remove_suffix(1);
+  return body;
+}
+
 bool is_oversized_request(std::string_view body, size_t size_factor) {
-  body = trim(body, " \t\r\n");
+  body = trimmed_request(body);
   const size_t values = max_request_values * size_factor;
   return body.size() > max_request_bytes * size_factor
          || (body.size() > values && count_json_values(body) > values);

@@ -31,6 +31,9 @@ size_t json_cost(std::string_view text);
 /// A page of infos ends early once their configurations cost so much.
 inline constexpr size_t max_page_cost = 2 * max_request_bytes;
 
+/// Without the blanks around it, if it has up to 4 MiB. No factor applies: each server has to come
+/// to the same result, see `requested_dead_letter`.
+std::string_view trimmed_request(std::string_view body);
 bool is_oversized_request(std::string_view body, size_t size_factor = 1);
 api_error oversized_request_error(size_t size_factor);
 /// Error 10052, which also names the option.

@@ -1,5 +1,7 @@
 """The API's bounds: the largest requests and answers, and the share of each account."""
 
+import json
+
 from harness import pub, wait_until
 from harness.jetstream import Asker
 from harness.jetstream_accounts import AccountCase, accounts, code, next_json
@@ -79,6 +81,14 @@ class Sizes(AccountCase):
         self.assertEqual(self.consumer("d", filter_subjects=subjects, **letters), 10094)
         self.assertIsNone(self.consumer("d", **letters))
         self.assertIsNone(self.consumer("d", filter_subjects=subjects, **letters))
+
+    def test_padding_is_bounded_and_hides_no_dead_letter(self) -> None:
+        config = {"durable_name": "c", "ack_policy": "explicit", "max_deliver": 2, "metadata": {"troupe.dead_letter": "dead"}}
+        body = json.dumps({"stream_name": "S", "config": config})
+        for factor, refusal in ((1, 10003), (5, 10094)):
+            a = Asker(self, self.server_with(f"max_payload: 5MB\njetstream {{ request_size_factor: {factor} }}\n"))
+            a.create("S")
+            self.assertEqual([code(a.api("CONSUMER.CREATE.S.c", body + " " * (mib << 20))) for mib in (4, 2)], [refusal, None])
 
     def test_an_oversized_body_is_refused_unread(self) -> None:
         self.a.create("S", allow_direct=True)

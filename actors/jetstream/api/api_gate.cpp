@@ -18,7 +18,6 @@
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/json/syntax.hpp"
-#include "protocol/text.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -222,7 +221,7 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   if (!acts || is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
   std::string_view headers = m.headers(), body = m.payload.substr(headers.size());
-  if (body.size() > max_request_bytes) body = trim(body, " \t\r\n");
+  if (body.size() > max_request_bytes) body = trimmed_request(body);
   const std::size_t factor = front_.size_factor();
   // Each stream that a server could store has to come back from its backup.
   const bool is_oversized =

@@ -147,6 +147,8 @@ TEST_CASE("jetstream requests: bytes and values are bounded") {
   CHECK_FALSE(is_oversized_request("{}" + std::string(max_request_bytes, ' ')));
   CHECK_FALSE(is_oversized_request(std::string(max_request_values, ',') + ' '));
   CHECK(is_oversized_request(std::string(max_request_values + 1, ',')));
+  CHECK(is_oversized_request("{}" + std::string(4 * max_request_bytes, ' ')));
+  CHECK(count_json_values(std::string(20'000, '[')) == 10'001);
 }
 
 TEST_CASE("stream rules: overlapping subjects") {
