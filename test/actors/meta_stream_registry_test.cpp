@@ -70,4 +70,14 @@ TEST_CASE("stream registry: the size factor raises the limits, and a refusal nam
   CHECK(why->description.find("request_size_factor") != std::string::npos);
 }
 
+TEST_CASE("stream registry: an update may keep subjects that overlap already") {
+  stream_registry registry;
+  stream_config config = numbered_subjects("A", 2, "a.");
+  registry.put(config);
+  registry.put(numbered_subjects("B", 3, "a."));
+  CHECK_FALSE(registry.check_update("A", config, false, {}));
+  config.subjects.emplace_back("a.2");
+  CHECK(registry.check_update("A", config, false, {}));
+}
+
 } // namespace troupe::jetstream

@@ -171,6 +171,9 @@ std::optional<api_error> stream_registry::check_update(std::string_view name, st
   context.memory.server_reserved = by.server_reserved_memory;
   context.file.server_reserved = by.server_reserved_storage;
   if (auto why = check_stream_update(name, config, find(name), context)) return why;
+  // An adopted stream may overlap another one.
+  if (const stream_config* old = find(name); old != nullptr && old->subjects == config.subjects)
+    return std::nullopt;
   return check_others(config, by.server.size_factor);
 }
 
