@@ -1,5 +1,6 @@
 """A JetStream cluster in trouble stays within bounds of memory and work, and tries again what has failed."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -9,7 +10,7 @@ from harness.account_server import AccountServer
 from harness.backup import snapshot
 from harness.client import pub
 from harness.jetstream import Asker
-from harness.jetstream_accounts import TokenAsker, accounts, code
+from harness.jetstream_accounts import TokenAsker, accounts, code, next_json
 from harness.nkeys import ACCOUNT, Key, Operator
 from harness.replica_case import ON, ReplicaCase
 from harness.server import wait_until
@@ -79,6 +80,27 @@ class Tenant(ReplicaCase):
             wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1], "the size")
         config = a.api("STREAM.INFO.S")["config"]
         self.assertEqual([code(a.api("STREAM.UPDATE.S", {**config, "num_replicas": n})) for n in (3, 2)], [10047, None])
+
+    def test_a_scaling_that_waits_for_room_undoes_no_later_update(self) -> None:
+        nodes = self.form(self.config)
+        here = self.stream("S", 1)
+        a, b = self.at(here), self.at(here)
+        a.store("s.a", "x" * 400_000)
+        for node in nodes:
+            wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1], "the size")
+        config = a.api("STREAM.INFO.S")["config"]
+        b.c.send(b"".join(pub("$JS.API.STREAM.UPDATE.S", json.dumps(config | change), f"{b.inbox}.x")
+                          for change in ({"num_replicas": 3}, {"description": "later"})))
+        first = code(next_json(b.c)[1])
+        a.api("STREAM.PURGE.S")
+        self.assertEqual({first, code(next_json(b.c)[1])}, {None, 10047})
+        self.assertEqual(a.api("STREAM.INFO.S")["config"]["description"], "later")
+        a.store("s.a", "x" * 400_000)
+        a.store("s.a", "x")
+        for node in nodes:
+            wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [2], "the size")
+        a.api("STREAM.PURGE.S")
+        self.assertIsNone(code(a.api("STREAM.UPDATE.S", config | {"num_replicas": 3})))
 
     def test_a_large_catalog(self) -> None:
         nodes = self.form(self.config)

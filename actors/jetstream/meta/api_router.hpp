@@ -45,7 +45,8 @@ struct routed_request {
   request_route route;
   mutable bool is_answered = false;
   unknown_fields strictness = unknown_fields::refused;
-  std::uint64_t number = 0; // in the order in which requests begin
+  std::uint64_t number = 0;   // in the order in which requests begin
+  bool is_superseded = false; // by a later update of its stream through this node
 };
 using routed_ptr = std::shared_ptr<routed_request>;
 

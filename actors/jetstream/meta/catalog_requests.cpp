@@ -125,6 +125,17 @@ std::optional<change_call> catalog_requests::call_for(const routed_request& r, c
                      context_.port.self()};
 }
 
+void catalog_requests::supersede_updates(const routed_ptr& by) {
+  std::erase_if(open_updates_, [&by](const std::weak_ptr<routed_request>& one) {
+    const routed_ptr earlier = one.lock();
+    if (!earlier) return true;
+    earlier->is_superseded =
+        earlier->what.stream == by->what.stream && earlier->account() == by->account();
+    return earlier->is_superseded;
+  });
+  open_updates_.emplace_back(by);
+}
+
 void catalog_requests::configure(const routed_ptr& r, const caller& of) {
   stream_config_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
@@ -133,6 +144,7 @@ void catalog_requests::configure(const routed_ptr& r, const caller& of) {
   auto made = call_for(*r, of, asked.config.num_replicas);
   if (!made) return r->refuse(api_errc::no_limits);
   change_call call = std::move(*made);
+  if (call.what == api_call::stream_update) supersede_updates(r);
   if (const assignment_ptr stream = router_.find(call.account, call.stream))
     call.favorite = router_.leader_of(*r->request->account, *stream);
   if (call.what == api_call::stream_create
@@ -177,13 +189,19 @@ void catalog_requests::ask_for_change(const routed_ptr& r, const change_call& ca
 /// The stream's leader gives the answer, behind its interest in the stream's subjects.
 void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
   const bool creates = call.what == api_call::stream_create;
-  ask_for_change(r, call, [this, r, call, creates](const call_reply& reply) {
+  const assignment_ptr seen = router_.find(call.account, call.stream);
+  ask_for_change(r, call, [this, r, call, creates, seen](const call_reply& reply) {
     // A purge may have made room that the leader has not heard of yet.
     if (const nanos heard = r->began + figures_lag;
         context_.now() < heard && is_scaling_without_room(call, reply, router_)) {
-      const auto repeat = [this, r, call, heard] {
-        if (context_.now() < heard) return false;
-        propose(r, call);
+      const auto repeat = [this, r, call, heard, seen, refusal = reply.response] {
+        // The repetition must not overwrite a later update.
+        const assignment_ptr stream = router_.find(call.account, call.stream);
+        const bool is_unchanged = !r->is_superseded && seen && stream && stream->id == seen->id
+                                  && stream->config == seen->config;
+        if (is_unchanged && context_.now() < heard) return false;
+        if (is_unchanged) propose(r, call);
+        else r->respond(refusal);
         return true;
       };
       return router_.await(r, repeat, [r, refusal = reply.response] { r->respond(refusal); });

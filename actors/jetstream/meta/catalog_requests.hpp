@@ -7,8 +7,10 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/members/cluster_rescue.hpp"
@@ -51,6 +53,7 @@ private:
   /// Asks once more after a refusal that a restore which has ended may have caused.
   void ask_for_change(const routed_ptr& r, const change_call& call,
                       const call_port::on_reply& then);
+  void supersede_updates(const routed_ptr& by);
   void propose(const routed_ptr& r, const change_call& call);
   void remove(const routed_ptr& r, const change_call& call, const std::string& response);
   void cancel_change(const routed_ptr& r, const caller& of);
@@ -74,6 +77,7 @@ private:
   cluster_rescue& rescue_;
   std::unique_ptr<unmoved_streams> foreign_;
   restore_tickets restores_;
+  std::vector<std::weak_ptr<routed_request>> open_updates_;
 };
 
 } // namespace troupe::jetstream
