@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/jetstream/line_rules.hpp"
+#include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/reserved_subject.hpp"
 #include "protocol/jetstream/response_writer.hpp"
 #include "protocol/jetstream/stream_record.hpp"
@@ -36,6 +37,34 @@ struct json_record<restore_request> {
        [](json_writer&, std::string_view, const restore_request&) {}},
   });
 };
+
+namespace {
+
+struct restore_outline {
+  std::string_view state;
+};
+
+} // namespace
+
+template <>
+struct json_record<restore_outline> {
+  static constexpr std::string_view go_name = "JSApiStreamRestoreRequest";
+  static constexpr auto fields = std::to_array<record_field<restore_outline>>({
+      {"state",
+       {},
+       [](json_decoder& d, restore_outline& out, std::string_view) { out.state = d.take_raw(); },
+       [](json_writer&, std::string_view, const restore_outline&) {}},
+  });
+};
+
+bool is_oversized_restore(std::string_view body, size_t size_factor) {
+  const size_t most = size_factor * max_request_values;
+  const size_t values = count_json_values(body);
+  if (values <= most) return false;
+  restore_outline outline;
+  return !decode_document(body, unknown_fields::ignored, outline).empty()
+         || values > most + count_json_values(outline.state);
+}
 
 bool is_sendable_subject(std::string_view subject) {
   return subject.size() <= UINT16_MAX && is_valid_subject(subject);

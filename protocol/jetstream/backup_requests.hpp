@@ -1,6 +1,7 @@
 // STREAM.SNAPSHOT and STREAM.RESTORE with their responses. Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -29,6 +30,12 @@ std::optional<api_error> read_request(std::string_view body, unknown_fields rule
                                       snapshot_request& out);
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       restore_request& out);
+
+/// A client's restore has so many times the bounds of a creation: a stream has gained defaults
+/// since, and those of an account come back in any order.
+inline constexpr size_t restore_bound_factor = 2;
+/// Its `state` does not count: that may list each deleted message, and is only skipped.
+bool is_oversized_restore(std::string_view body, size_t size_factor);
 
 std::string snapshot_response(const stream_info& info);
 std::string restore_response(std::string_view deliver_subject);

@@ -8,8 +8,10 @@ import unittest
 from typing import Any
 
 from harness import Server, pub, wait_until
+from harness.backup import restore, snapshot
 from harness.commands import command, texts
 from harness.consumers import Reader, seqs
+from harness.jetstream import Asker
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller, ReplicaCase
 from harness.stored import streams_of
@@ -40,6 +42,19 @@ class Backups(ReplicaCase):
     def fill(self, a: Caller, count: int, size: int = 10) -> None:
         a.c.send(b"".join(pub(f"s.{n % 7}", os.urandom(size)) for n in range(count - 1)))
         a.store("s.last")
+
+    def test_only_the_command_restores_beyond_the_subjects_of_an_account(self) -> None:
+        server = self.start(ACCOUNTS)
+        a = Asker(self, server)
+        a.create("S", subjects=[f"s.{n}" for n in range(200)])
+        config, archive = snapshot(a, "S")
+        self.backup(server)
+        a.api("STREAM.DELETE.S")
+        for name in "ABCDEFGH":
+            subjects = [f"{name}.{n}" + ".a" * 30 for n in range(2048)]  # each counts as four
+            self.assertNotIn("error", restore(a, {**config, "name": name, "subjects": subjects}, archive))
+        self.assertEqual(restore(a, config, archive)["error"]["err_code"], 10052)
+        self.restore(server)
 
     def test_each_run_comes_back_as_it_was(self) -> None:
         server, a = self.single()

@@ -172,3 +172,9 @@ class Tenant(ReplicaCase):
         a.ask(subject, bytes(rest))
         self.assertEqual(code(a.publish(subject)), 10065)
         self.assertEqual(other.api("STREAM.NAMES")["streams"], ["T"])
+
+    def test_a_restore_has_bounded_lists_but_for_its_state(self) -> None:
+        a = self.at(self.form(self.config)[0])
+        for count, expected in ((33_000, 10003), (8193, 10052), (1, None)):
+            config = {"name": "S", "storage": "file", "subjects": [f"s.{n}" for n in range(count)]}
+            self.assertEqual(code(a.api("STREAM.RESTORE.S", {"config": config, "state": {"deleted": [1] * 40_000}})), expected)

@@ -15,6 +15,7 @@
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/advisory.hpp"
+#include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/json/syntax.hpp"
@@ -222,10 +223,14 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   ++sub.delivered;
   std::string_view headers = m.headers(), body = m.payload.substr(headers.size());
   if (body.size() > max_request_bytes) body = trimmed_request(body);
-  const std::size_t factor = front_.size_factor();
-  // Each stream that a server could store has to come back from its backup.
+  // Each stream that a server could store has to come back by `troupe restore`.
+  route.is_bounded_restore =
+      what.call == api_call::stream_restore && !front_.is_operator(m.producer.id);
+  const std::size_t factor =
+      front_.size_factor() * (what.call == api_call::stream_restore ? restore_bound_factor : 1);
   const bool is_oversized =
       headers.size() + body.size() > max_request_bytes * factor
+      || (route.is_bounded_restore && is_oversized_restore(body, factor))
       || (what.call != api_call::stream_restore && is_oversized_request(body, factor));
   if (is_oversized) headers = body = {};
   auto request = std::make_shared<const api_request>(

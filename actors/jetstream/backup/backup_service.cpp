@@ -109,6 +109,10 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   stream_registry::rules by = catalog_.rules_for(*limits);
   // The meta leader has checked the counts and reservations.
   if (is_in_domain()) by.in_cluster = stream_registry::rules::others{};
+  if (request->route.is_bounded_restore && !is_in_domain())
+    if (auto why =
+            of.registry.check_size(asked.config, restore_bound_factor * by.server.size_factor))
+      return why;
   if (auto why = of.registry.check_restore(name, asked.config, by)) return why;
   if (of.find(name) != nullptr) return make_api_error(api_errc::stream_name_exist_restore_failed);
   const bool migrates = request->route.purpose == request_purpose::migration;

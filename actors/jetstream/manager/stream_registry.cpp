@@ -113,7 +113,7 @@ std::optional<api_error> stream_registry::check_size(const stream_config& config
     return too_many_subjects_error("subjects", size_factor);
   const std::size_t before = old != nullptr ? total_weight(old->subjects) : 0;
   const std::size_t after = total_weight(config.subjects);
-  const std::size_t most = max_account_subjects * size_factor + free_subjects_per_stream * size();
+  const std::size_t most = (max_account_subjects + free_subjects_per_stream * size()) * size_factor;
   if (after <= std::max(before, free_subjects_per_stream) || weight_ - before + after <= most)
     return std::nullopt;
   return beyond_bound_error("too many subjects in the account, maximum allowed is "

@@ -41,6 +41,8 @@ public:
   /// A restore may bring a sealed stream and any number of subjects, and needs a free name.
   std::optional<api_error> check_restore(std::string_view name, stream_config& config,
                                          const rules& by) const;
+  /// Only the number of its subjects.
+  std::optional<api_error> check_size(const stream_config& config, std::size_t size_factor) const;
   /// Only that no stream of another name has one of its subjects.
   std::optional<api_error> check_others(const stream_config& config,
                                         std::size_t size_factor = 1) const;
@@ -62,7 +64,6 @@ private:
                                    const rules& by) const;
   std::optional<api_error> check_new(std::string_view name, stream_config& config, bool pedantic,
                                      const rules& by, bool& exists) const;
-  std::optional<api_error> check_size(const stream_config& config, std::size_t size_factor) const;
 
   std::map<std::string, stream_config, std::less<>> configs_;
   std::multimap<std::string, std::string> subjects_; // of all streams, each with its stream

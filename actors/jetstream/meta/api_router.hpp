@@ -81,6 +81,11 @@ public:
   assignment_ptr find(std::string_view account, std::string_view stream) const {
     return meta_ ? meta_->catalog().find(account, stream) : nullptr;
   }
+  /// An empty one while the node has no catalog.
+  const stream_registry& registry_of(std::string_view account) const {
+    static const stream_registry none;
+    return meta_ ? meta_->catalog().account(account).registry : none;
+  }
   /// False for a filter with a wildcard.
   bool has_stream_for(std::string_view account, const std::string& subject) const;
   /// A server that an operator has removed still votes in the meta group.

@@ -255,6 +255,10 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
   if (auto why = check_level(asked.config, context_.port.level())) return r->refuse(*why);
+  if (r->route.is_bounded_restore)
+    if (auto why = router_.registry_of(r->account())
+                       .check_size(asked.config, restore_bound_factor * of.server.size_factor))
+      return r->refuse(*why);
   auto call = call_for(*r, of, asked.config.num_replicas);
   if (!call) return r->refuse(api_errc::no_limits);
   const bool migrates = r->route.purpose == request_purpose::migration;

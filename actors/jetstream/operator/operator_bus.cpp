@@ -61,11 +61,14 @@ class bus_session {
 public:
   bus_session(const operator_bus::parts& parts, bus_socket& socket,
               const operator_bus::account_lister& accounts)
-      : parts_(parts), socket_(socket), accounts_(accounts),
-        client_(routing::spawn_internal_client(parts.front->gate_at(0).home(), "operator",
-                                               parts.next_id(), {.waiting_bytes = most_bus_bytes})
-                    .handle) {}
+      : parts_(parts), socket_(socket), accounts_(accounts), id_(parts.next_id()),
+        client_(routing::spawn_internal_client(parts.front->gate_at(0).home(), "operator", id_,
+                                               {.waiting_bytes = most_bus_bytes})
+                    .handle) {
+    parts_.front->set_operator(id_, true);
+  }
   ~bus_session() {
+    parts_.front->set_operator(id_, false);
     routing::run_on(client_, [](routing::internal_client& client) {
       client.forget();
       client.quit(caf::exit_reason::user_shutdown);
@@ -135,6 +138,7 @@ private:
   const operator_bus::parts& parts_;
   bus_socket& socket_;
   const operator_bus::account_lister& accounts_;
+  const client_id id_;
   const routing::internal_handle client_;
   const std::shared_ptr<frame_outbox> out_ = std::make_shared<frame_outbox>();
   routing::account_ptr account_;

@@ -53,6 +53,7 @@ struct request_route {
   std::chrono::nanoseconds deadline{}; // steady; zero: it has not been routed
   std::string requester{};             // JSON, if the account audits
   std::shared_ptr<restore_ticket> restore{};
+  bool is_bounded_restore = false; // it is a client's, at the node where it has entered
 
   /// Call it before a restore's last answer, so that its client finds the reservation gone.
   void close_restore() const {
