@@ -32,10 +32,12 @@ std::optional<std::pair<size_t, size_t>> first_overlap(std::span<const std::stri
   }
   // `*` sorts early, so a pair is mostly found from the side that needs only a jump for it.
   using reach = collision_search::reach;
-  for (const auto* kind : {&literals, &wildcards})
+  for (const auto* kind : {&literals, &wildcards}) {
+    if (wildcards.empty()) break;
     for (const auto& one : *kind)
       collision_search(one.first, budget, kind == &literals ? reach::colliding : reach::earlier)
           .any_of(wildcards, [&](const auto& other) { return note(one.second, other.second); });
+  }
   if (first.first == subjects.size()) return std::nullopt;
   return first;
 }
@@ -45,6 +47,7 @@ bool has_subset(std::span<const std::string> filters, comparison_budget& budget)
   for (size_t i = 0; i < filters.size(); ++i)
     if (!(has_wildcard(filters[i]) ? wildcards : literals).emplace(filters[i], i).second)
       return true;
+  if (wildcards.empty()) return false;
   return std::ranges::any_of(filters, [&](const std::string& filter) {
     return collision_search(filter, budget, collision_search::reach::covering)
         .any_of(wildcards, [&](const auto& other) { return other.first != filter; });

@@ -26,6 +26,21 @@ inline bool sorts_before(std::string_view a, std::string_view b) {
   return x != y ? x < y : a < b;
 }
 
+struct shared_start {
+  size_t tokens = 0, bytes = 0;
+};
+
+/// The tokens that both begin with, each with the dot behind it.
+inline shared_start shared_start_of(std::string_view a, std::string_view b) {
+  const size_t most = std::min(a.size(), b.size());
+  size_t tokens = 0, bytes = 0;
+  for (; bytes < most && a[bytes] == b[bytes]; ++bytes)
+    tokens += static_cast<size_t>(a[bytes] == token_separator);
+  while (bytes > 0 && a[bytes - 1] != token_separator)
+    --bytes;
+  return {tokens, bytes};
+}
+
 } // namespace
 
 size_t subject_weight(std::string_view subject) {
@@ -45,7 +60,10 @@ size_t total_weight(std::span<const std::string> subjects) {
 collision_search::verdict collision_search::look_at(std::string_view key) {
   budget_.spend(1 + key.size() / bytes_per_weight);
   if (how_ == reach::earlier && key >= filter_) return verdict::end;
-  size_t n = 0, prefix = 0;
+  // Each token before a dot in the last jump's target fits the filter.
+  constexpr size_t most_skipped_bytes = 64; // long tokens are quicker with memcmp
+  auto [n, prefix] = shared_start_of(key.substr(0, most_skipped_bytes), target_);
+  budget_.spend(n / tokens_per_weight);
   while (prefix <= key.size()) {
     if (n == tokens_.size()) return jump_behind(key.substr(0, prefix));
     const std::string_view own = tokens_[n++], theirs = token_from(key, prefix);
