@@ -1,5 +1,6 @@
 #include "actors/jetstream/requests/request_server.hpp"
 
+#include <chrono>
 #include <utility>
 
 #include "protocol/jetstream/asset_options.hpp"
@@ -14,6 +15,17 @@ constexpr std::size_t most_stream_requests = 64 * 1024, most_request_bytes = 64 
 // kinds.
 constexpr std::int64_t request_slice = 1024, weight_of_api_call = 16;
 constexpr std::int64_t steps_per_weight = 4, json_per_weight = 256, payload_per_weight = 4096;
+
+/// A large call does not add its step to a turn that others, such as the meta actor, have made
+/// long. It waits only for a few turns after its last step, so a busy reactor does not starve it.
+bool waits_for_shorter_turn(const stream_request& call, const reactor& home,
+                            std::uint64_t last_step) {
+  constexpr std::size_t large_call_bytes = 16 << 10;
+  constexpr std::uint64_t most_skipped_turns = 8;
+  constexpr std::chrono::milliseconds long_turn{3};
+  return call.body.size() >= large_call_bytes && home.turn_number() < last_step + most_skipped_turns
+         && steady_now() - home.now() >= long_turn;
+}
 
 bool is_removal(api_call call) {
   return call == api_call::stream_purge || call == api_call::message_delete;
@@ -87,7 +99,8 @@ request_step request_server::serve_some(stream_core& core, consumer_set& consume
   const auto serve_one = [&] { return serve_first(core, consumers, now); };
   const bool has_no_gets = serve_lane(gets_, core, UINT64_MAX, serve_one);
   const auto serve_timed = [&] {
-    if (!slices_->admit(turns_.home().turn_number(), admitted_))
+    if (waits_for_shorter_turn(calls_.requests.front(), turns_.home(), admitted_.turn)
+        || !slices_->admit(turns_.home().turn_number(), admitted_))
       return request_step{request_step::outcome::again};
     const nanos began = steady_now();
     const request_step step = serve_one();
