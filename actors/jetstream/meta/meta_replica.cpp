@@ -17,6 +17,9 @@ namespace {
 
 constexpr std::chrono::seconds checkpoint_after{1}, save_again_after{10}, ask_for_catalog_after{1};
 constexpr std::size_t applied_weight_per_turn = 256 * 1024;
+/// Long lists take milliseconds to read and to index, so the reactor gets a rest behind each.
+constexpr std::size_t large_catalog_entry_bytes = 32 << 10;
+constexpr std::chrono::milliseconds rest_after_large_entry{2};
 
 raft::member_setup meta_member_setup(const meta_context& context, storage::stored_group stored) {
   raft::member_setup out;
@@ -66,8 +69,9 @@ raft::log_index meta_replica::applied() const {
 
 nanos meta_replica::next_due() const {
   const bool asks = member_.is_receiving() && member_.leader() != raft::node_id{};
-  if (is_saving_) return checkpoint_at_;
-  return std::min({checkpoint_at_, saves_.due(), asks ? ask_at_ : nanos::max()});
+  const nanos due = std::min(checkpoint_at_, rests_until_.value_or(nanos::max()));
+  if (is_saving_) return due;
+  return std::min({due, saves_.due(), asks ? ask_at_ : nanos::max()});
 }
 
 void meta_replica::advance() {
@@ -85,6 +89,8 @@ void meta_replica::advance() {
 }
 
 void meta_replica::apply_commands() {
+  if (rests_until_ && context_.now() < *rests_until_) return;
+  rests_until_.reset();
   std::uint64_t weight = 0;
   while (const raft::log_entry* entry = member_.next_command()) {
     if (weight >= applied_weight_per_turn) {
@@ -94,8 +100,11 @@ void meta_replica::apply_commands() {
     if (entry->at.index > loaded_) {
       apply(*entry);
       weight += catalog_weight(entry->body->size());
+      if (has_been_current_ && entry->body->size() >= large_catalog_entry_bytes)
+        rests_until_ = steady_now() + rest_after_large_entry;
     }
     member_.pop_command();
+    if (rests_until_) break;
   }
   if (weight == 0) return;
   const nanos now = context_.now();

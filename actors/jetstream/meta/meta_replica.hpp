@@ -117,7 +117,8 @@ private:
   std::set<raft::node_id> encoding_for_;
   save_schedule saves_;
   nanos checkpoint_at_ = nanos::max(), ask_at_{};
-  bool is_saving_ = false; // or parsing a copy, in order to save it
+  std::optional<nanos> rests_until_; // no entry is applied before
+  bool is_saving_ = false;           // or parsing a copy, in order to save it
   bool has_been_current_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
