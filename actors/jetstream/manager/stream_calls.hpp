@@ -46,7 +46,7 @@ public:
   bool is_idle() const { return orders_.is_idle() && questions_.is_idle(); }
 
 private:
-  static constexpr std::size_t window = 96;
+  static constexpr std::size_t order_window = 96, question_window = 24;
   struct open_call {
     std::string account;
     stream_handle stream;
@@ -60,7 +60,7 @@ private:
   void send_next(shared_places<open_call>& turns);
 
   sender send_;
-  shared_places<open_call> orders_{window}, questions_{window};
+  shared_places<open_call> orders_{order_window}, questions_{question_window};
   std::map<std::uint64_t, open_call> sent_;
   std::uint64_t numbers_ = 0;
 };

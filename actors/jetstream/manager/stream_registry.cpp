@@ -36,12 +36,27 @@ std::int64_t reservation_of(const stream_config* config, storage_type kind) {
                                                       : 0;
 }
 
+/// The relations of subject.hpp take some tokens that merely begin with a wildcard for one.
+bool may_match_others(std::string_view subject) {
+  return std::ranges::any_of(subject, [](char c) { return c == '*' || c == '>'; });
+}
+
+void erase_subject_of(std::multimap<std::string, std::string>& index, const std::string& subject,
+                      const std::string& stream) {
+  auto entry = index.lower_bound(subject);
+  while (entry->second != stream)
+    ++entry;
+  index.erase(entry);
+}
+
 } // namespace
 
 void stream_registry::put(const stream_config& config) {
   erase(config.name);
-  for (const std::string& subject : config.subjects)
+  for (const std::string& subject : config.subjects) {
     subjects_.emplace(subject, config.name);
+    if (may_match_others(subject)) wildcards_.emplace(subject, config.name);
+  }
   weight_ += total_weight(config.subjects);
   reserved_memory_ += reservation_of(&config, storage_type::memory);
   reserved_storage_ += reservation_of(&config, storage_type::file);
@@ -52,10 +67,8 @@ void stream_registry::erase(const std::string& name) {
   const auto at = configs_.find(name);
   if (at == configs_.end()) return;
   for (const std::string& subject : at->second.subjects) {
-    auto entry = subjects_.lower_bound(subject);
-    while (entry->second != name)
-      ++entry;
-    subjects_.erase(entry);
+    erase_subject_of(subjects_, subject, name);
+    if (may_match_others(subject)) erase_subject_of(wildcards_, subject, name);
   }
   weight_ -= total_weight(at->second.subjects);
   reserved_memory_ -= reservation_of(&at->second, storage_type::memory);
@@ -129,8 +142,9 @@ std::optional<api_error> stream_registry::check_others(const stream_config& conf
   for (const std::string& subject : config.subjects) {
     const auto [first, last] = subjects_.equal_range(subject);
     if (std::any_of(first, last, is_other)) return overlap;
-    if (first == last && collision_search(subject, forward).any_of(subjects_, is_other))
-      return overlap;
+    const auto& candidates = may_match_others(subject) ? subjects_ : wildcards_;
+    if (first != last || candidates.empty()) continue;
+    if (collision_search(subject, forward).any_of(candidates, is_other)) return overlap;
   }
   if (!forward.is_spent()) return std::nullopt;
   // `dev.*.kind` visits each `dev.N.state`, while the other direction needs only a jump.

@@ -66,8 +66,9 @@ private:
                                      const rules& by, bool& exists) const;
 
   std::map<std::string, stream_config, std::less<>> configs_;
-  std::multimap<std::string, std::string> subjects_; // of all streams, each with its stream
-  std::size_t weight_ = 0;                           // of those subjects
+  std::multimap<std::string, std::string> subjects_;  // of all streams, each with its stream
+  std::size_t weight_ = 0;                            // of those subjects
+  std::multimap<std::string, std::string> wildcards_; // those of them that have one
   std::int64_t reserved_memory_ = 0, reserved_storage_ = 0;
 };
 
