@@ -32,6 +32,7 @@ from harness.tls_case import CA, tls
 
 # The steady load lasts so long. Some problems show only after a minute.
 SECONDS = float(os.environ.get("TROUPE_HEALTHY_SECONDS", "0"))
+PROBE_PAUSE = 0.5 if os.environ.get("WIRE_SANITIZED") else 0.025  # the probes must not overload the nodes
 ALERTS = pathlib.Path(__file__).parents[2] / "deploy/observe/alerts.yml"
 CONFIG = ON + block() + 'leafnodes { listen: "127.0.0.1:-1" }\n' + accounts(
     A=ON + 'exports: [{service: "s.>"}], mappings: {alias: "s.mapped"}, rate_limit { msgs: 100000 }',
@@ -47,7 +48,7 @@ class OrdinaryWork(MemberCase):
     def watch(self, done: threading.Event) -> set[str]:
         found, is_last = set(), False
         while not is_last:
-            is_last = done.wait(0.025)
+            is_last = done.wait(PROBE_PAUSE)
             for node in self.cluster.nodes:
                 status = node.server.json("/statusz")
                 found |= {f"{p['title']}: {p['reason']}" for p in status["problems"] if not is_about_the_machine(p)}

@@ -153,6 +153,7 @@ class RateLimits(MqttCase):
                 stays.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 stays.send(pub("a", "in the socket"))
                 self.of("slow").send(pub("a", "left") * 2).close()
+                wait_until(lambda: self.node.log().count("Publisher is paced") == 2, "the second client's input")
                 self.node.signal(how)
                 self.assertEqual(self.node.wait_exit(), 0)
                 owner = Asker(self, self.start(config=text), user="free", **{"pass": "p"})

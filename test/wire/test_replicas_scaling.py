@@ -75,7 +75,7 @@ class Scaling(MemberCase):
             self.assertTrue(self.a.publish("s.a", "", header(Nats_Msg_Id="job"))["duplicate"])
 
     def test_an_open_atomic_batch_goes_along(self) -> None:
-        self.begin("", "", "")
+        self.begin(*['jetstream { limits { batch { timeout: "2m" } } }'] * 3)
         self.stream("S", 1, allow_atomic=True)
         for seq, count in (1, 3), (2, 1):
             self.assertFalse(self.a.ask("s.a", f"part {seq}", header(Nats_Batch_Id="b", Nats_Batch_Sequence=seq))[1])
