@@ -105,21 +105,24 @@ class Tenant(ReplicaCase):
     def test_a_large_catalog(self) -> None:
         nodes = self.form(self.config)
         a = self.at(nodes[0])
-        text = {"k": "\x01" * 125_000}  # six bytes each in JSON
-        self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(6)], [None] * 5 + [10002])
+        # The same totals in smaller requests: a sanitized node needs more than a request's 3 s for a large one.
+        size, streams, consumers = (25_000, 27, 10) if os.environ.get("WIRE_SANITIZED") else (125_000, 5, 2)
+        text = {"k": "\x01" * size}  # six bytes each in JSON
+        self.assertEqual([code(a.insist(f"$JS.API.STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(streams + 1)],
+                         [None] * streams + [10002])
 
         catalog = pathlib.Path(nodes[2].store, "troupe", "catalog")
         wait_until(catalog.exists, "the file")
         self.stream("S", 1)
-        for name in "CD":
-            a.consumer(name, metadata=text)
+        for n in range(consumers):
+            a.consumer(f"C{n}", metadata=text)
         a.insist("$JS.API.STREAM.UPDATE.S", {**a.api("STREAM.INFO.S")["config"], "num_replicas": 3})
         wait_until(lambda: self.cluster.log().count("this replica has copied") >= 2, "the transfers of the consumers")
         nodes[2].stop()
         catalog.unlink()
         self.cluster.start(nodes[2])
         nodes[2].server.wait_log("has copied the catalog")
-        self.assertEqual(len(self.at(nodes[2]).api("STREAM.NAMES")["streams"]), 6)
+        self.assertEqual(len(self.at(nodes[2]).insist("$JS.API.STREAM.NAMES")["streams"]), streams + 1)
 
         copied = catalog.read_bytes()
         self.at(self.stream("LATE", max_age=2 * 10**9)).store("late.a")
