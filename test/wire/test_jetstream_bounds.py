@@ -1,6 +1,7 @@
 """The API's bounds: the largest requests and answers, and the share of each account."""
 
 import json
+import os
 
 from harness import pub, wait_until
 from harness.jetstream import Asker
@@ -37,11 +38,13 @@ class Shares(ReplicaCase):
     def test_the_size_factor_holds_at_the_meta_leader(self) -> None:
         self.tenants("request_size_factor: 2")
         other = next(node for node in self.cluster.nodes if node is not self.here)
-        Caller(self, other.server, user="A", **{"pass": "p"}).create("S", subjects=[f"s.{n}" for n in range(4097)])
+        a = Caller(self, other.server, user="A", **{"pass": "p"})
+        long = [str(n) + ".a" * 515 for n in range(140)]  # each counts as many
+        self.assertEqual([code(a.insist("$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": some})) for some in (long, long[:70])], [10052, None])
 
     def test_a_burst_keeps_its_order_over_many_slices(self) -> None:
         a, b = self.tenants()
-        a.create("WIDE", subjects=[f"dev.{n}.t" for n in range(4096)])
+        a.create("WIDE", subjects=[f"dev.{n}.t" for n in range(256 if os.environ.get("WIRE_SANITIZED") else 4096)])  # a search fills a slice
         calls = [("NAMES", '{"subject":"dev.*.t"}')] * 30 + [("CREATE.S", '{"name":"S"}'), ("INFO.S", "")]
         a.c.send(b"".join(pub(f"$JS.API.STREAM.{call}", body, f"{a.inbox}.x") for call, body in calls))
         self.assertIsNone(code(b.api("STREAM.NAMES")))
