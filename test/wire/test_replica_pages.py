@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from harness import Server, browser, wait_until
+from harness import Server, browser, pub, wait_until
 from harness.jetstream import Asker
 from harness.openmetrics import parse
 from harness.peer import nats_tool
@@ -260,8 +260,9 @@ class LargeNode(ReplicaCase):
     def test_its_survey_counts_followers_and_finds_their_problems(self) -> None:
         nodes = self.form()
         a = self.at(nodes[0])
-        for n in range(200):  # of a burst, a slow meta leader refuses those that it cannot decide in time
-            self.assertNotIn("error", a.insist(f"$JS.API.STREAM.CREATE.S{n}", {"name": f"S{n}", "num_replicas": 3, "storage": "memory"}))
+        a.c.send(b"".join(pub(f"$JS.API.STREAM.CREATE.S{n}", json.dumps({"name": f"S{n}", "num_replicas": 3, "storage": "memory"}))
+                          for n in range(200)))
+        wait_until(lambda: a.insist("$JS.API.STREAM.NAMES")["total"] == 200, "the streams")
         for n in range(6):
             wait_until(lambda n=n: a.insist(f"$JS.API.STREAM.INFO.S{n}").get("cluster", {}).get("leader"), "a leader")
             a.consumer(stream=f"S{n}")

@@ -108,7 +108,7 @@ class Tenant(ReplicaCase):
         # The same totals in smaller requests: a sanitized node needs more than a request's 3 s for a large one.
         size, streams, consumers = (25_000, 27, 10) if os.environ.get("WIRE_SANITIZED") else (125_000, 5, 2)
         text = {"k": "\x01" * size}  # six bytes each in JSON
-        self.assertEqual([code(a.insist(f"$JS.API.STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(streams + 1)],
+        self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(streams + 1)],
                          [None] * streams + [10002])
 
         catalog = pathlib.Path(nodes[2].store, "troupe", "catalog")
@@ -122,7 +122,7 @@ class Tenant(ReplicaCase):
         catalog.unlink()
         self.cluster.start(nodes[2])
         nodes[2].server.wait_log("has copied the catalog")
-        self.assertEqual(len(self.at(nodes[2]).insist("$JS.API.STREAM.NAMES")["streams"]), streams + 1)
+        self.assertEqual(len(self.at(nodes[2]).api("STREAM.NAMES")["streams"]), streams + 1)
 
         copied = catalog.read_bytes()
         self.at(self.stream("LATE", max_age=2 * 10**9)).store("late.a")
