@@ -1,5 +1,6 @@
 #include "actors/jetstream/meta/account_turns.hpp"
 
+#include "actors/jetstream/meta/change_window.hpp"
 #include "actors/jetstream/requests/call_slices.hpp"
 #include "test/catch.hpp"
 
@@ -25,6 +26,30 @@ TEST_CASE("account turns: a used slice pauses all jobs, and accounts then altern
   turns.on_done(17ms, 22ms);
   turns.add("A", job_stage::begins, 5);
   CHECK(turns.next_due() == 28ms);
+}
+
+TEST_CASE("change window: a burst waits in order, and its time runs only while none is served") {
+  using namespace std::chrono_literals;
+  troupe::jetstream::change_window<int> window;
+  const auto taken = [&window] {
+    std::vector<std::pair<int, std::chrono::nanoseconds>> all;
+    while (const auto one = window.take())
+      all.emplace_back(one->job, one->waits_since);
+    return all;
+  };
+  using jobs = decltype(taken());
+  for (int job = 1; job <= 68; ++job)
+    window.add("A", {job, job != 66, 1s});
+  CHECK(taken().size() == 64U);
+  window.add("B", {100, true, 2s});
+  CHECK(taken() == jobs{{100, 2s}});
+  window.on_end("A", true, 5s);
+  CHECK(taken() == jobs{{65, 5s}, {66, 5s}});
+  window.on_end("A", false, 9s);
+  CHECK(taken() == jobs{{67, 5s}});
+  CHECK(window.take_all().size() == 1U);
+  window.on_end("A", true, 10s);
+  CHECK_FALSE(window.has_next());
 }
 
 TEST_CASE("call slices: streams share a slice in turn, and free turns follow it") {

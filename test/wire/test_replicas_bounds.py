@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import signal
+import time
 
 from harness.account_server import AccountServer
 from harness.backup import snapshot
@@ -29,6 +30,23 @@ class Bounds(ReplicaCase):
         for _ in range(50):  # each fence gives the stream a turn
             a.c.fence()
         self.assertLess(leader.server.json("/varz")["mem"] - before, 60 << 20)
+
+    def test_each_create_of_a_burst_is_answered_with_and_without_a_quorum(self) -> None:
+        nodes = self.form()
+        here = self.others(self.named(nodes[0].meta()["leader"]))[0]
+        a = self.at(here)
+
+        def burst(prefix: str, count: int) -> set[int | None]:
+            a.c.send(b"".join(pub(f"$JS.API.STREAM.CREATE.{prefix}{n}", json.dumps({"name": f"{prefix}{n}", "storage": "memory"}), f"{a.inbox}.x")
+                              for n in range(count)))
+            return {code(next_json(a.c)[1]) for _ in range(count)}
+
+        self.assertEqual(burst("S", 150), {None})
+        for node in self.others(here):
+            self.kill(node)
+        began = time.monotonic()
+        self.assertEqual(burst("T", 1000), {10008})
+        self.assertLess(time.monotonic() - began, 24, "3 s for each 64 would be 48 s")
 
     def test_the_lead_does_not_race_between_replicas_without_files(self) -> None:
         nodes = self.form(ON + "debug: true\n")

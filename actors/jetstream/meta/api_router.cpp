@@ -32,12 +32,36 @@ routed_request::routed_request(api_front& to, api_request_ptr taken, nanos now)
 void api_router::begin_in_turn(const routed_ptr& r, std::function<void()> work) {
   r->number = ++last_number_;
   if (r->request->route.deadline != nanos{}) return go_on_in_turn(r, std::move(work));
-  auto begin = [this, r, work = std::move(work)] {
-    r->route.deadline = context_.now() + wait_for_leader;
-    work();
+  using enum api_call;
+  const api_call call = r->what.call;
+  const bool is_change = call == stream_create || call == stream_update || call == stream_delete;
+  if (!is_change && find(r->account(), r->what.stream))
+    begin_with(wait_for_leader, {r, std::move(work)});
+  else window_->add(r->account(), {{r, std::move(work)}, is_change, r->began});
+  take_turns();
+}
+
+void api_router::begin_with(nanos patience, turn_job job) {
+  const routed_ptr r = job.request;
+  auto begin = [this, patience, job = std::move(job)] {
+    if (patience <= nanos{}) return refuse_without_meta(job.request);
+    job.request->route.deadline = context_.now() + patience;
+    job.work();
   };
   turns_.add(r->account(), job_stage::begins, {r, std::move(begin)});
-  take_turns();
+}
+
+void api_router::admit_from_window() {
+  const auto leave = [this, weak = std::weak_ptr(window_)](const routed_request& r) {
+    const auto window = weak.lock();
+    if (!window) return;
+    window->on_end(r.account(), !r.is_unserved, context_.now());
+    if (window->has_next()) context_.wake();
+  };
+  while (auto next = window_->take()) {
+    if (next->is_change) next->job.request->on_leaving_window = leave;
+    begin_with(wait_for_leader - (context_.now() - next->waits_since), std::move(next->job));
+  }
 }
 
 void api_router::go_on_in_turn(const routed_ptr& r, std::function<void()> work) {
@@ -59,6 +83,7 @@ void api_router::decide_in_turn(const std::string& account, call_port::on_reply 
 }
 
 void api_router::take_turns() {
+  admit_from_window();
   while (const auto job = turns_.take(context_.now())) {
     const nanos began = steady_now();
     job->work();
@@ -131,6 +156,8 @@ void api_router::refuse_passed(const api_request_ptr& request) const {
 
 void api_router::refuse_all() {
   refuse_late(nanos::max());
+  for (const auto& one : window_->take_all())
+    one.job.request->refuse(api_errc::cluster_not_avail);
   while (const auto job = turns_.take(nanos::max()))
     if (job->request) job->request->refuse(api_errc::cluster_not_avail);
   for (const auto& [due, one] : std::exchange(waits_, {}))
@@ -148,6 +175,7 @@ api_error api_router::lacking(const routed_request& r, api_errc code,
 // The meta leader.
 
 void api_router::refuse_without_meta(const routed_ptr& r) const {
+  r->is_unserved = context_.now() >= r->route.deadline;
   if (!meta_) return r->refuse(api_errc::cluster_not_avail);
   r->refuse(lacking(*r, api_errc::cluster_not_avail, meta_->member().members().voters));
 }
@@ -212,6 +240,9 @@ void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const ca
   calls_.call(meta_leader(), *call, r->route.deadline, [=, this](call_reply reply) {
     open_changes_.erase({r->account(), r->number});
     if (reply.outcome == call_outcome::done) {
+      // A new stream keeps its place until it has a leader. An old one may lack its quorum.
+      const bool is_new = r->what.call == api_call::stream_create && reply.has_changed;
+      if (!is_new && std::holds_alternative<change_call>(*call)) r->leave_window();
       if (reply.response.empty() && removes_this_server(*r))
         return await_own_removal(r, reply.index);
       const auto has_entry = [this, then, reply = std::move(reply)] {
@@ -317,6 +348,7 @@ void api_router::give_up_stream(const routed_ptr& r) {
 }
 
 void api_router::pass(const routed_ptr& r, raft::node_id to, request_purpose purpose) {
+  r->leave_window();
   auto next = std::make_shared<api_request>(*r->request);
   next->route = r->route;
   next->route.purpose = purpose;

@@ -19,6 +19,7 @@
 
 #include "actors/jetstream/api/api_front.hpp"
 #include "actors/jetstream/meta/account_turns.hpp"
+#include "actors/jetstream/meta/change_window.hpp"
 #include "actors/jetstream/meta/meta_replica.hpp"
 
 namespace troupe::jetstream {
@@ -26,7 +27,10 @@ namespace troupe::jetstream {
 /// A request on its way. It holds its place in the API's queue.
 struct routed_request {
   routed_request(api_front& front, api_request_ptr taken, nanos now);
-  ~routed_request() { front.queue().leave(what.call, *request); }
+  ~routed_request() {
+    leave_window();
+    front.queue().leave(what.call, *request);
+  }
   routed_request(const routed_request&) = delete;
   routed_request& operator=(const routed_request&) = delete;
 
@@ -37,6 +41,9 @@ struct routed_request {
   }
   void refuse(const api_error& why) const { respond(error_response(what.call, why)); }
   void refuse(api_errc why) const { refuse(make_api_error(why)); }
+  void leave_window() {
+    if (const auto leave = std::exchange(on_leaving_window, nullptr)) leave(*this);
+  }
 
   api_front& front;
   const api_request_ptr request;
@@ -47,6 +54,8 @@ struct routed_request {
   unknown_fields strictness = unknown_fields::refused;
   std::uint64_t number = 0;   // in the order in which requests begin
   bool is_superseded = false; // by a later update of its stream through this node
+  bool is_unserved = false;   // its time ran out at the meta group
+  std::function<void(const routed_request&)> on_leaving_window;
 };
 using routed_ptr = std::shared_ptr<routed_request>;
 
@@ -57,8 +66,8 @@ public:
              api_front& front)
       : context_(context), meta_(meta), calls_(calls), front_(front) {}
 
-  /// Runs `work` in the account's turn, which is now unless the actor is busy. The request's time
-  /// begins then.
+  /// Runs `work` in the account's turn, which is now unless the actor is busy or the account has
+  /// many changes under way. The request's time begins then, less a wait in which none was served.
   void begin_in_turn(const routed_ptr& r, std::function<void()> work);
   /// The same for a change at the meta leader. After a long wait the caller has to ask again.
   void decide_in_turn(const std::string& account, call_port::on_reply reply,
@@ -126,6 +135,8 @@ private:
   void await_own_removal(const routed_ptr& r, raft::log_index entry);
   void refuse_without_meta(const routed_ptr& r) const;
   void go_on_in_turn(const routed_ptr& r, std::function<void()> work);
+  void begin_with(nanos patience, turn_job job);
+  void admit_from_window();
   void take_turns();
   /// Changes wait for their turn at the leader and barriers do not, so a barrier waits here.
   bool follows_open_change(const routed_request& r) const;
@@ -147,6 +158,9 @@ private:
   std::vector<routed_ptr> own_removals_; // that the leader has committed
   std::multimap<nanos, waiting> waits_;
   account_turns<turn_job> turns_;
+  // Shared, since requests can outlive the router.
+  const std::shared_ptr<change_window<turn_job>> window_ =
+      std::make_shared<change_window<turn_job>>();
   std::uint64_t last_number_ = 0;
   std::set<std::pair<std::string, std::uint64_t>> open_changes_; // account, request
 };
