@@ -19,6 +19,12 @@ constexpr std::chrono::seconds wait_for_leader{3};
 constexpr nanos shortest_pause = std::chrono::milliseconds(1);
 constexpr nanos longest_pause = std::chrono::milliseconds(25);
 
+/// The clients of other servers cannot be told apart, and share a name.
+std::string window_client(const routed_request& r) {
+  const routing::producer_ref& from = r.request->producer;
+  return std::to_string(from.is_remote() ? 0 : value(from.id)) + ' ' + r.account();
+}
+
 } // namespace
 
 routed_request::routed_request(api_front& to, api_request_ptr taken, nanos now)
@@ -30,19 +36,41 @@ routed_request::routed_request(api_front& to, api_request_ptr taken, nanos now)
 // Turns.
 
 void api_router::begin_in_turn(const routed_ptr& r, std::function<void()> work) {
-  r->number = ++last_number_;
-  if (r->request->route.deadline != nanos{}) return go_on_in_turn(r, std::move(work));
+  if (r->request->route.deadline != nanos{}) {
+    r->number = ++last_number_;
+    return go_on_in_turn(r, std::move(work));
+  }
   using enum api_call;
   const api_call call = r->what.call;
-  const bool is_change = call == stream_create || call == stream_update || call == stream_delete;
-  if (!is_change && find(r->account(), r->what.stream))
+  if (is_served_by_stream(call) && find(r->account(), r->what.stream)) {
     begin_with(wait_for_leader, {r, std::move(work)});
-  else window_->add(r->account(), {{r, std::move(work)}, is_change, r->began});
+    return take_turns();
+  }
+  const bool is_change = call == stream_create || call == stream_update || call == stream_delete;
+  const bool only_adds =
+      call == stream_create || call == consumer_create || call == consumer_durable_create;
+  if (!only_adds && !may_pass_again(*r->request)) work = unless_outdated(r, std::move(work));
+  window_->add(window_client(*r), {{r, std::move(work)}, is_change, r->began});
   take_turns();
+}
+
+std::function<void()> api_router::unless_outdated(const routed_ptr& r,
+                                                  std::function<void()> work) const {
+  return [this, r, work = std::move(work), late = r->route.deadline,
+          seen = find(r->account(), r->what.stream)] {
+    const assignment_ptr stream = find(r->account(), r->what.stream);
+    if (context_.now() < late || !stream
+        || (seen && seen->id == stream->id && seen->version == stream->version))
+      return work();
+    r->refuse(explained_error(api_errc::cluster_not_avail,
+                              "the stream has changed while this request waited"));
+  };
 }
 
 void api_router::begin_with(nanos patience, turn_job job) {
   const routed_ptr r = job.request;
+  r->number = ++last_number_;
+  r->began = context_.now();
   auto begin = [this, patience, job = std::move(job)] {
     if (patience <= nanos{}) return refuse_without_meta(job.request);
     job.request->route.deadline = context_.now() + patience;
@@ -55,7 +83,7 @@ void api_router::admit_from_window() {
   const auto leave = [this, weak = std::weak_ptr(window_)](const routed_request& r) {
     const auto window = weak.lock();
     if (!window) return;
-    window->on_end(r.account(), !r.is_unserved, context_.now());
+    window->on_end(window_client(r), !r.is_unserved, context_.now());
     if (window->has_next()) context_.wake();
   };
   while (auto next = window_->take()) {

@@ -48,7 +48,7 @@ struct routed_request {
   api_front& front;
   const api_request_ptr request;
   const api_subject what;
-  const nanos began;
+  nanos began;
   request_route route;
   mutable bool is_answered = false;
   unknown_fields strictness = unknown_fields::refused;
@@ -66,7 +66,7 @@ public:
              api_front& front)
       : context_(context), meta_(meta), calls_(calls), front_(front) {}
 
-  /// Runs `work` in the account's turn, which is now unless the actor is busy or the account has
+  /// Runs `work` in the account's turn, which is now unless the actor is busy or the client has
   /// many changes under way. The request's time begins then, less a wait in which none was served.
   void begin_in_turn(const routed_ptr& r, std::function<void()> work);
   /// The same for a change at the meta leader. After a long wait the caller has to ask again.
@@ -135,6 +135,8 @@ private:
   void await_own_removal(const routed_ptr& r, raft::log_index entry);
   void refuse_without_meta(const routed_ptr& r) const;
   void go_on_in_turn(const routed_ptr& r, std::function<void()> work);
+  /// Makes `work` refuse if it begins late and the stream has changed since now.
+  std::function<void()> unless_outdated(const routed_ptr& r, std::function<void()> work) const;
   void begin_with(nanos patience, turn_job job);
   void admit_from_window();
   void take_turns();

@@ -56,8 +56,10 @@ void catalog_requests::serve(const routed_ptr& r) {
   if (const auto response = refuse_caller(asked, r->request->headers, !of.share.empty()))
     return r->respond(*response);
   if (foreign_->is_on() && !r->what.stream.empty() && !is_system_call(asked)
-      && r->route.purpose == request_purpose::as_asked)
+      && r->route.purpose == request_purpose::as_asked) {
+    r->leave_window(); // a silent nats-server would hold the place for long
     return foreign_->serve(r, [this, r, of] { serve_account(r, of); });
+  }
   serve_account(r, of);
 }
 

@@ -1,4 +1,4 @@
-// Lets each account have a few changes of the catalog under way through this node. Its further
+// Lets each client have a few changes of the catalog under way through this node. Its further
 // requests wait in their order, so a burst goes at the cluster's pace and does not run out of time.
 //
 // Pure. The API's queue bounds the number of those that wait.
@@ -29,8 +29,8 @@ public:
     nanos waits_since{};
   };
 
-  void add(const std::string& account, entry one) {
-    const auto at = lanes_.try_emplace(account).first;
+  void add(const std::string& client, entry one) {
+    const auto at = lanes_.try_emplace(client).first;
     at->second.waiting.push_back(std::move(one));
     review(at);
   }
@@ -48,15 +48,15 @@ public:
     return one;
   }
   /// `was_served`: false if the cluster has left it undecided.
-  void on_end(const std::string& account, bool was_served, nanos now) {
-    const auto at = lanes_.find(account);
+  void on_end(const std::string& client, bool was_served, nanos now) {
+    const auto at = lanes_.find(client);
     --at->second.under_way;
     if (was_served) at->second.served_at = now;
     review(at);
   }
   std::list<entry> take_all() {
     std::list<entry> all;
-    for (auto& [account, of] : lanes_)
+    for (auto& [client, of] : lanes_)
       all.splice(all.end(), of.waiting);
     ready_.clear();
     return all;
@@ -79,7 +79,7 @@ private:
   }
 
   lane_map lanes_;
-  std::set<std::string> ready_; // the accounts whose first request may begin
+  std::set<std::string> ready_; // the clients whose first request may begin
 };
 
 } // namespace troupe::jetstream
