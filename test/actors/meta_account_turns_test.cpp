@@ -38,17 +38,21 @@ TEST_CASE("change window: a burst waits in order, and its time runs only while n
     return all;
   };
   using jobs = decltype(taken());
-  for (int job = 1; job <= 68; ++job)
-    window.add("A", {job, job != 66, 1s});
-  CHECK(taken().size() == 64U);
+  for (int job = 1; job <= 14; ++job)
+    window.add("A", {job, job != 10, 1s});
+  CHECK(taken().size() == 8U);
   window.add("B", {100, true, 2s});
   CHECK(taken() == jobs{{100, 2s}});
-  window.on_end("A", true, 5s);
-  CHECK(taken() == jobs{{65, 5s}, {66, 5s}});
-  window.on_end("A", false, 9s);
-  CHECK(taken() == jobs{{67, 5s}});
+  window.on_end("A", true, 1s, 5s);
+  CHECK(taken() == jobs{{9, 5s}, {10, 5s}});
+  window.on_end("A", false, 1s, 9s);
+  CHECK(taken() == jobs{{11, 5s}});
+  window.on_end("A", true, 9s, 9100ms); // quick
+  CHECK(taken() == jobs{{12, 9100ms}, {13, 9100ms}});
+  window.on_end("A", true, 1s, 10s); // slow
+  CHECK(taken().empty());
   CHECK(window.take_all().size() == 1U);
-  window.on_end("A", true, 10s);
+  window.on_end("A", true, 1s, 10s);
   CHECK_FALSE(window.has_next());
 }
 

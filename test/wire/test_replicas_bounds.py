@@ -46,7 +46,7 @@ class Bounds(ReplicaCase):
             self.kill(node)
         began = time.monotonic()
         self.assertEqual(burst("T", 1000), {10008})
-        self.assertLess(time.monotonic() - began, 24, "3 s for each 64 would be 48 s")
+        self.assertLess(time.monotonic() - began, 24, "the timeouts do not add up")
 
     def test_the_lead_does_not_race_between_replicas_without_files(self) -> None:
         nodes = self.form(ON + "debug: true\n")

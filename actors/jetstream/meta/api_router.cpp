@@ -83,7 +83,7 @@ void api_router::admit_from_window() {
   const auto leave = [this, weak = std::weak_ptr(window_)](const routed_request& r) {
     const auto window = weak.lock();
     if (!window) return;
-    window->on_end(window_client(r), !r.is_unserved, context_.now());
+    window->on_end(window_client(r), !r.is_unserved, r.began, context_.now());
     if (window->has_next()) context_.wake();
   };
   while (auto next = window_->take()) {

@@ -1,5 +1,6 @@
 // Lets each client have a few changes of the catalog under way through this node. Its further
 // requests wait in their order, so a burst goes at the cluster's pace and does not run out of time.
+// Each quick change widens the window by one, and each slow one narrows it.
 //
 // Pure. The API's queue bounds the number of those that wait.
 #pragma once
@@ -20,7 +21,6 @@ template <class Job>
 class change_window {
 public:
   using nanos = std::chrono::nanoseconds;
-  static constexpr std::size_t width = 64;
 
   struct entry {
     Job job;
@@ -48,10 +48,12 @@ public:
     return one;
   }
   /// `was_served`: false if the cluster has left it undecided.
-  void on_end(const std::string& client, bool was_served, nanos now) {
+  void on_end(const std::string& client, bool was_served, nanos began, nanos now) {
     const auto at = lanes_.find(client);
-    --at->second.under_way;
-    if (was_served) at->second.served_at = now;
+    lane& of = at->second;
+    --of.under_way;
+    if (was_served) of.served_at = now;
+    of.width = std::clamp(now - began < quick ? of.width + 1 : of.width - 1, narrowest, widest);
     review(at);
   }
   std::list<entry> take_all() {
@@ -63,16 +65,20 @@ public:
   }
 
 private:
+  static constexpr std::size_t narrowest = 8, widest = 64;
+  // The width can double before a change shows it, and a request has 3 s.
+  static constexpr std::chrono::milliseconds quick{750};
+
   struct lane {
     std::list<entry> waiting;
-    std::size_t under_way = 0;
+    std::size_t under_way = 0, width = narrowest;
     nanos served_at{};
   };
   using lane_map = std::map<std::string, lane>;
 
   void review(typename lane_map::iterator at) {
     const lane& of = at->second;
-    if (!of.waiting.empty() && (!of.waiting.front().is_change || of.under_way < width))
+    if (!of.waiting.empty() && (!of.waiting.front().is_change || of.under_way < of.width))
       ready_.insert(at->first);
     else ready_.erase(at->first);
     if (of.waiting.empty() && of.under_way == 0) lanes_.erase(at);
