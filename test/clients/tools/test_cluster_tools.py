@@ -199,6 +199,8 @@ class Alike(unittest.TestCase):
         def view(scene: Scene) -> list[str]:
             text, log = scene.scrape(name, *arguments(scene).split())
             self.assertNotRegex(log, r"\[(ERRO?|FTL|WARN)\]|panic")
+            if scene is self.scenes[0]:  # nats-server may set a mirror up once more after its step-down
+                text = re.sub(r'^jetstream_stream_mirror_.*is_stream_leader="false".*$', "", text, flags=re.M)
             return samples(text)
 
         if not exporter(name):
