@@ -242,6 +242,8 @@ TEST_CASE("members: a rescue takes the newest whole log of a group that stays wi
   const standings with_leader = now;
   replicas[two] = {true, true, {raft::log_index{5}, raft::term_number{2}}};
   CHECK(survivor(with_leader) == raft::node_id{});
+  CHECK(plan_rescue(f.catalog, "", with_leader, now).undecided.size() == 1);
+  CHECK(plan_rescue(f.catalog, "", now, with_leader).undecided.empty());
   CHECK(survivor(now, "B/S") == raft::node_id{});
   CHECK(survivor(now, "A/S") == two);
   replicas[two].is_whole = false;

@@ -234,6 +234,18 @@ class Rescue(ServersCase):
         self.assertEqual(self.content(nodes[2]), self.content(nodes[0]))
         self.assertEqual(self.content(nodes[2], "M")[1], {1: b"kept"})
 
+    def test_a_rescue_waits_for_the_replicas_that_replace_lost_ones(self) -> None:
+        nodes = self.begin("", "", PINNED)
+        names = [f"S{n}" for n in range(100)]
+        for name in names:
+            self.pinned_stream(name, 1)
+        self.kill(*nodes[1:])
+        self.assertEqual(code(self.a.api("STREAM.NAMES")), 10008)
+        status, text = self.command("rescue", "--all")
+        self.assertEqual((status, text.count("goes on from the replica of n0")), (0, len(names)), text)
+        for name in names:
+            self.assertIs(self.leader(name), nodes[0])
+
     def test_a_server_that_was_left_out_confirms_nothing_after_a_start_alone(self) -> None:
         nodes = self.begin("", "", PINNED)
         lost = nodes[2]

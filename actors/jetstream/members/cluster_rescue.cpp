@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::chrono::milliseconds between_looks{1500}, between_catalog_checks{100};
 constexpr std::chrono::seconds rescue_call_patience{3}, rescue_leader_patience{5};
+constexpr int most_looks = 8;
 
 } // namespace
 
@@ -63,7 +64,7 @@ void cluster_rescue::run(const operator_order& order) {
   if (!begin(order.done)) return;
   const step streams = [this, name = order.stream] {
     await_catalog(context_.now() + rescue_leader_patience,
-                  [this, name] { look_twice([this, name] { rescue_streams(name); }); });
+                  [this, name] { look_twice([this, name] { rescue_streams(name, 2); }); });
   };
   if (order.stream.empty() && meta_->member().leader() == raft::node_id{}) rescue_meta(1, streams);
   else streams();
@@ -179,9 +180,12 @@ void cluster_rescue::rescue_meta(std::size_t least_survivors, const step& then) 
 
 // Streams.
 
-void cluster_rescue::rescue_streams(const std::string& name) {
+void cluster_rescue::rescue_streams(const std::string& name, int looks) {
   const rescue_plan plan = plan_rescue(meta_->catalog(), name, earlier_, latest_);
-  if (!name.empty() && plan.call.streams.size() > 1)
+  if (!plan.undecided.empty() && looks < most_looks)
+    return after(between_looks,
+                 [=, this] { look([=, this] { rescue_streams(name, looks + 1); }); });
+  if (!name.empty() && plan.call.streams.size() + plan.undecided.size() > 1)
     return refuse("several accounts have such a stream; name one as ACCOUNT/STREAM");
   if (plan.call.streams.empty()) return report_streams(plan, {});
   calls_.call(meta_->member().leader(), plan.call, context_.now() + rescue_call_patience,
@@ -204,6 +208,8 @@ void cluster_rescue::report_streams(const rescue_plan& plan, const call_reply& r
   if (!plan.without_copy.empty())
     return refuse("no server that is up has a whole replica of " + plan.without_copy.front()
                   + ". To go on without its messages, remove its missing servers first");
+  if (!plan.undecided.empty())
+    return refuse("the replicas of " + plan.undecided.front() + " are not ready yet; try again");
   if (text_.empty()) return refuse("no such stream has a replica that is up and lacks a quorum");
   end(text_);
 }

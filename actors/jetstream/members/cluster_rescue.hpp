@@ -1,5 +1,5 @@
 // An operator's rescue of groups without a quorum: asks all nodes that are up for their replicas,
-// twice, and has each group go on from its longest log. One rescue runs at a time.
+// at least twice, and has each group go on from its longest log. One rescue runs at a time.
 //
 // Part of the meta actor.
 #pragma once
@@ -42,7 +42,7 @@ private:
   void look_twice(const step& then);
   void rescue_meta(std::size_t least_survivors, const step& then);
   void await_catalog(nanos deadline, const step& then);
-  void rescue_streams(const std::string& name);
+  void rescue_streams(const std::string& name, int looks);
   void report_streams(const rescue_plan& plan, const call_reply& reply);
 
   const meta_context& context_;

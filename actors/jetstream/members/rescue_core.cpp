@@ -5,6 +5,17 @@
 
 namespace troupe::jetstream {
 
+namespace {
+
+/// All its servers are removed, and others have been given empty replicas.
+bool has_only_new_peers(const meta_catalog& catalog, const stream_assignment& stream) {
+  return stream.is_changing()
+         && std::ranges::all_of(stream.moves.change.origin,
+                                [&](raft::node_id node) { return catalog.is_gone(node); });
+}
+
+} // namespace
+
 std::optional<raft::node_id> choose_survivor(std::uint64_t group, const standings& earlier,
                                              const standings& now,
                                              const std::vector<raft::node_id>& members) {
@@ -36,7 +47,12 @@ rescue_plan plan_rescue(const meta_catalog& catalog, std::string_view name,
     for (const auto& [its_name, stream] : in.streams) {
       if (!names_stream(name, account, its_name)) continue;
       const auto survivor = choose_survivor(stream->group(), earlier, now, stream->peers);
-      if (!survivor) continue;
+      if (!survivor) {
+        if (has_only_new_peers(catalog, *stream)
+            || choose_survivor(stream->group(), now, now, stream->peers))
+          out.undecided.push_back(stream->label());
+        continue;
+      }
       const auto& replicas = now.at(stream->group());
       const stranded_board::standing& best = replicas.at(*survivor);
       const bool may_return = std::ranges::any_of(stream->peers, [&](raft::node_id node) {

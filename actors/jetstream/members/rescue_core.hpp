@@ -21,6 +21,8 @@ struct rescue_plan {
   rescue_call call;
   /// Streams whose messages are only on servers that are down and not removed.
   std::vector<std::string> without_copy;
+  /// Streams that a further look may add: a replica takes a moment to open.
+  std::vector<std::string> undecided;
 };
 
 /// `given`: the name of the streams in any account, or "account/stream"; empty: all.
