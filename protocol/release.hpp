@@ -37,12 +37,13 @@ struct release_info {
 
 inline constexpr level_feature reserved_restores{
     2, "restores, migrations and imports reserve their subjects and limits"};
+inline constexpr level_feature unique_terms{2, "two histories of a group never share a term"};
 inline constexpr level_feature pieced_transfers{
     2, "the catalog and the consumers of a stream are copied in pieces"};
 inline constexpr level_feature shrinking_evacuation{
     2, "a server is evacuated also where no other one can replace it"};
 inline constexpr std::array built_features{reserved_restores, pieced_transfers,
-                                           shrinking_evacuation};
+                                           shrinking_evacuation, unique_terms};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

@@ -115,6 +115,7 @@ make_cluster_tools(const jetstream_service::environment& env,
   tools->set_name(tools->self, policy->info.server_name);
   tools->system_account = policy->system_account;
   tools->log = storage.log;
+  tools->lineage = network.lineage = storage.lineage;
   if (identity.domain != 0) tools->level.set(identity.level);
   node.roster.set_members(storage.members);
   tools->is_lame_duck = {env.context, &node.lame_duck};

@@ -27,6 +27,7 @@ enum class incident_kind : uint8_t {
   rate_limited,
   tag_ignored,
   replication_refused,
+  old_store,
   duplicate_server,
   reload_failed,
 };

@@ -103,8 +103,9 @@ void election::poll(core_time now) {
 
 void election::stand(bool is_forced, core_time now) {
   if (!may_campaign()) return;
-  context_.log.set_vote(
-      {term_number{value(context_.log.term()) + 1}, context_.self, context_.start});
+  const std::uint64_t step = context_.term_step, drawn = step > 1 ? random_() % step : 0;
+  const term_number term{(value(context_.log.term()) / step + 1) * step + drawn};
+  context_.log.set_vote({term, context_.self, context_.start});
   pre_votes_.clear();
   due_ = now + campaign_step + retry_delay();
   open(votes_, false, is_forced);

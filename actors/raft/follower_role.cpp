@@ -5,10 +5,14 @@
 
 namespace troupe::raft {
 
-bool contradicts_commit(const member_log& log, const append_request& append) {
+bool contradicts_commit(const member_log& log, const append_request& append, term_number term) {
   const auto differs = [&](log_position at) {
-    return at.index <= log.committed() && log.tail().term_at(at.index).value_or(at.term) != at.term;
+    const log_position oldest = log.tail().before();
+    if (at.index < oldest.index) return at.term > oldest.term;
+    return at.index <= log.committed() && !log.tail().holds(at);
   };
+  // A leader's log ends with an entry of its term.
+  if (append.last != log_index{} && differs({append.last, term})) return true;
   return differs(append.previous) || std::ranges::any_of(append.entries, differs, &log_entry::at);
 }
 

@@ -11,7 +11,7 @@
 namespace troupe::raft {
 
 /// Whether the append differs from an entry that the log knows to be committed.
-bool contradicts_commit(const member_log& log, const append_request& append);
+bool contradicts_commit(const member_log& log, const append_request& append, term_number term);
 
 class follower_role {
 public:

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "actors/observe/logger.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/raft/names.hpp"
 
@@ -38,7 +39,7 @@ struct group_member::return_path {
 
 group_member::group_member(member_setup setup, member_calls calls)
     : group_(setup.group), lane_(setup.lane), label_(std::move(setup.label)), port_(*setup.port),
-      log_(setup.log), wake_(std::move(calls.wake)),
+      log_(setup.log), lineage_(setup.lineage), wake_(std::move(calls.wake)),
       return_path_(std::make_shared<return_path>(return_path{std::move(calls.courier), this})),
       core_(core_setup_of(setup), now()),
       timer_([](void* self, nanos) { static_cast<group_member*>(self)->wake_(); }, this) {
@@ -57,6 +58,9 @@ void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }
 
 void group_member::advance() {
   if (!failure_.empty()) return;
+  if (level() >= unique_terms.since) core_.use_unique_terms();
+  if (disputes_.has_rivals() && is_current()) disputes_.on_current(leader(), now());
+  check_lineage();
   core_effects effects = core_.flush(now());
   for (storage::log_write& what : effects.writes)
     write(std::move(what));
@@ -123,11 +127,45 @@ void group_member::fail(const std::string& reason) {
 bool group_member::on_message(node_id from, std::string_view body) {
   auto message = decode_message(body);
   if (!message) return false;
-  if (core_.ignores(from)) return true;
+  check_lineage();
+  if (core_.ignores(from) || disputes_.ignores(from, *message, now())) return true;
   if (const auto* note = std::get_if<owner_note>(&message->body)) keep_note(from, note->body);
+  else if (core_.is_contradicted_by(from, *message))
+    on_contradiction(from, std::get<append_request>(message->body).is_established);
   else if (!core_.on_message(from, std::move(*message), now())) return false;
   wake_();
   return true;
+}
+
+void group_member::check_lineage() {
+  if (is_settled_ || lineage_ == nullptr) return;
+  is_settled_ = is_current() || (is_in_doubt() && has_kept_promises());
+  if (is_settled_) lineage_->settle(group_);
+  else if (!is_in_doubt() && lineage_->must_doubt(group_))
+    core_.begin_doubt(incarnation{random_seed() | 1});
+}
+
+void group_member::on_contradiction(node_id from, bool is_established) {
+  if (leader() == from) core_.on_leader_restart();
+  const bool are_voters_up =
+      std::ranges::all_of(members().voters, [this](node_id voter) { return port_.is_up(voter); });
+  const dispute_core::verdict verdict =
+      disputes_.on_contradiction(from, {is_established, is_current(), are_voters_up}, now());
+  const std::string evidence =
+      "the leader, peer " + to_text(from) + ", contradicts an entry that is committed here";
+  if (verdict == dispute_core::verdict::yield) on_fork(evidence);
+  if (verdict == dispute_core::verdict::report)
+    log::warn("{}: {}, and is not followed. A server may have run on an old copy of its store; "
+              "start all servers of the group",
+              label_, evidence);
+}
+
+void group_member::on_fork(const std::string& evidence) {
+  if (!failure_.empty()) return;
+  if (lineage_ != nullptr) lineage_->on_fork(group_, label_ + ": " + evidence);
+  fail("this replica has forked, as after a start on an old copy of a store, and begins anew: "
+       + evidence);
+  wake_soon();
 }
 
 void group_member::on_peers() {

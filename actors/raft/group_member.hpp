@@ -14,11 +14,14 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/raft/dispute_core.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "actors/raft/raft_port.hpp"
 
 namespace troupe::raft {
+
+class store_lineage;
 
 struct member_setup {
   group_id group{};
@@ -27,6 +30,7 @@ struct member_setup {
   raft_port* port = nullptr;
   log_writer* log = nullptr; // nullptr: entries are kept in memory only, up to a bound
   storage::stored_group stored;
+  store_lineage* lineage = nullptr; // may be null
   // These two count only if the log has no checkpoint of the group.
   membership first_members; // empty: it waits for a leader to tell it
   bool is_sound = false;    // it has never been a member before
@@ -85,6 +89,8 @@ public:
   std::vector<peer_status> peers() const { return core_.peers(); }
   /// The log has failed, so the member takes no part any more; empty otherwise.
   const std::string& failure() const { return failure_; }
+  /// It has committed another history than its leader, and fails. Its next start is an empty one.
+  void on_fork(const std::string& evidence);
 
   // Applying.
 
@@ -177,6 +183,8 @@ public:
 private:
   bool on_message(node_id from, std::string_view body) override;
   void on_peers() override;
+  void check_lineage();
+  void on_contradiction(node_id from, bool is_established);
   void keep_note(node_id from, std::string_view body);
   bool send(const addressed_message& what);
   void write(storage::log_write what);
@@ -194,6 +202,7 @@ private:
   const std::string label_;
   raft_port& port_;
   log_writer* const log_;
+  store_lineage* const lineage_;
   const std::function<void()> wake_;
   const std::shared_ptr<return_path> return_path_;
   raft_core core_;
@@ -204,6 +213,8 @@ private:
   std::vector<group_note> notes_;
   std::size_t note_bytes_ = 0;
   std::string failure_;
+  dispute_core disputes_;
+  bool is_settled_ = false;        // see `lineage_core::settle`
   bool has_reported_note_ = false; // that was too large
 };
 

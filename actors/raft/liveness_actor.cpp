@@ -7,6 +7,7 @@
 
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::raft {
@@ -114,7 +115,7 @@ void liveness_actor::close() {
   if (is_open_) {
     beat last = core_.own();
     last.is_leaving = true;
-    bus_.publish(beat_subject_, write_beat(last));
+    bus_.publish(beat_subject_, write_beat(with_marks(last)));
     bus_.shard().watch_private_interest(nullptr);
     bus_.close();
   }
@@ -137,6 +138,8 @@ bool liveness_actor::wants(std::string_view subject, std::string_view payload) c
 void liveness_actor::on_payload(std::string_view payload) {
   const std::optional<beat> from = read_beat(payload);
   if (!from) return bus_.refuse("a malformed beat");
+  // Before the ports take messages of that peer.
+  if (const auto& lineage = network_->setup.lineage) lineage->on_beat(*from, core_.own());
   if (!core_.on_beat(*from, has_route_to(from->sender), home().now()))
     bus_.refuse("the beat of a node beyond the first " + std::to_string(most_peers));
 }
@@ -147,7 +150,7 @@ void liveness_actor::on_turn_end() {
       core_.on_route(node, has_route_to(node));
   apply_effects(false);
   if (std::exchange(is_beat_due_, false) && is_open_)
-    bus_.publish(beat_subject_, write_beat(core_.next_beat()));
+    bus_.publish(beat_subject_, write_beat(with_marks(core_.next_beat())));
 }
 
 void liveness_actor::on_tick() {
@@ -183,6 +186,11 @@ std::string liveness_actor::reason_for_unfitness() const {
 bool liveness_actor::is_stalled(std::size_t port) const {
   constexpr std::uint64_t ticks = longest_standstill / liveness_core::tick;
   return sent_ticks_[port] - ports_[port].direct->taken_ticks() >= ticks;
+}
+
+beat liveness_actor::with_marks(const beat& own) const {
+  const auto& lineage = network_->setup.lineage;
+  return lineage ? lineage->complete(own, home().now()) : own;
 }
 
 bool liveness_actor::has_route_to(node_id node) const {

@@ -47,6 +47,7 @@ private:
   void check_fitness();
   std::string reason_for_unfitness() const;
   bool is_stalled(std::size_t port) const;
+  beat with_marks(const beat& own) const;
   bool has_route_to(node_id node) const;
   void apply_effects(bool is_tick);
   void tell_ports(bool is_tick, bool has_changed);

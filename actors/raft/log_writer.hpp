@@ -39,6 +39,7 @@ public:
   storage::stored_group load(group_id group);
   /// The groups that the log knows. Waits likewise, and drops nothing.
   std::vector<group_id> groups();
+  std::uint64_t frames() const { return log_->frames(); }
   /// `done` may be empty. On a full disk a write waits for room; an error is final for the log.
   void write(storage::log_write what, std::function<void(const result<void>&)> done);
   /// Durable entries from `from` on: at least one, and no more once they have `most_bytes`.

@@ -81,13 +81,14 @@ struct member_context {
 
   const group_id group;
   const node_id self;
-  const incarnation start;
+  incarnation start;
   const bool has_log;
   const safety_rules rules;
   const group_limits limits;
   const std::function<bool(node_id)> is_up;
   member_log log;
   core_effects effects;
+  std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`
   reluctance reluctant = reluctance::none;
   std::vector<node_id> holders; // see `group_member::set_holders`
 };

@@ -114,6 +114,12 @@ void member_log::tell_members(const membership& members) {
   write_members();
 }
 
+void member_log::begin_doubt() {
+  told_ = membership{members()};
+  checkpoint_.is_in_doubt = true;
+  promise_checkpoint();
+}
+
 void member_log::end_doubt(log_index since) {
   const membership before = members();
   told_.reset();

@@ -45,6 +45,7 @@ public:
   void cut_after(log_index index);
   void commit_through(log_index index);
   void tell_members(const membership& members);
+  void begin_doubt();
   void end_doubt(log_index since);
   void set_checkpoint(log_position at, std::string state, bool forgets);
   void begin_receiving();

@@ -10,7 +10,7 @@ namespace troupe::raft {
 namespace {
 
 /// More than a century of elections, one each second.
-constexpr std::uint64_t longest_term_leap = std::uint64_t{1} << 32;
+constexpr std::uint64_t longest_term_leap = std::uint64_t{1} << 52;
 constexpr std::size_t most_held_messages = 4 * most_members;
 
 /// The state of a transfer comes in a note, which the codec has not checked. A member that was
@@ -66,6 +66,23 @@ bool raft_core::ignores(node_id node) const {
          && std::ranges::count(context_.holders, node) == 0;
 }
 
+bool raft_core::is_contradicted_by(node_id from, const raft_message& message) const {
+  const auto* append = std::get_if<append_request>(&message.body);
+  return append != nullptr && !is_stopped_ && message.term >= log().term()
+         && (log().members().contains(from) || !has_leader() || leader() == from)
+         && contradicts_commit(log(), *append, message.term);
+}
+
+void raft_core::begin_doubt(incarnation next) {
+  resign();
+  follower_.reset();
+  election_.abandon();
+  held_.clear();
+  context_.start = next;
+  context_.log.begin_doubt();
+  context_.for_others([&](node_id node) { send_when_durable(node, hello{}); });
+}
+
 bool raft_core::is_from_leader(node_id from, const raft_message& message) const {
   return follower_ && follower_->leader() == from && follower_->leader_start() == message.sender
          && message.term == log().term();
@@ -94,7 +111,7 @@ bool raft_core::on_append(node_id from, raft_message& message, core_time now) {
     send_when_durable(from, hello{});
     return true;
   }
-  if (contradicts_commit(log(), append)) return false;
+  if (contradicts_commit(log(), append, message.term)) return false;
   if (!is_known) {
     if (message.term == log().term() && (leader_ || follower_)) return false;
     adopt_term(message.term);
@@ -379,7 +396,7 @@ std::uint64_t raft_core::begin_round() {
 
 void raft_core::seize(core_time now) {
   constexpr std::uint64_t beyond_lost_terms = std::uint64_t{1} << 20;
-  adopt_term(term_number{value(log().term()) + beyond_lost_terms});
+  adopt_term(term_number{value(log().term()) + beyond_lost_terms * context_.term_step});
   const membership alone{{self()}, {}};
   context_.log.tell_members(alone);
   context_.log.append({{log().last().index + 1, log().term()},

@@ -98,6 +98,16 @@ public:
   void set_holders(std::vector<node_id> nodes) { context_.holders = std::move(nodes); }
   bool ignores(node_id node) const;
 
+  // Old copies of a store.
+
+  /// It may have forgotten votes or entries. An incarnation never returns to doubt, hence `next`.
+  void begin_doubt(incarnation next);
+  /// The message is the append of a leader that lacks an entry which is committed here.
+  bool is_contradicted_by(node_id from, const raft_message& message) const;
+  /// The millions of its terms count from now on, and the rest is random. A voter that has
+  /// forgotten its vote could otherwise give two leaders one term, and their entries would match.
+  void use_unique_terms() { context_.term_step = 1'000'000; }
+
   // Transfers and notes.
 
   bool needs_transfer() const;

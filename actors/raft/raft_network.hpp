@@ -14,11 +14,14 @@
 
 namespace troupe::raft {
 
+class store_lineage;
+
 struct network_setup {
   driver_pool* drivers = nullptr;
   routing::account_ptr system_account;
   client_id id{};
   node_id self{};
+  std::shared_ptr<store_lineage> lineage; // may be null
   std::string jetstream_domain; // the option `domain`: with another one, only members meet
   node_facts facts;
   shared_level level;

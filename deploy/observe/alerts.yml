@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Two JetStream clusters with streams have met"
           runbook_url: docs/troubleshooting.md#cluster_conflict
+      - alert: TroupeOldStore
+        expr: troupe_problems{kind="old_store"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A server has run on an old copy of its store"
+          runbook_url: docs/troubleshooting.md#old_store
       - alert: TroupeDuplicateServer
         expr: troupe_problems{kind="duplicate_server"} > 0
         for: 1m

@@ -40,6 +40,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"cluster_conflict", "critical", "",
      "They never merge. Remove the routes between them, or back up the streams of one, start its "
      "servers with empty stores, and restore."},
+    {"old_store", "critical", "reports",
+     "The replicas catch up by themselves. Check this server's streams with one replica, and look "
+     "for confirmed messages in each server's quarantine."},
     {"duplicate_server", "critical", "reports",
      "Stop the one that started first or runs on a copy. Start it again only with a `server_name` "
      "and an empty store of its own."},

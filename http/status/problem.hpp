@@ -26,6 +26,7 @@ enum class problem_kind : uint8_t {
   stream_started_empty,
   second_jetstream,
   cluster_conflict,
+  old_store,
   duplicate_server,
   meta_failed,
   link_down,

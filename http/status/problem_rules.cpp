@@ -159,6 +159,8 @@ private:
           kind::option_ignored, e,
           (e.user.empty() ? "The JWT of an account" : "The JWT of user " + go_quote(e.user))
               + " has a tag without effect");
+    for (const auto& e : all[event::old_store].entries)
+      add_incident(kind::old_store, e, e.reason);
     for (const auto& e : all[event::replication_refused].entries)
       add_incident(kind::replication_refused, e, "Replication refuses messages of another server");
     for (const auto& e : all[event::duplicate_server].entries)

@@ -48,9 +48,12 @@ finding path_finding(problem_kind kind, const observe::stream_path& about, const
 }
 
 finding quarantine_finding(const std::string& path) {
-  finding f = store_finding(
-      problem_kind::stream_quarantined, "A stream is in the quarantine and is not served",
-      "a start could not read it, or the cluster has another stream of its name; it is in " + path);
+  finding f = store_finding(problem_kind::stream_quarantined,
+                            "A stream is in the quarantine and is not served",
+                            "a start could not read it, or the cluster has another stream of its "
+                            "name, another history of "
+                            "it, or has deleted it; it is in "
+                                + path);
   f.variant = path;
   return f;
 }

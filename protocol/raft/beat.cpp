@@ -20,12 +20,32 @@ struct beat_document {
   // The beats of release 0.1.0 lack these.
   std::string release = "0.1.0";
   level_number domain_level = first_level;
+  std::uint64_t run = 0, frames = 0;
+  std::vector<std::uint64_t> peer_stores{}; // node, run and frames of each
 };
 
 bool is_version_text(std::string_view text) {
   constexpr std::size_t longest = 64;
   return !text.empty() && text.size() <= longest
          && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+void write_store_marks(const raft::beat& from, beat_document& out) {
+  out.run = from.store.run;
+  out.frames = from.store.frames;
+  for (const auto& [node, mark] : from.peer_stores)
+    out.peer_stores.insert(out.peer_stores.end(), {value(node), mark.run, mark.frames});
+}
+
+bool read_store_marks(const beat_document& in, raft::beat& out) {
+  const std::vector<std::uint64_t>& all = in.peer_stores;
+  if (all.size() % 3 != 0 || all.size() > 3 * raft::most_peers) return false;
+  out.store = {in.run, in.frames};
+  // A store counts on from the run that a peer names, so that has to leave room.
+  for (std::size_t i = 0; i < all.size(); i += 3)
+    if (all[i + 1] != 0 && all[i + 1] < UINT64_MAX / 2)
+      out.peer_stores.push_back({raft::node_id{all[i]}, {all[i + 1], all[i + 2]}});
+  return true;
 }
 
 } // namespace
@@ -49,6 +69,9 @@ struct json_record<beat_document> {
       field_if<&beat_document::memory_room>("memory_room"),
       field_if<&beat_document::disk_room>("disk_room"),
       field_if<&beat_document::hears>("hears"),
+      field_if<&beat_document::run>("run"),
+      field_if<&beat_document::frames>("frames"),
+      field_if<&beat_document::peer_stores>("peer_stores"),
       field<&beat_document::release>("release"),
       field<&beat_document::domain_level>("domain_level"),
   });
@@ -76,6 +99,7 @@ std::string write_beat(const beat& from) {
                     .domain_level = from.facts.domain_level};
   for (const incarnation peer : from.hears)
     out.hears.push_back(value(peer));
+  write_store_marks(from, out);
   return to_json(out);
 }
 
@@ -103,6 +127,7 @@ std::optional<beat> read_beat(std::string_view payload) {
            .release = std::move(in.release)};
   for (const std::uint64_t peer : in.hears)
     out.hears.push_back(incarnation{peer});
+  if (!read_store_marks(in, out)) return std::nullopt;
   return out;
 }
 

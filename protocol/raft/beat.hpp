@@ -30,6 +30,17 @@ struct node_facts {
   bool operator==(const node_facts&) const = default;
 };
 
+/// How far a store has got: `actors/raft/lineage_core.hpp`.
+struct store_mark {
+  std::uint64_t run = 0, frames = 0; // run 0: no mark
+  bool operator==(const store_mark&) const = default;
+};
+struct peer_mark {
+  node_id node{};
+  store_mark mark;
+  bool operator==(const peer_mark&) const = default;
+};
+
 struct beat {
   level_number level = own_release().level; // the highest that the sender speaks
   node_id sender{};
@@ -40,6 +51,8 @@ struct beat {
   node_facts facts;
   std::vector<incarnation> hears; // of the peers that it hears
   std::string release{own_release().version};
+  store_mark store{};
+  std::vector<peer_mark> peer_stores{}; // as it has heard them last, also before its start
 
   bool operator==(const beat&) const = default;
 };

@@ -41,6 +41,8 @@ public:
   /// This start has found damage. Each group that the log knows, and `raft::meta_group` in any
   /// case, now has a durable checkpoint in doubt, and the entries that follow it without a gap.
   bool was_damaged() const { return was_damaged_; }
+  /// The durable frames since the log began; only damage lowers it. Any thread.
+  uint64_t frames() const { return chain_.frames(); }
 
   std::vector<raft::group_id> groups() const;
   stored_group load(raft::group_id group) const;

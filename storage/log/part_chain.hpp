@@ -41,6 +41,7 @@ public:
   result<void> discard_below(uint64_t part);
 
   const std::deque<log_part>& parts() const { return parts_; }
+  uint64_t frames() const { return next_frame_ - 1; } // any thread
   std::shared_ptr<file> handle_of(uint64_t part) const;
   uint64_t spare_bytes() const { return spare_bytes_; }
   /// Less than the spare space is left.
@@ -55,7 +56,7 @@ private:
   mutable std::mutex mutex_; // of additions to `parts_` and removals
   std::deque<log_part> parts_;
   std::deque<log_part> blank_; // those behind the newest: at least one
-  uint64_t next_frame_ = 1;
+  std::atomic<uint64_t> next_frame_{1};
   std::atomic<bool> is_full_{false};
 };
 

@@ -5,6 +5,8 @@
 #include <variant>
 #include <vector>
 
+#include "actors/raft/lineage_core.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/raft/beat.hpp"
 #include "protocol/raft/raft_message.hpp"
 #include "test/actors/fixtures/recorded_bytes.hpp"
@@ -97,6 +99,16 @@ TEST_CASE("bytes: the messages of Raft are as recorded", "[bytes]") {
                                        .refusal = refused,
                                        .reluctant = reluctance::no_files});
   check("owner_note", owner_note{.body = "body"});
+}
+
+TEST_CASE("bytes: the marks of stores, in the file `peers` and in a beat", "[bytes]") {
+  const lineage_record record{{store_mark{3, 4}}, {peer_mark{node_id{5}, {6, 7}}}};
+  CHECK(encode_fields(record) == "\1\3\4\1\5\6\7");
+  CHECK(decode_fields<lineage_record>("\1\3\4\1\5\6\7") == record);
+  const std::string head = R"({"level":1,"node":2,"start":3,"reactors":4,"run":3,"frames":4,)";
+  const beat read = read_beat(head + R"("peer_stores":[5,6,7]})").value_or(beat{});
+  CHECK(lineage_record{{read.store}, read.peer_stores} == record);
+  CHECK_FALSE(read_beat(head + R"("peer_stores":[5,6]})"));
 }
 
 // A beat may gain members, so only the reader is fixed.

@@ -151,6 +151,40 @@ TEST_CASE("transfer: an empty replica gets messages, consumers and the ids of re
   CHECK_FALSE(f.ask());
 }
 
+TEST_CASE("transfer: a replica's own messages are compared before any changes") {
+  transfer_pair f;
+  for (std::size_t index = 1; index <= 6; ++index)
+    REQUIRE(f.follower.files->apply(entry_at(index), f.entries[index - 1], true, f.listener));
+  f.append("pay 99");
+  f.append("gone");
+  f.remove(8);
+  f.remove(2);
+  storage::stream_store& own = f.follower.core->store();
+  const bool is_behind = GENERATE(false, true);
+  std::string expected;
+  SECTION("equal") { own.append("pay 99", {}, "x", 1); }
+  SECTION("another message, before one that the leader has removed") {
+    own.append("pay 10", {}, "x", 1);
+    own.append("gone", {}, "x", 1);
+    expected = "its message 7 is not the leader's";
+  }
+  SECTION("another removal") {
+    const std::uint64_t removed = GENERATE(1U, 3U, 6U);
+    REQUIRE(own.remove(stream_seq{removed}));
+    if (is_behind)
+      expected = "it has removed message " + std::to_string(removed) + ", which the leader has";
+  }
+  SECTION("more sequences") {
+    own.skip(3, 1);
+    if (is_behind) expected = "its last sequence is 9, and the leader's 8";
+  }
+  f.receiver.on_note(f.exchange(), own);
+  f.receiver.on_note(f.exchange(), own);
+  const auto found = f.receiver.compare(own, is_behind);
+  REQUIRE(found);
+  CHECK(found->difference == expected);
+}
+
 TEST_CASE("transfer: large consumers travel in pieces of one state") {
   transfer_pair f;
   f.leader.log->create("large", std::string(3 * piece_sender::piece_bytes, 'x'), 0);

@@ -364,7 +364,7 @@ TEST_CASE("raft group: absurd messages are refused and strangers ignored", "[raf
   conflict.entries = {{{log_index{1}, term_number{2}}, entry_kind::empty, nullptr}};
   CHECK_FALSE(takes(2, 2, conflict));
   CHECK_FALSE(takes(2, 1, append_request{}));
-  CHECK_FALSE(takes(2, std::uint64_t{1} << 40, hello{}));
+  CHECK_FALSE(takes(2, std::uint64_t{1} << 53, hello{}));
   CHECK_FALSE(takes(2, 1, append_answer{p.start(), log_index{9}, log_index{9}, {}, 0, false, {}}));
   CHECK_FALSE(takes(2, 1, append_answer{p.start(), {}, {}, {}, 5, false, {}}));
   CHECK(takes(6, 9, append_request{}));

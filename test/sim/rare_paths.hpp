@@ -54,6 +54,7 @@ enum class rare_path : uint8_t {
   region_cut_off,
   // replication
   shifting_majority,
+  old_store,
   damaged_log,
   step_down,
   meta_step_down,
@@ -145,6 +146,7 @@ inline constexpr std::array rare_path_names{
     "a stream was sent to another region",
     "a region was cut off",
     "a node that lagged met one that had forgotten",
+    "a node started on an old copy of its store",
     "a node's log was damaged",
     "a stream's leader stepped down",
     "the meta leader stepped down",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/raft/log_writer.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "protocol/auth/nkey.hpp"
 
 namespace troupe::jetstream {
@@ -195,7 +196,26 @@ bool assigned_streams::is_offered(const stream_entry& stream, raft::domain_id do
   return config && config->name == meta.name && meta.unsupported.empty();
 }
 
+/// An old store has missed tombstones, and its offer would bring those streams back.
 void assigned_streams::offer(std::uint64_t number, const offer_streams& order) {
+  constexpr raft::group_id folders = raft::store_lineage::stream_folders;
+  std::vector<storage::stream_meta> deleted;
+  if (parts_.storage->lineage->must_doubt(folders))
+    for (const auto& [account, of] : catalog_.accounts)
+      for (const auto& [name, stream] : of.streams)
+        if (stream.meta.domain == value(order.domain) && is_offered(stream, order.domain))
+          deleted.push_back(stream.meta);
+  const continuation one_done = after_calls(deleted.size(), [this, number, order] {
+    parts_.storage->lineage->settle(raft::store_lineage::stream_folders);
+    offer_unlisted(number, order);
+  });
+  for (const storage::stream_meta& meta : deleted)
+    supervisor_.submit(meta.account, meta.name,
+                       slot_orders::quarantine{meta.id, "only this old copy of the store has it"},
+                       [one_done](const slot_result&) { one_done(); });
+}
+
+void assigned_streams::offer_unlisted(std::uint64_t number, const offer_streams& order) {
   std::vector<std::pair<std::string, std::string>> asked;
   for (const auto& [account, of] : catalog_.accounts)
     for (const auto& [name, stream] : of.streams)

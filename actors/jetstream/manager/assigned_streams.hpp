@@ -45,6 +45,7 @@ private:
   void report_outcome(stream_outcome outcome, const result<void>& how) const;
   void drop_leftover_groups(const apply_plan& plan);
   void offer(std::uint64_t number, const offer_streams& order);
+  void offer_unlisted(std::uint64_t number, const offer_streams& order);
   void offer_busy_streams_later();
   bool is_offered(const stream_entry& stream, raft::domain_id domain) const;
   offer_call offer_with(const std::map<std::uint64_t, std::uint64_t>& last,

@@ -6,6 +6,7 @@
 
 #include "actors/jetstream/imported/held_copies.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/jetstream/members/forked_files.hpp"
 #include "actors/jetstream/members/regrouping.hpp"
 #include "actors/jetstream/replica/stream_replica.hpp"
 #include "actors/jetstream/report/stream_tally.hpp"
@@ -69,6 +70,8 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   if (!place) return place.error();
   job.files = setup.files = place->files;
   setup.store = place->store;
+  if (auto ok = quarantine_forked_stream(*parts.storage, job.stream.meta, setup.store); !ok)
+    return ok;
   if (setup.group) join_group(parts, job, setup);
   setup.inherited_batches = std::move(job.carried.legacy.batches);
   setup.inherited_ids = std::exchange(job.carried, {}).legacy.ids;

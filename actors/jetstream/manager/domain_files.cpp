@@ -3,7 +3,9 @@
 #include <exception>
 #include <utility>
 
+#include "actors/jetstream/members/forked_files.hpp"
 #include "actors/jetstream/members/regrouping.hpp"
+#include "actors/jetstream/members/server_names.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "storage/sealed_file.hpp"
@@ -13,7 +15,44 @@ namespace {
 
 constexpr std::string_view catalog_magic = "TRPcat\r\n";
 
+std::string catalog_path(const node_storage& store) { return store.directory->path() + "/catalog"; }
+
+result<found_catalog> read_catalog_file(node_storage& store, raft::domain_id domain) {
+  const auto bytes = storage::read_file(*store.disk, catalog_path(store));
+  if (!bytes && bytes.error().code == errc::not_found) return found_catalog{};
+  if (!bytes) return bytes.error();
+  const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
+  if (!content && content.error().code != errc::malformed)
+    return error{content.error().code, catalog_path(store) + ": " + content.error().context};
+  if (!content) return found_catalog{};
+  auto snapshot = parse_snapshot(*content, domain);
+  if (!snapshot)
+    return error{snapshot.error().code, "its catalog cannot be read: " + snapshot.error().context};
+  if (!*snapshot) return snapshot;
+  // Written anew, so that a new `key` takes effect before `prev_key` is gone.
+  if (!store.keys.key.empty())
+    if (auto ok =
+            storage::replace_file(*store.disk, catalog_path(store),
+                                  storage::encode_sealed_file(catalog_magic, *content, store.keys));
+        !ok)
+      log::warn("JetStream cannot store its catalog: {}", ok.error().context);
+  return snapshot;
+}
+
 } // namespace
+
+result<void> check_store_owner(node_storage& store, const std::string& server_name) {
+  const storage::store_identity identity = store.directory->identity();
+  const raft::node_id owner{identity.node};
+  if (identity.node == 0 || owner == raft::node_id_of(server_name)) return {};
+  const auto file = read_catalog_file(store, raft::domain_id{identity.domain});
+  if (!file) return error{file.error().code, "JetStream: " + file.error().context};
+  const meta_catalog none{};
+  const found_catalog& found = *file;
+  const std::string fault = foreign_store_text(found ? found->catalog : none, owner, server_name);
+  if (fault.empty()) return {};
+  return error{errc::unavailable, "JetStream: the store in " + go_quote(store.path) + ' ' + fault};
+}
 
 order_outcome domain_files::carry_out(const local_order& order) {
   const auto* domain = std::get_if<open_domain>(&order);
@@ -34,14 +73,12 @@ order_outcome domain_files::carry_out(const local_order& order) {
   }
 }
 
-std::string domain_files::catalog_path() const {
-  return parts_.storage->directory->path() + "/catalog";
-}
-
 result<stored_meta> domain_files::open(const open_domain& order) {
   if (parts_.storage->directory->identity().domain != value(order.domain))
     if (auto ok = begin_domain(order); !ok) return ok.error();
-  auto snapshot = read_catalog(order.domain);
+  node_storage& store = *parts_.storage;
+  if (auto ok = quarantine_forked_catalog(store, catalog_path(store)); !ok) return ok.error();
+  auto snapshot = read_catalog_file(store, order.domain);
   if (!snapshot) return snapshot.error();
   return stored_meta{parts_.tools->cluster->log->load(raft::meta_group), std::move(*snapshot)};
 }
@@ -49,7 +86,8 @@ result<stored_meta> domain_files::open(const open_domain& order) {
 /// The identity comes last: a founder that has it always finds itself as the only voter.
 result<void> domain_files::begin_domain(const open_domain& order) {
   const cluster_tools& cluster = *parts_.tools->cluster;
-  if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path()); !ok) return ok;
+  if (auto ok = storage::remove_file(*parts_.storage->disk, catalog_path(*parts_.storage)); !ok)
+    return ok;
   const raft::node_id voter = order.founds ? cluster.self : raft::node_id{};
   if (auto ok = reset_group(*cluster.log, raft::meta_group, voter); !ok) return ok;
   return set_identity(order.domain, order.level);
@@ -70,31 +108,8 @@ result<void> domain_files::save(const save_catalog& order) const {
     log::info("JetStream cluster: this server uses protocol level {}", order.level);
   }
   const std::string content = encode_snapshot(order.snapshot, order.level);
-  return storage::replace_file(*store.disk, catalog_path(),
+  return storage::replace_file(*store.disk, catalog_path(store),
                                storage::encode_sealed_file(catalog_magic, content, store.keys));
-}
-
-result<found_catalog> domain_files::read_catalog(raft::domain_id domain) const {
-  node_storage& store = *parts_.storage;
-  const auto bytes = storage::read_file(*store.disk, catalog_path());
-  if (!bytes && bytes.error().code == errc::not_found) return found_catalog{};
-  if (!bytes) return bytes.error();
-  const auto content = storage::decode_sealed_file(catalog_magic, *bytes, store.keys);
-  if (!content && content.error().code != errc::malformed)
-    return error{content.error().code, catalog_path() + ": " + content.error().context};
-  if (!content) return found_catalog{};
-  auto snapshot = parse_snapshot(*content, domain);
-  if (!snapshot)
-    return error{snapshot.error().code, "its catalog cannot be read: " + snapshot.error().context};
-  if (!*snapshot) return snapshot;
-  // Written anew, so that a new `key` takes effect before `prev_key` is gone.
-  if (!store.keys.key.empty())
-    if (auto ok =
-            storage::replace_file(*store.disk, catalog_path(),
-                                  storage::encode_sealed_file(catalog_magic, *content, store.keys));
-        !ok)
-      log::warn("JetStream cannot store its catalog: {}", ok.error().context);
-  return snapshot;
 }
 
 } // namespace troupe::jetstream

@@ -9,6 +9,9 @@
 
 namespace troupe::jetstream {
 
+/// Refuses the store of another member of a JetStream cluster, whose place this server would take.
+result<void> check_store_owner(node_storage& store, const std::string& server_name);
+
 class domain_files {
 public:
   explicit domain_files(const manager_parts& parts) : parts_(parts) {}
@@ -22,8 +25,6 @@ private:
   result<void> begin_domain(const open_domain& order);
   result<void> set_identity(raft::domain_id domain, level_number level) const;
   result<void> save(const save_catalog& order) const;
-  result<found_catalog> read_catalog(raft::domain_id domain) const;
-  std::string catalog_path() const;
 
   const manager_parts& parts_;
 };

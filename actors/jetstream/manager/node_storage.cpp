@@ -4,9 +4,11 @@
 #include <filesystem>
 #include <utility>
 
+#include "actors/jetstream/manager/domain_files.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "actors/session/link_census.hpp"
 #include "storage/files/posix_file_system.hpp"
 
@@ -58,9 +60,12 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
   if (!opened) return opened.error();
   for (const std::string& note : (*opened)->notes())
     log::warn("JetStream: {}", note);
-  if ((*opened)->was_damaged()) node.watch->on_quarantined();
+  const bool was_damaged = (*opened)->was_damaged();
+  if (was_damaged) node.watch->on_quarantined();
   node.members = (*opened)->load(raft::meta_group).newest_members.value_or(raft::membership{});
   node.log = std::make_shared<raft::log_writer>(std::move(*opened));
+  node.lineage =
+      std::make_shared<raft::store_lineage>(node.disk, *node.directory, node.log, was_damaged);
   return {};
 }
 
@@ -92,6 +97,8 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
+  if (can_replicate(options))
+    if (auto ok = check_store_owner(*out, options.server_name); !ok) return ok.error();
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
@@ -123,6 +130,7 @@ void node_storage::close() {
   memory_compactors->stop();
   commits->stop();
   if (log) log->stop();
+  if (lineage) lineage->close();
   watch->close();
   descriptors.reset();
   directory.reset();

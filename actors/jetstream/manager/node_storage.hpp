@@ -15,7 +15,8 @@
 
 namespace troupe::raft {
 class log_writer;
-}
+class store_lineage;
+} // namespace troupe::raft
 
 namespace troupe::jetstream {
 
@@ -40,6 +41,7 @@ struct node_storage {
   std::shared_ptr<storage::file_system> disk;
   std::unique_ptr<storage::store_directory> directory;
   std::shared_ptr<store_watch> watch;
+  std::shared_ptr<raft::store_lineage> lineage; // with `log`
   std::unique_ptr<storage::journal> journal;
   std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;

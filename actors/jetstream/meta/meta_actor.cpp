@@ -14,6 +14,7 @@
 #include "actors/jetstream/imported/copy_exchange.hpp"
 #include "actors/jetstream/members/cluster_upgrade.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
+#include "actors/jetstream/members/server_names.hpp"
 #include "actors/jetstream/meta/catalog_requests.hpp"
 #include "actors/jetstream/meta/domain_report.hpp"
 #include "actors/jetstream/meta/founding_core.hpp"
@@ -444,6 +445,7 @@ void meta_actor::report() {
     describe_members({member, context_.port, context_.tools}, out.group);
     if (member.leader() != raft::node_id{}) out.leader_id = raft::to_text(member.leader());
     out.is_leader = member.is_leader();
+    if (out.failure.empty()) out.failure = namesake_text(meta_->catalog(), member.self());
     out.voters = member.members().voters.size();
     out.is_voter = member.members().is_voter(member.self())
                    || (own_.is_outpost && member.members().contains(member.self()));

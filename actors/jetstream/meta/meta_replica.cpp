@@ -28,6 +28,7 @@ raft::member_setup meta_member_setup(const meta_context& context, storage::store
   out.port = &context.port;
   out.log = context.tools.log.get();
   out.stored = std::move(stored);
+  out.lineage = context.tools.lineage.get();
   return out;
 }
 

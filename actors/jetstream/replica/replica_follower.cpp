@@ -29,6 +29,7 @@ replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole
   const replica_checkpoint stored = decode_checkpoint(p_.member.checkpoint_state());
   const storage::file_marks marks = p_.files.marks();
   compares_after_ = stored.compares_after;
+  has_begun_transfer_ = p_.member.needs_transfer() || p_.member.is_in_doubt();
   if (p_.member.needs_transfer()) return;
   const raft::log_position newest = newest_mark(marks);
   if (newest.index > p_.member.last().index) {
@@ -114,14 +115,32 @@ result<void> replica_follower::receive() {
   if (!transfer_) {
     log::info("{}: this replica is behind the log, and copies what it lacks", p_.label);
     transfer_.emplace(member.leader(), random_seed());
+    is_first_transfer_ = !has_begun_transfer_;
   }
   if (*is_reading_ || is_behind_disk() || awaits_empty_files()) return {};
   return apply_transfer();
 }
 
+result<storage::search_result> replica_follower::advance_transfer() {
+  using outcome = storage::search_result::outcome;
+  if (!transfer_->has_head()) return storage::search_result{};
+  has_begun_transfer_ = true;
+  const head_note& head = transfer_->head();
+  const raft::log_index own = std::max(compares_after_, newest_mark(p_.files.marks()).index);
+  const bool is_behind =
+      !has_hole()
+      && (head.at.index == head.log_end || (is_first_transfer_ && head.at.index >= own));
+  const auto found = transfer_->compare(p_.core.store(), is_behind);
+  if (!found) return found.error();
+  if (const auto at = found->needs_read) return storage::search_result{outcome::needs_read, *at};
+  if (found->difference.empty()) return transfer_->advance(p_.files, listener_);
+  p_.member.on_fork(found->difference);
+  return storage::search_result{outcome::more};
+}
+
 result<void> replica_follower::apply_transfer() {
   using outcome = storage::search_result::outcome;
-  const auto step = transfer_->advance(p_.files, listener_);
+  const auto step = advance_transfer();
   if (!step)
     return error{step.error().code, "a transfer cannot be applied: " + step.error().context};
   p_.core.note_removals();

@@ -64,6 +64,7 @@ private:
   result<void> apply_entries();
   result<void> receive();
   result<void> apply_transfer();
+  result<storage::search_result> advance_transfer();
   bool is_behind_disk() const;
 
   follower_parts p_;
@@ -71,6 +72,8 @@ private:
   held_units units_;
   std::optional<transfer_receiver> transfer_;
   raft::log_index compares_after_{};
+  /// No transfer or repair before the present one has anticipated entries beyond `compares_after_`.
+  bool is_first_transfer_ = false, has_begun_transfer_ = false;
   raft::log_position checkpointed_;
   std::size_t unsynced_bytes_ = 0;
   storage::hole_kind hole_;

@@ -35,6 +35,7 @@ raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) 
   out.port = &port;
   if (stream.store.kind == storage::medium::disk) out.log = stream.tools->cluster->log.get();
   out.stored = std::move(group.stored);
+  out.lineage = stream.tools->cluster->lineage.get();
   out.first_members.voters = group.peers;
   std::ranges::sort(out.first_members.voters);
   out.is_sound = group.is_sound;

@@ -66,6 +66,19 @@ void transfer_receiver::on_note(replica_note note, const storage::stream_store& 
   }
 }
 
+result<storage::slice_comparison> transfer_receiver::compare(const storage::stream_store& store,
+                                                             bool is_behind) {
+  if (head_ && compared_ == stream_seq{}) {
+    std::string difference = is_behind ? compare_snapshot(store, head_->snapshot) : "";
+    if (!difference.empty()) return storage::slice_comparison{std::move(difference)};
+    compared_ = next_;
+  }
+  if (!slice_ || compared_ == slice_->next) return storage::slice_comparison{};
+  auto found = compare_slice(store, slice_->bytes, slice_->from, slice_->next, is_behind);
+  if (found && found->difference.empty() && !found->needs_read) compared_ = slice_->next;
+  return found;
+}
+
 result<storage::search_result> transfer_receiver::advance(storage::replica_files& files,
                                                           const storage::apply_listener& listener) {
   using outcome = storage::search_result::outcome;

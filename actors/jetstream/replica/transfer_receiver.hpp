@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/replica/note_pieces.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
+#include "storage/replica/comparison.hpp"
 
 namespace troupe::jetstream {
 
@@ -29,6 +30,9 @@ public:
   std::optional<replica_note> on_piece(const note_piece& piece);
   void on_note(replica_note note, const storage::stream_store& store);
 
+  /// Before `advance`, which may follow only without a difference or a read: compares the store
+  /// with the notes that have come. `is_behind`: as for `compare_slice`.
+  result<storage::slice_comparison> compare(const storage::stream_store& store, bool is_behind);
   /// A bounded step, as replica_files::apply_slice. `found`: the files have all, with the marks of
   /// the head.
   result<storage::search_result> advance(storage::replica_files& files,
@@ -47,6 +51,7 @@ private:
   std::optional<slice_note> slice_;
   std::uint64_t progress_ = 0; // in the slice
   stream_seq next_{};
+  stream_seq compared_{}; // the messages before it; 0: not even the head
   raft::log_index log_end_{};
   nanos ask_at_ = nanos::min();      // the minimum: a new request is due
   nanos first_asked_{}, patience_{}; // of the request under way

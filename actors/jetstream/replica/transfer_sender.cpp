@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "storage/replica/comparison.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -40,6 +42,8 @@ result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source&
       const std::size_t mebibytes = std::clamp(asked.mebibytes, 1U, slice_request::most_mebibytes);
       auto slice = from.files.read_slice(asked.from, asked.theirs, asked.last, mebibytes << 20);
       if (!slice) return slice.error();
+      if (auto ok = add_sample(from.core.store(), asked.from, asked.theirs, *slice); !ok)
+        return ok.error();
       if (slice->needs_read) missing = slice->needs_read;
       if (slice->next <= asked.from) {
         ++at;

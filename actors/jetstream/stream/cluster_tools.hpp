@@ -16,6 +16,7 @@
 namespace troupe::raft {
 class log_writer;
 class raft_network;
+class store_lineage;
 } // namespace troupe::raft
 
 namespace troupe::jetstream {
@@ -28,6 +29,7 @@ public:
   std::string system_account;
   shared_level level; // as in store.meta; the manager sets it
   std::shared_ptr<raft::log_writer> log;
+  std::shared_ptr<raft::store_lineage> lineage;
   std::shared_ptr<raft::raft_network> network;
   std::shared_ptr<cluster_board> board;
   std::shared_ptr<const std::atomic<bool>> is_lame_duck; // may be null

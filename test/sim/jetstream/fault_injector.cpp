@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "test/sim/jetstream/old_stores.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/storage/faulty_file_system.hpp"
 
@@ -18,6 +19,7 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
   if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
   if (shape.regions > 1) all.insert(all.end(), {region_cut_off, region_cut_off});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
+  if (shape.replicas >= 3 && shape.changes == member_changes::none) all.push_back(old_store);
   const bool has_bad_disks = shape.has_bad_disks || !shape.faults.empty()
                              || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
   if (has_bad_disks) {
@@ -92,6 +94,7 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   if (kind == rare_path::crash_in_disk_call) return crash_in_disk_call(node, duration);
   if (kind == rare_path::power_cut) return cut_power(node, duration);
   if (kind == rare_path::empty_disk) return wipe(node, duration);
+  if (kind == rare_path::old_store) return return_to_copy(node, duration);
   if (kind == rare_path::damaged_log) return damage_log(node, duration);
   if (kind >= rare_path::flipped_stream && kind <= rare_path::damaged_catalog)
     return damage_files(kind, node, duration);
@@ -217,6 +220,27 @@ void fault_injector::wipe(size_t node, nanos duration) {
   restart_after(duration, node);
 }
 
+/// The node runs on after the copy while a second one lags, and returns to it while a third is cut
+/// off. Without a witness confirmed messages may be lost, so `fork_test.cpp` has that case.
+void fault_injector::return_to_copy(size_t node, nanos duration) {
+  if (!may_forget(node)) return;
+  world_.kill(node);
+  restart_after(world_.up_to(10ms), node);
+  end_after(1500ms, [this, node, duration, copy = copy_store(world_, node)] {
+    if (!may_forget(node)) return;
+    isolate((node + 1) % shape_.nodes, duration);
+    end_after(duration, [this, node, copy] {
+      if (!may_forget(node) || !is_known_as_old(world_, node, copy)) return;
+      note(rare_path::old_store, node);
+      put_store_back(world_, node, copy);
+      restored_.insert(node);
+      ++losses_[node];
+      restart_after(world_.up_to(10ms), node);
+      isolate((node + 2) % shape_.nodes, world_.up_to(3s));
+    });
+  });
+}
+
 void fault_injector::damage_log(size_t node, nanos duration) {
   if (!may_forget(node)) return;
   note(rare_path::damaged_log, node);
@@ -274,6 +298,9 @@ void fault_injector::fill_disk(size_t node, nanos duration) {
 
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
+  if (restored_.contains(node) && !says("has forked")
+      && (says("on an old copy of its store:") || says("/quarantine/")))
+    return true;
   if (says("a majority of its replicas")) return !filled_.empty();
   return (filled_.contains(node) && (says("no space") || says("disk is full")))
          || (damaged_.contains(node)

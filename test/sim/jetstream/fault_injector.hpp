@@ -41,6 +41,7 @@ private:
   bool may_forget(size_t node);
   bool may_restart(size_t node) { return !shape_.is_in_memory || may_forget(node); }
   void wipe(size_t node, nanos duration);
+  void return_to_copy(size_t node, nanos duration);
   void damage_log(size_t node, nanos duration);
   void damage_files(rare_path kind, size_t node, nanos duration);
   void damage_file(rare_path kind, size_t node, const std::string& path);
@@ -66,6 +67,7 @@ private:
   std::set<size_t> forgetful_, filled_;
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
+  std::set<size_t> restored_; // on an old copy
   nanos calm_from_{}, restarted_by_{};
   size_t transfer_faults_left_ = 3;
   bool was_healthy_ = false, has_ended_ = false;

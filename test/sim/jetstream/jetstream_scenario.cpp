@@ -54,8 +54,8 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
     if (is_in_text("is behind the log") || is_in_text("is being repaired"))
       faults.on_transfer(node);
     if (faults.explains(node, text)) return;
-    // Replicas that have committed different entries refuse each other's appends as malformed.
-    if (is_in_text("differs from its group") || is_in_text("malformed"))
+    if (is_in_text("differs from its group") || is_in_text("malformed")
+        || is_in_text("contradicts"))
       level = config::log_level::error;
     // A removed server that comes back finds that its streams have gone on.
     if (removes && (is_in_text("being DISABLED") || is_in_text("/quarantine/"))) return;

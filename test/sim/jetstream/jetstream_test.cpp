@@ -64,7 +64,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
                                reopening, transfer, fault_in_transfer, catalog_transfer, doubt});
   if (shape.replicas == 3 && shape.nodes == 3 && !shape.is_in_memory)
     paths.insert(paths.end(), {flipped_stream, cut_stream, rotten_segment, damaged_catalog,
-                               full_disk, repair, direct_get});
+                               full_disk, repair, direct_get, old_store});
   return paths;
 }
 
@@ -145,6 +145,12 @@ TEST_CASE("simulated JetStream: servers change their release and the level rises
           "[jetstream][releases][search]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .changes_releases = true},
                TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: starts on old copies of a store", "[jetstream][replicas][search]") {
+  jetstream_shape shape = three_replicas;
+  shape.faults = {rare_path::old_store, rare_path::old_store, rare_path::power_cut};
+  search_seeds(shape, TROUPE_SIM_SEEDS / 4);
 }
 
 TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas][search]") {

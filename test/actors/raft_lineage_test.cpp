@@ -1,0 +1,121 @@
+#include <cstdint>
+
+#include "actors/jetstream/members/server_names.hpp"
+#include "actors/raft/dispute_core.hpp"
+#include "actors/raft/lineage_core.hpp"
+#include "test/catch.hpp"
+
+namespace troupe::raft {
+namespace {
+
+beat member_beat(std::uint64_t node) {
+  beat out;
+  out.sender = node_id{node};
+  out.start = incarnation{10 * node};
+  out.facts.domain = domain_id{1};
+  return out;
+}
+
+/// It has the runs 100 with 5 frames and 200 with 8, and now run 300 with 9.
+struct started_store {
+  bool hears_of(store_mark mark) {
+    theirs.peer_stores = {{node_id{1}, mark}};
+    return core.on_beat(read_beat(write_beat(theirs)).value_or(beat{}), member_beat(1), 9);
+  }
+  beat told() const {
+    beat own = member_beat(1);
+    core.fill(own, 9);
+    return own;
+  }
+
+  lineage_core core{{{{100, 5}, {200, 0}}, {}}, {300, 8}, {meta_group}};
+  beat theirs = member_beat(2);
+};
+
+} // namespace
+
+TEST_CASE("lineage: a store is old if a peer has seen a state that it never had", "[raft]") {
+  for (const store_mark had : {store_mark{100, 5}, {200, 8}, {300, 9}, {99, 1000}})
+    CHECK_FALSE(started_store{}.hears_of(had));
+  for (const store_mark other : {store_mark{100, 6}, {200, 9}, {250, 1}, {300, 10}, {400, 1}})
+    CHECK(started_store{}.hears_of(other));
+  CHECK_FALSE(started_store{}.hears_of({UINT64_MAX, 1}));
+  started_store elsewhere;
+  elsewhere.theirs.facts.domain = domain_id{2};
+  CHECK_FALSE(elsewhere.hears_of({250, 1}));
+}
+
+TEST_CASE("lineage: a mark is told once its run and any doubt are durable", "[raft]") {
+  started_store f;
+  CHECK(f.told().store == store_mark{});
+  f.core.on_saved(f.core.record());
+  CHECK(f.told().store == store_mark{300, 9});
+  REQUIRE(f.hears_of({400, 1}));
+  CHECK_FALSE(f.hears_of({400, 1}));
+  CHECK(f.core.must_doubt(meta_group));
+  CHECK(f.told().store == store_mark{});
+  f.core.settle(meta_group);
+  CHECK_FALSE(f.core.must_doubt(meta_group));
+  f.core.on_saved(f.core.record());
+  CHECK(f.told().store == store_mark{401, 9});
+  f.core = {f.core.record(), {310, 9}, {meta_group}};
+  CHECK_FALSE(f.hears_of({400, 1}));
+}
+
+TEST_CASE("lineage: a new disk is not old, though its clock is behind", "[raft]") {
+  started_store f;
+  f.core = {{}, {300, 1}, {meta_group}};
+  CHECK_FALSE(f.hears_of({400, 7}));
+  f.core = {f.core.record(), {310, 9}, {meta_group}};
+  CHECK_FALSE(f.hears_of({400, 7}));
+}
+
+TEST_CASE("lineage: a peer's mark is replaced only after that peer has heard it", "[raft]") {
+  started_store f;
+  f.theirs.store = {7, 8};
+  f.hears_of({});
+  CHECK(f.told().peer_stores.empty());
+  f.theirs.hears = {incarnation{10}};
+  f.hears_of({});
+  CHECK(f.core.take_urgency());
+  f.theirs.store = {};
+  f.hears_of({});
+  CHECK(f.told().peer_stores.at(0) == peer_mark{node_id{2}, {7, 8}});
+}
+
+TEST_CASE("dispute: a member yields to a quorum, and to a rival only at last", "[raft]") {
+  using enum dispute_core::verdict;
+  constexpr node_id rival{2};
+  constexpr auto later = dispute_core::timeout;
+  const raft_message campaign{{}, {}, false, vote_request{}};
+  dispute_core core;
+  CHECK(core.on_contradiction(rival, {.are_voters_up = true}, {}) == report);
+  CHECK(core.ignores(rival, campaign, {}));
+  CHECK_FALSE(core.ignores(node_id{3}, campaign, {}));
+  CHECK_FALSE(core.ignores(rival, campaign, later));
+  CHECK(core.on_contradiction(rival, {.is_established = true}, {}) == yield);
+  CHECK(core.on_contradiction(rival, {true, true, true}, {}) == refuse);
+  CHECK(core.on_contradiction(rival, {}, later) == refuse);
+  CHECK(core.on_contradiction(rival, {.are_voters_up = true}, 2 * later) == yield);
+  core.on_current(node_id{3}, 2 * later);
+  CHECK_FALSE(core.has_rivals());
+}
+
+TEST_CASE("server names: a member that 0.1.0 has renamed starts, and its empty store is named") {
+  using jetstream::catalog_node;
+  jetstream::meta_catalog catalog;
+  const node_id former = node_id_of("old"), empty = node_id_of("new");
+  REQUIRE(catalog.apply(log_index{1}, catalog_node{former, "new", "c", {}}));
+  CHECK(foreign_store_text(catalog, former, "new").empty());
+  CHECK(foreign_store_text(catalog, former, "old").empty());
+  CHECK(foreign_store_text(catalog, former, "n3").starts_with("belongs to the server \"new\""));
+  REQUIRE(catalog.apply(log_index{2}, catalog_node{empty, "new", "c", {}}));
+  CHECK(namesake_text(catalog, empty).ends_with("peer-remove " + to_text(former)));
+  CHECK(namesake_text(catalog, former).empty());
+  jetstream::domain_state removal = catalog.domain();
+  removal.departures.push_back({former, jetstream::node_role::removed});
+  REQUIRE(catalog.apply(log_index{3}, removal));
+  CHECK(namesake_text(catalog, empty).empty());
+}
+
+} // namespace troupe::raft

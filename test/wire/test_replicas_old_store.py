@@ -1,0 +1,85 @@
+"""Starts on an old copy of a store, and on that of another server."""
+
+import shutil
+from pathlib import Path
+
+from harness.jetstream_cluster import Node
+from harness.replica_case import ReplicaCase
+from harness.server import run_binary, wait_until
+
+OLD = "was started on an old copy of its store"
+
+
+def put_back(copy: str, node: Node) -> None:
+    shutil.rmtree(node.store)
+    shutil.copytree(copy, node.store)
+
+
+class OldStore(ReplicaCase):
+    def copy(self, node: Node) -> str:
+        return str(shutil.copytree(node.store, self.folder() + "/copy"))
+
+    def begin(self) -> list[Node]:
+        nodes = self.form()
+        self.stream()
+        self.at(nodes[0]).store("s.a", "one")
+        self.await_current()
+        return nodes
+
+    def test_it_is_named_and_outvotes_nobody(self) -> None:
+        first, away, restored = nodes = self.begin()
+        restored.stop()
+        old = self.copy(restored)
+        self.cluster.start(restored)
+        away.stop()
+        self.at(first).store("s.a", "pay 10")
+        self.assertNotIn(OLD, self.cluster.log())
+        self.cluster.kill()
+        put_back(old, restored)
+        away.start()
+        restored.start()
+        restored.server.wait_log(f'{OLD}: "n1" has seen')
+        wait_until(lambda: "old_store" in restored.problems(), "the problem")
+        away.server.wait_log("has NO quorum")
+        self.cluster.start(first)
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"pay 10"}] * 3)
+        restored.stop()
+        self.cluster.start(restored)
+        self.assertNotRegex(self.cluster.log(), f"{OLD}|has forked")
+
+    def test_a_fork_without_a_witness_goes_to_the_quarantine(self) -> None:
+        first, away, restored = nodes = self.begin()
+        away.stop()
+        restored.stop()
+        old = self.copy(restored)
+        self.cluster.start(restored)
+        self.at(first).store("s.a", "pay 10")
+        self.content(first)
+        self.cluster.stop()
+        put_back(old, restored)
+        self.cluster.start(away, restored)
+        self.assertEqual(self.at(away).store("s.a", "pay 99"), 2)
+        self.content(restored)
+        self.content(away)
+        self.cluster.start(first)
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"pay 99"}] * 3)
+        self.assertIn("contradicts an entry that is committed here", first.server.log())
+        self.assertNotIn("malformed", self.cluster.log())
+        restored.server.wait_log(OLD)
+        wait_until(lambda: {"old_store", "stream_quarantined"} <= set(first.problems()), "the problems")
+        (kept,) = Path(first.store).glob("troupe/quarantine/*/1.seg")
+        self.assertIn(b"pay 10", kept.read_bytes())
+
+    def test_a_copy_of_a_peer_stays_out(self) -> None:
+        _, peer, newcomer = self.begin()
+        wait_until(lambda: (file := Path(peer.store, "troupe/catalog")).exists() and b"n1" in file.read_bytes(), "the catalog")
+        self.cluster.stop()
+        put_back(peer.store, newcomer)
+        done = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-n", newcomer.name, "-sd", newcomer.store,
+                          "--cluster_name", newcomer.cluster, "--cluster", newcomer.url, "--routes", peer.url)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('belongs to the server "n1", and this one is "n2"', done.stderr.decode())
+        shutil.rmtree(newcomer.store)
+        self.cluster.start()
+        self.assertEqual(self.content(newcomer)[1], {1: b"one"})
+        self.assertNotIn(OLD, self.cluster.log())
