@@ -25,6 +25,7 @@
 #include "actors/node/reload_core.hpp"
 #include "actors/node/signal_source.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/thread_heap.hpp"
 #include "actors/reactor/tls_context.hpp"
 #include "actors/reactor/tls_flaws.hpp"
@@ -184,6 +185,11 @@ int run(const config::cli_result& cli) {
     return fail(valid.error().context);
   }
   log_notices(cli);
+  if (cli.allows_actor_failures) {
+    log::warn(
+        "--allow_actor_failures is for tests: `troupe fail` can stop any part of this server");
+    allow_actor_failures();
+  }
   install_terminate_handler();
   int code = process(cli, service).run();
   log::stop();

@@ -38,6 +38,7 @@ constexpr flag_row rows[] = {
     {"help_config", "help_config", flag_kind::boolean},
     {"unsupported", "unsupported", flag_kind::boolean},
     {"allow_unsupported", "allow_unsupported", flag_kind::boolean, &o::allow_unsupported},
+    {"allow_actor_failures", "allow_actor_failures", flag_kind::boolean},
     {"t", "t", flag_kind::boolean},
     {"test_reload", "test_reload", flag_kind::text},
     {"c config", "config", flag_kind::text},
@@ -475,6 +476,7 @@ cli_result parse_command_line(std::span<const std::string> args, const parse_env
   if (auto done = immediate_action(in, env)) return *done;
   cli_result out;
   out.flags = in.flags;
+  out.allows_actor_failures = is_on(in.flags, "allow_actor_failures");
   bool only_test = is_on(in.flags, "t");
   auto path = last(in.flags, "config").value_or("");
   if (path.empty() && only_test)

@@ -50,6 +50,7 @@ struct cli_result {
   server_options options;
   signal_request signal;
   flag_values flags;
+  bool allows_actor_failures = false; // a flag only, so that no shared file or reload can set it
   /// With -t and --test_reload: the file that a server with `options` should be able to reload, and
   /// what it says, valid and under the same flags. Whether it can is for the caller to find out.
   std::string reload_file;

@@ -33,6 +33,7 @@ Server Options:
         --allow_unsupported          Start although an option that should protect a part of this
                                      server is not built: warn only, and it is NOT protected. What is
                                      not built as a whole opens nothing, and never needs this flag
+        --allow_actor_failures       For tests: let troupe fail make actors of this server fail
 
 Logging Options:
     -l, --log <file>                 Log to this file
@@ -96,6 +97,7 @@ Commands, each with its own --help:
   troupe redrive   Send dead letters back to where they came from
   troupe mqtt      Delete the stored session of an MQTT client
   troupe store     Check, dump or import the streams of a stopped server
+  troupe fail      Make an actor of a running server fail, to test its supervision
 
 )";
 

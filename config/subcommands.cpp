@@ -130,12 +130,28 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
   };
 }
 
+subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
+  std::string kinds;
+  for (const actor_kind& kind : actor_kinds())
+    kinds.append(kinds.empty() ? "" : " ").append(kind.word);
+  return {"fail",
+          "<kind> [<pid>|<pid file>]",
+          "Make an actor of a running server fail, to test its supervision",
+          "The server has to run with --allow_actor_failures. Of several actors the first by name "
+          "fails. Some kinds stop the server, and a memory stream with one replica loses its "
+          "messages.\n<kind> is one of: "
+              + kinds + ".\nExit code: 0 injected, 1 refused or no answer, 2 wrong use.\n",
+          {json, timeout, flag("--name", "<words>", "Only an actor with these words in its name")},
+          kinds};
+}
+
 std::vector<subcommand> make_subcommands() {
   const auto json = flag("--json", "", "Print each result or error as one line of JSON");
   const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
+  all.push_back(fail_subcommand(json, timeout));
   return all;
 }
 
@@ -205,8 +221,8 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     (flag == "--account" ? out.account : out.stream) = text;
     return text.empty() ? "a name" : "";
   }
-  if (flag == "--origin") {
-    out.origin = text;
+  if (flag == "--origin" || flag == "--name") {
+    (flag == "--origin" ? out.origin : out.actor) = text;
     return text.empty() ? "a name" : "";
   }
   if (flag == "--subject") {
@@ -235,6 +251,38 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
 
 const std::vector<subcommand>& subcommands() {
   static const std::vector<subcommand> all = make_subcommands();
+  return all;
+}
+
+const std::vector<actor_kind>& actor_kinds() {
+  static const std::vector<actor_kind> all{
+      {"stream", {"stream"}},
+      {"consumer", {"consumer"}},
+      {"meta", {"meta"}},
+      {"link", {"link"}},
+      {"listener", {"listener"}},
+      {"connection", {"client", "mqtt client"}},
+      {"signals", {"signals"}},
+      {"reload", {"reload"}},
+      {"login-worker", {"login worker"}},
+      {"handshake-worker", {"handshake worker"}},
+      {"auth-callout", {"auth callout"}},
+      {"mqtt-channel", {"mqtt channel"}},
+      {"retained-memory", {"mqtt retained memory"}},
+      {"monitor", {}},
+      {"shard", {"shard"}},
+      {"node", {"node"}},
+      {"account", {"account"}},
+      {"link-shard", {"links"}},
+      {"hub", {"clients"}},
+      {"cluster", {"cluster"}},
+      {"gateways", {"gateways"}},
+      {"leafnodes", {"leafnodes"}},
+      {"link-directory", {"link directory"}},
+      {"system", {"system"}},
+      {"raft-port", {"raft port"}},
+      {"raft-liveness", {"raft liveness"}},
+  };
   return all;
 }
 

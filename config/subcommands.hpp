@@ -26,6 +26,13 @@ const std::vector<subcommand>& subcommands();
 /// nullptr: there is none of that name.
 const subcommand* find_subcommand(std::string_view name);
 
+/// A kind that `troupe fail` takes, and the `name()` of its actors.
+struct actor_kind {
+  std::string_view word;
+  std::vector<std::string_view> actors;
+};
+const std::vector<actor_kind>& actor_kinds();
+
 inline constexpr std::string_view top_orders =
     "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
@@ -34,7 +41,7 @@ struct operator_command {
   std::string name;
   std::string target; // a pid, a pid file or an address; empty: the default
   std::string verb, stream;
-  std::string client_id, account, directory, subject, origin;
+  std::string client_id, account, directory, subject, origin, actor;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   std::string ca_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};

@@ -15,6 +15,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
+#include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "http/monitor_connection.hpp"
 #include "protocol/host_port.hpp"
@@ -32,7 +33,11 @@ using clock = monitor_connection::clock;
 
 struct monitor_server::impl {
   impl(monitor_config c, handler h)
-      : config(std::move(c)), answer(std::move(h)), wake(std::make_shared<wake_up>()), shared{config, answer, wake} {}
+      : config(std::move(c)), answer([this, page = std::move(h)](const page_call& call) {
+          if (fails_next.exchange(false)) throw injected_failure();
+          return page(call);
+        }),
+        wake(std::make_shared<wake_up>()), shared{config, answer, wake} {}
   ~impl() {
     if (listener.fd >= 0) ::close(listener.fd);
   }
@@ -46,6 +51,7 @@ struct monitor_server::impl {
   template <class F>
   bool contained(F&& part);
 
+  std::atomic<bool> fails_next{false};
   const monitor_config config;
   const handler answer;
   const std::shared_ptr<wake_up> wake;
@@ -166,6 +172,8 @@ result<void> monitor_server::start() {
 }
 
 int monitor_server::port() const { return impl_->listener.port; }
+
+void monitor_server::fail_next_request() { impl_->fails_next = true; }
 
 void monitor_server::stop() {
   if (!impl_->thread.joinable()) return;

@@ -56,6 +56,9 @@ public:
   /// The port in use; valid after start.
   int port() const;
 
+  /// For `troupe fail`: the next page throws. Any thread.
+  void fail_next_request();
+
   /// Closes everything and joins the thread. Any thread but the monitor's; twice is fine.
   void stop();
 

@@ -35,6 +35,10 @@ public:
   }
 
   const char* name() const override { return "link"; }
+  std::string fault_label() { return connection_.status()->is_open ? protocol().label() : ""; }
+  void inject_failure() {
+    connection_.handle([] { throw injected_failure(); });
+  }
 
 protected:
   behavior_type make_behavior() override {

@@ -27,6 +27,7 @@ public:
   link_shard(caf::actor_config& cfg, routing::account_ptr account, const link_context& context);
 
   const char* name() const override { return "links"; }
+  std::string fault_label() const { return account_ ? account_name() : ""; }
   const std::string& account_name() const { return account_->name(); }
 
   /// Takes its place among the shards, and asks what they want. `on_informed` is called once: when

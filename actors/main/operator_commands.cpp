@@ -63,14 +63,19 @@ int run_found(const operator_command& command, pid_t pid) {
   return 0;
 }
 
+result<std::string> request_order(const operator_command& command, pid_t pid) {
+  if (command.name == "fail")
+    return request_command("fail", pid, command.timeout, command.verb + '\0' + command.actor);
+  if (command.name == "mqtt")
+    return request_command(std::string(delete_session_command), pid, command.timeout,
+                           command.account + '\0' + command.client_id);
+  return request_command(command.verb, pid, command.timeout,
+                         command.stream.empty() ? all_streams_argument : command.stream);
+}
+
 int run_order(const operator_command& command, pid_t pid) {
   if (command.verb == "found") return run_found(command, pid);
-  const auto text =
-      command.name == "mqtt"
-          ? request_command(std::string(delete_session_command), pid, command.timeout,
-                            command.account + '\0' + command.client_id)
-          : request_command(command.verb, pid, command.timeout,
-                            command.stream.empty() ? all_streams_argument : command.stream);
+  const auto text = request_order(command, pid);
   if (!text) return command_failed(command, text.error());
   std::string line = fmt::format(R"({{"pid":{},"result":)", pid);
   append_json_string(line, *text);

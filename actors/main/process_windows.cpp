@@ -1,4 +1,5 @@
 #include "actors/main/process_windows.hpp"
+#include "actors/main/fail_command.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
 
 #include <condition_variable>
@@ -203,9 +204,21 @@ void process_windows::start_background() {
   };
   const auto migrate = [this](const std::string& argument) { return answer_migrate(node_, argument); };
   const auto adopt = [this](int fd) { return adopt_stream_command(node_, fd); };
+  const auto fail_one = [this](const std::string& argument) {
+    return answer_fail(argument, [this] {
+      const std::lock_guard lock(mutex_);
+      if (monitor_) monitor_->fail_next_request();
+      return monitor_ != nullptr;
+    });
+  };
   const auto listening = commands_.start(
-      {{"reload", reload}, {"found", found}, {"rescue", rescue, true}, {"raise-level", raise, true},
-       {"upgrade", upgrade, true}, {"migrate", migrate, true},
+      {{"reload", reload},
+       {"found", found},
+       {"rescue", rescue, true},
+       {"raise-level", raise, true},
+       {"upgrade", upgrade, true},
+       {"migrate", migrate, true},
+       {"fail", fail_one, true},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
        {std::string(delete_session_command), remove, true, account_and_client_id_max}});
   if (!listening)

@@ -71,9 +71,13 @@ void account_agent::at_turn_end() {
       return caf::anon_send(caf::actor_cast<agent_handle>(ctrl()), agent_wake{});
     if (!alarm_.armed() || due < alarm_at_) home().timers().arm(alarm_, alarm_at_ = due);
   } catch (const std::exception& e) {
-    report_trouble(account_->name(), "failure", std::string(name()) + " has failed: " + e.what());
-    retire(true);
+    on_failure(e);
   }
+}
+
+void account_agent::on_failure(const std::exception& e) {
+  report_trouble(account_->name(), "failure", std::string(name()) + " has failed: " + e.what());
+  retire(true);
 }
 
 void account_agent::retire(bool has_failed) {

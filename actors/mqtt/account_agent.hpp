@@ -34,6 +34,9 @@ class account_agent : public pinned<agent_handle::base>,
 public:
   account_agent(caf::actor_config& cfg, routing::account_ptr account, client_id id);
 
+  std::string fault_label() const { return has_ended_ ? "" : account_->name(); }
+  void inject_failure() { on_failure(injected_failure()); }
+
 protected:
   /// Within a match.
   virtual bool take(const routing::message& m) = 0;
@@ -59,6 +62,7 @@ protected:
 private:
   void schedule();
   void at_turn_end() override;
+  void on_failure(const std::exception& e);
   void end(bool has_failed);
 
   bool deliver(routing::subscription& sub, const routing::message& m) override;

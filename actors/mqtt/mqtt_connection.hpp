@@ -35,6 +35,10 @@ public:
   ~mqtt_connection() override;
 
   const char* name() const override { return "mqtt client"; }
+  std::string fault_label() const { return client_.is_open() ? client_.report.label() : ""; }
+  void inject_failure() {
+    client_.contained([] { throw injected_failure(); });
+  }
   hub_client& client() { return client_; }
 
   // producer: a message names its `origin` as a subscriber

@@ -116,6 +116,13 @@ listener_actor::behavior_type listener_actor::make_behavior() {
   };
 }
 
+std::string listener_actor::fault_label() const {
+  if (socket_.fd < 0) return {};
+  const std::string address = join_host_port(socket_.host, socket_.port);
+  if (socket_.kind == listener_kind::client) return "client " + address;
+  return names_of(socket_.kind).in_monitoring + (" " + address);
+}
+
 void listener_actor::on_exit() {
   stop();
   hubs_.clear();

@@ -54,6 +54,7 @@ public:
   ~listener_actor() override;
 
   const char* name() const override { return "listener"; }
+  std::string fault_label() const;
   void on_io(uint32_t events) override;
 
 protected:

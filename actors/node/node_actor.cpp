@@ -34,14 +34,11 @@ node_actor::node_actor(caf::actor_config& cfg, node_parts parts)
       started_(std::chrono::steady_clock::now()),
       random_(std::random_device{}()) {
   set_down_handler([this](caf::down_msg& msg) { on_down(msg); });
-  set_exception_handler([](std::exception_ptr& failure) {
-    caf::error why = error_of(failure);
-    log::fatal("The node failed: {}, stopping", to_string(why.context()));
-    return why;
-  });
+  set_exception_handler([](std::exception_ptr& failure) { return error_of(failure); });
 }
 
 node_actor::behavior_type node_actor::make_behavior() {
+  add_fault_target({address(), name()});
   for (const account_started& a : parts_.accounts) watch_over(a.actor, "account " + a.name);
   for (size_t i = 0; i < parts_.hubs.size(); ++i)
     watch_over(parts_.hubs[i], "clients of reactor " + std::to_string(i));
@@ -85,6 +82,7 @@ void node_actor::spawn_signals() {
 void node_actor::on_exit() {
   // It threw: nobody is above it to stop what is below it.
   if (state_ != state::stopped) {
+    log::fatal("The node failed: {}, stopping", system().render(fail_state()));
     state_ = state::stopped;
     exit_code_ = 1;
     release_children();
@@ -215,6 +213,7 @@ reload_answer node_actor::reloader() {
   } else if (!reloader_) {
     try {
       reloader_ = spawn_on_thread<caf::monitored>(system(), *this, reload_actor, parts_.reload);
+      add_fault_target({reloader_.address(), "reload"});
     } catch (const std::system_error& e) {
       last_error_ = reload_record_.last_error = std::string("no thread: ") + e.what();
       why = std::string("no thread for the reload: ") + e.what();

@@ -31,6 +31,7 @@ struct stream_snapshot {
   std::shared_ptr<const group_snapshot> member{};         // nullptr: it has one replica
   oldest_message oldest{};                                // of the consumer that a query names
   std::map<std::string, std::string> offline_consumers{}; // the first few, with their reasons
+  std::map<std::string, restart_record> restarted_consumers{}; // the first few
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {

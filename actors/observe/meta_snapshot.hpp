@@ -13,12 +13,19 @@ namespace troupe::observe {
 
 struct group_snapshot;
 
+struct restart_record {
+  std::uint64_t restarts = 0;
+  std::string last_error;
+};
+
 struct meta_snapshot {
   bool is_single = false;  // no other node can replicate: this one serves the API alone
   bool has_domain = false; // it has founded or joined a cluster
   std::string awaited;     // before it can found one: "a connection to ..."
   std::string conflict;    // the servers that have streams of another cluster
   std::string failure;     // of its member of the meta group
+  restart_record restarted;
+  bool is_offline = false; // that member has failed too often
 
   cluster_info group;    // of the meta group: name, leader and replicas
   std::string leader_id; // empty: it knows of no leader

@@ -32,6 +32,9 @@ public:
                  std::vector<spawned_port> ports);
 
   const char* name() const override { return "raft liveness"; }
+  void inject_failure() {
+    bus_.contained([] { throw injected_failure(); });
+  }
   void set_facts(node_facts facts);
 
 protected:

@@ -33,6 +33,9 @@ public:
   port_actor(caf::actor_config& cfg, std::shared_ptr<network_state> network);
 
   const char* name() const override { return "raft port"; }
+  void inject_failure() {
+    bus_.contained([] { throw injected_failure(); });
+  }
   /// Calls no receiver and publishes nothing before the end of the turn.
   void take_view(network_view_ptr view);
   std::uint64_t taken_ticks() const { return taken_ticks_.load(std::memory_order_relaxed); }

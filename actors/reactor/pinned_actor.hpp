@@ -13,6 +13,7 @@
 #include <exception>
 #include <string>
 
+#include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe {
@@ -69,7 +70,11 @@ private:
 template <class Actor, caf::spawn_options Os = caf::no_spawn_options, class... Ts>
 auto spawn_pinned(reactor& home, Ts&&... xs) {
   caf::actor_config cfg{&home};
-  return home.system().template spawn_class<Actor, Os>(cfg, std::forward<Ts>(xs)...);
+  auto handle = home.system().template spawn_class<Actor, Os>(cfg, std::forward<Ts>(xs)...);
+  if (are_actor_failures_allowed()) [[unlikely]]
+    add_fault_target(
+        fault_target_of(static_cast<Actor&>(*caf::actor_cast<caf::abstract_actor*>(handle)), home));
+  return handle;
 }
 
 } // namespace troupe

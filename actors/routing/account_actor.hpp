@@ -50,6 +50,7 @@ class account_actor final : public pinned<account_handle::base> {
 public:
   account_actor(caf::actor_config& cfg, account_parts parts);
   const char* name() const override { return "account"; }
+  std::string fault_label() const { return parts_.name; }
 
   /// Its row in /actorz. On its reactor.
   observe::actor_snapshot describe();

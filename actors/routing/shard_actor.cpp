@@ -348,12 +348,23 @@ void shard_actor::take_interest(const interest_batch& batch) {
       for (const interest_change& change : batch.changes)
         if (is_private_subject(change.subject)) on_private_interest_(change);
   } catch (const std::exception& e) {
-    counters_->failures.add(1);
-    log::error("{}: the interest of reactor {} is asked for anew: {}", label(), batch.from, e.what());
-    if (!peers_ || !interest_budget_.spend(home().now())) throw;
-    core_.forget(batch.from);
-    caf::anon_send(peers_->shards[std::min(batch.from, links_place_)], interest_wanted{home().index()});
+    if (!ask_for_interest(batch.from, e.what())) throw;
   }
+}
+
+bool shard_actor::ask_for_interest(reactor_index from, const char* why) {
+  counters_->failures.add(1);
+  log::error("{}: the interest of reactor {} is asked for anew: {}", label(), from, why);
+  if (!peers_ || !interest_budget_.spend(home().now())) return false;
+  core_.forget(from);
+  caf::anon_send(peers_->shards[std::min(from, links_place_)], interest_wanted{home().index()});
+  return true;
+}
+
+void shard_actor::inject_failure() {
+  const auto next = static_cast<reactor_index>((home().index() + 1) % links_place_);
+  if (next == home().index() || !ask_for_interest(next, injected_failure().what()))
+    throw injected_failure();
 }
 
 void shard_actor::send_all_interest(reactor_index to) {

@@ -85,6 +85,9 @@ public:
               bool has_peers);
 
   const char* name() const override { return "shard"; }
+  std::string fault_label() const { return label(); }
+  /// The interest of the next reactor fails; without one, the shard does.
+  void inject_failure();
 
   /// Before anybody else knows it: the account's shards on all reactors.
   void introduce(shard_peers_ptr peers) { peers_ = std::move(peers); }
@@ -178,6 +181,8 @@ private:
   delivery_batch& batch_for(reactor_index target);
   void on_interest(const interest_batch& batch);
   void take_interest(const interest_batch& batch);
+  /// False: the budget is spent.
+  bool ask_for_interest(reactor_index from, const char* why);
   void send_all_interest(reactor_index to);
   void take_batch(delivery_batch& batch);
   void take_message(const message& m, const remote_delivery& how);

@@ -23,6 +23,10 @@ public:
                     client_id id);
 
   const char* name() const override { return "client"; }
+  std::string fault_label() const { return client_.is_open() ? client_.report.label() : ""; }
+  void inject_failure() {
+    client_.contained([] { throw injected_failure(); });
+  }
   hub_client& client() { return client_; }
 
   // subscriber

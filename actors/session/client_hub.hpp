@@ -98,6 +98,8 @@ public:
   costly_work& handshakes() { return handshakes_; }
   /// A handshake came too soon after too many: within a second the log tells how many did.
   void report_throttled(tls_context_ptr tls);
+  /// An exception has closed a connection: for /actorz.
+  void note_failure(std::string what) { last_failure_ = std::move(what); }
   /// Asks the service that decides about a login; `client` hears the verdict. While no service listens the login waits,
   /// as long as it would for an answer.
   void ask_service(std::shared_ptr<const service_question> question, hub_client& client);
@@ -208,6 +210,7 @@ private:
   tls_context_ptr throttled_;  // whose refusals the log is to tell
   timer throttled_timer_;
   nanos started_;
+  std::string last_failure_;
   restart_budget helpers_budget_;  // of all three
   // As much at once as keeps the threads busy until the reactor's next turn, and is over within some 10 ms.
   costly_work logins_{*this, "login worker", 2}, handshakes_{*this, "handshake worker", 8};

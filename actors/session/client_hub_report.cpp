@@ -238,6 +238,7 @@ actor_report_ptr client_hub::describe() {
   clients.kind = "clients";
   clients.name = clients_of(home().index());
   clients.state = "running";
+  clients.last_error = last_failure_;
   clients.mailbox_depth = mailbox_depth(*this);
   clients.uptime = answer->uptime;
   describe_helpers(clients.children);

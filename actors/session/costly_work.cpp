@@ -38,6 +38,7 @@ void costly_work::half_closed(client who) { waiting_.half_closed(who, hub_.home(
 void costly_work::run(std::function<void()> work, std::function<void()> done) {
   if (!worker_) {
     worker_ = spawn_on_thread<caf::monitored>(hub_.system(), hub_, client_worker, caf::unit);
+    add_fault_target({worker_.address(), std::string(helper.what)});
     helper.since = steady_now();
     ++generation_;
   }

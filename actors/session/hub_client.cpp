@@ -451,6 +451,7 @@ void hub_client::at_turn_end() {
 
 void hub_client::fail(const char* what) {
   report.log_error(std::string("internal failure: ") + what);
+  hub_->note_failure(report.label() + ": " + what);
   // Its subscriptions have gone already: the rest of the end is not tried again.
   if (state_ == state::lingering) return teardown();
   close(closed_reason::protocol_violation);

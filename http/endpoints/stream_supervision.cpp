@@ -76,12 +76,34 @@ observe::actor_snapshot actor_of_stream(const std::string& account,
   return out;
 }
 
-void add_consumer_actors(observe::actor_snapshot& stream,
-                         const std::vector<consumer_info>& consumers) {
-  for (const consumer_info& c : consumers) {
+observe::actor_snapshot actor_of_meta(const observe::meta_snapshot& meta) {
+  observe::actor_snapshot out;
+  out.kind = "meta";
+  out.name = "member of the meta group";
+  out.state = meta.is_offline ? "failed" : meta.failure.empty() ? "running" : "restarting";
+  out.restarts = meta.restarted.restarts;
+  out.last_error = meta.failure.empty() ? meta.restarted.last_error : meta.failure;
+  return out;
+}
+
+void add_consumer_actors(observe::actor_snapshot& stream, const observe::stream_snapshot& of) {
+  const auto add = [&](const std::string& name) -> observe::actor_snapshot& {
     observe::actor_snapshot& out = stream.children.emplace_back();
     out.kind = "consumer";
-    out.name = c.name;
+    out.name = name;
+    if (const auto at = of.restarted_consumers.find(name); at != of.restarted_consumers.end()) {
+      out.restarts = at->second.restarts;
+      out.last_error = at->second.last_error;
+    }
+    return out;
+  };
+  for (const auto& [name, reason] : of.offline_consumers) {
+    observe::actor_snapshot& out = add(name);
+    out.state = "failed";
+    out.last_error = reason;
+  }
+  for (const consumer_info& c : of.consumers) {
+    observe::actor_snapshot& out = add(c.name);
     out.state = c.paused ? "paused" : "running";
     const observe::nanoseconds age{c.ts.unix_ns() - std::max<int64_t>(c.created.unix_ns(), 0)};
     out.uptime = std::clamp(age, {}, stream.uptime);
@@ -128,11 +150,12 @@ observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {
     for (const observe::stream_status& status : account.statuses) {
       manager.children.push_back(actor_of_stream(account.name, status));
       if (reported == account.streams.end() || reported->info.config.name != status.name) continue;
-      if (!reported->is_follower())
-        add_consumer_actors(manager.children.back(), reported->consumers);
+      if (!reported->is_follower()) add_consumer_actors(manager.children.back(), *reported);
       ++reported;
     }
   }
+  if (all.is_clustered())
+    manager.children.emplace_back(actor_of_meta(*all.meta)).uptime = all.uptime;
   return manager;
 }
 

@@ -321,6 +321,9 @@ private:
               + " free of " + format_bytes(static_cast<double>(p.disk_bytes)));
     check_quota("file", "the server", all.storage, all.options.max_storage);
     check_quota("memory", "the server", all.memory, all.options.max_memory);
+    if (all.meta && all.meta->restarted.restarts > 0)
+      add_counter(kind::actor_restarted, all.meta->restarted.restarts,
+                  "The member of the meta group was restarted", all.meta->restarted.last_error);
     for (const auto& account : all.accounts) {
       const size_t first = found_.size();
       const std::string owner = "account " + go_quote(account.name);
@@ -382,6 +385,12 @@ private:
     for (const auto& [name, reason] : stream.offline_consumers) {
       add(kind::stream_failed, consumer_title(name, config.name) + " is offline", reason);
       attribute(found_.size() - 1, &problem::consumer, name);
+    }
+    for (const auto& [name, one] : stream.restarted_consumers) {
+      const size_t of_consumer = found_.size();
+      add_counter(kind::actor_restarted, one.restarts,
+                  consumer_title(name, config.name) + " was restarted", one.last_error);
+      attribute(of_consumer, &problem::consumer, name);
     }
     attribute(first, &problem::stream, config.name);
   }

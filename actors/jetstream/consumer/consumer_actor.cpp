@@ -28,7 +28,7 @@ consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* too
                                consumer_core* core, client_id id)
     : pinned(cfg), tools_(*tools), core_(core), id_(id),
       subscriptions_(
-          tools->bus, [this](const routing::message& m) { on_message(m); },
+          tools->bus, [this](const routing::message& m) { take_contained(m); },
           tools->bus.consumer_queue()),
       alarm_(home(), [this] { wake(); }) {}
 
@@ -112,6 +112,25 @@ worker_ptr consumer_actor::worker_of(const routing::message& request) {
   return worker;
 }
 
+std::string consumer_actor::fault_label() const {
+  if (core_ == nullptr || failure_) return {};
+  return std::string(tools_.bus.account_name()) + " > " + tools_.settings.stream + " > "
+         + core_->name();
+}
+
+void consumer_actor::fail(std::exception_ptr why) {
+  failure_ = std::move(why);
+  wake();
+}
+
+void consumer_actor::take_contained(const routing::message& m) {
+  try {
+    on_message(m);
+  } catch (const std::exception&) {
+    fail(std::current_exception());
+  }
+}
+
 void consumer_actor::wake() {
   if (core_ != nullptr && !is_scheduled) tools_.schedule(*this);
 }
@@ -182,6 +201,7 @@ bool consumer_actor::take_ack(std::string_view subject, std::string_view reply,
 }
 
 delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
+  if (failure_) std::rethrow_exception(failure_);
   workers_.on_time(home().now());
   const auto take = [&](const waiting_acks::ack& one) {
     return take_ack(one.subject, one.reply, one.body, one.path, one.worker, now);

@@ -7,6 +7,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <exception>
 #include <functional>
 #include <string>
 
@@ -51,6 +52,8 @@ public:
                  client_id id);
 
   const char* name() const override { return "consumer"; }
+  std::string fault_label() const;
+  void inject_failure() { fail(std::make_exception_ptr(injected_failure())); }
   consumer_core& core() const { return *core_; }
 
   const bus_subscriptions& subscriptions() const { return subscriptions_; }
@@ -73,6 +76,10 @@ protected:
 private:
   void subscribe();
   void report_letters(const letter_trouble& trouble) const;
+  /// The next `run` throws it, so that the supervisor restarts the consumer.
+  void fail(std::exception_ptr why);
+  /// Within a match, where an exception would hit the sender.
+  void take_contained(const routing::message& m);
   void on_message(const routing::message& m);
   void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
   /// False: it has to wait for its message.
@@ -100,6 +107,7 @@ private:
   worker_pacing workers_;
   waiting_acks waiting_acks_;
   read_turns reads_;
+  std::exception_ptr failure_;
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor
   unsigned holds_ = 0;

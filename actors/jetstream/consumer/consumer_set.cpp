@@ -159,16 +159,25 @@ void consumer_set::reset(consumer_core& consumer, stream_seq from) {
 
 bool consumer_set::remove(std::string_view name) {
   if (consumer_core* consumer = find(name)) {
+    failures_.erase(consumer->name());
     consumer->on_deleted(now_);
     erase(*consumer);
   } else if (const auto at = offline_.find(name); at != offline_.end()) {
     if (log_ != nullptr) log_->remove(at->second.stored.number);
+    failures_.erase(at->first);
     offline_.erase(at);
   } else {
     return false;
   }
   sweep();
   return true;
+}
+
+bool consumer_set::count_failure(const consumer_core& consumer, std::string why,
+                                 restart_budget::nanos now) {
+  consumer_failures& its = failures_[consumer.name()];
+  its.last_error = std::move(why);
+  return its.restarts.spend(now);
 }
 
 void consumer_set::restart(consumer_core& consumer, std::string_view offline_reason) {

@@ -18,6 +18,7 @@
 #include "actors/jetstream/consumer/filter_groups.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
+#include "actors/reactor/restart_budget.hpp"
 
 namespace troupe::jetstream {
 
@@ -40,6 +41,11 @@ struct offline_consumer {
   std::string reason;
 };
 
+struct consumer_failures {
+  restart_budget restarts{5, std::chrono::minutes(1)};
+  std::string last_error;
+};
+
 class consumer_set final : private storage::store_observer {
 public:
   template <class T>
@@ -56,6 +62,7 @@ public:
   const consumer_settings& settings() const { return host_.settings; }
   const by_name<consumer_core>& all() const { return consumers_; }
   const by_name<offline_consumer>& offline() const { return offline_; }
+  const by_name<consumer_failures>& failures() const { return failures_; }
   consumer_core* find(std::string_view name);
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
@@ -88,6 +95,8 @@ public:
   void reset(consumer_core& consumer, stream_seq from);
   /// False if there is none of that name.
   bool remove(std::string_view name);
+  /// False: this consumer has spent its budget of restarts.
+  bool count_failure(const consumer_core& consumer, std::string why, restart_budget::nanos now);
   /// After a failure: builds the consumer anew from its state, or takes it offline for a reason.
   void restart(consumer_core& consumer, std::string_view offline_reason);
   /// The stream ends: waiting clients hear why.
@@ -129,6 +138,7 @@ private:
   consumer_host host_;
   by_name<consumer_core> consumers_;
   by_name<offline_consumer> offline_;
+  by_name<consumer_failures> failures_; // until the consumer is removed
   filter_groups by_filter_;
   std::size_t direct_ = 0, limitable_ = 0;
   std::int64_t now_ = 0;

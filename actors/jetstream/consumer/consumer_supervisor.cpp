@@ -11,7 +11,6 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::int64_t slice_budget = 512 * consumer_core::cost_of_message;
-constexpr std::size_t consumer_restarts = 5;
 
 } // namespace
 
@@ -34,8 +33,7 @@ consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus&
                               schedule(actor);
                               turns_.soon();
                             },
-                            std::move(confirm)},
-      restarts_(consumer_restarts, std::chrono::minutes(1)) {}
+                            std::move(confirm)} {}
 
 std::string consumer_supervisor::label(const consumer_core& consumer) const {
   return "Consumer '" + stream_.account->name() + " > " + settings().stream + " > "
@@ -109,9 +107,10 @@ void consumer_supervisor::run(consumer_set& consumers, std::int64_t& budget, std
       run_slice(actor, consumers, budget, now);
     } catch (const std::exception& e) {
       if (!children_.contains(&core)) throw;
-      const bool restarts = restarts_.spend(turns_.home().now());
+      const bool restarts = consumers.count_failure(core, e.what(), turns_.home().now());
       log::error("{} has failed and is {}: {}", label(core),
                  restarts ? "restarted" : "offline until the server restarts", e.what());
+      core.end_requests(pull_statuses::leadership_change); // clients then pull again
       consumers.restart(core, restarts ? "" : e.what());
     }
   }

@@ -15,7 +15,6 @@
 #include "actors/jetstream/consumer/consumer_actor.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
-#include "actors/reactor/restart_budget.hpp"
 
 namespace troupe::jetstream {
 
@@ -64,7 +63,6 @@ private:
   std::vector<consumer_actor*> awaiting_commit_;
   std::map<consumer_actor*, std::uint64_t> unanswered_; // with the unit that each waits for
   const consumer_core* delayed_ = nullptr;              // does not wait for a unit yet
-  restart_budget restarts_;
 };
 
 } // namespace troupe::jetstream

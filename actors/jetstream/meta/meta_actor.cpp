@@ -38,6 +38,10 @@ class meta_actor final : public pinned<meta_handle::base> {
 public:
   meta_actor(caf::actor_config& cfg, meta_setup setup);
   const char* name() const override { return "meta"; }
+  std::string fault_label() const { return meta_ ? "member of the meta group" : ""; }
+  void inject_failure() {
+    work([] { throw injected_failure(); });
+  }
 
 protected:
   behavior_type make_behavior() override;
@@ -92,7 +96,7 @@ private:
   std::optional<domain_report> domain_report_;
 
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
-  std::string failure_;
+  std::string failure_, last_failure_;
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
   std::size_t extra_weight_ = 0;                                // of the gate on this reactor
   nanos survey_at_{}, open_at_{}, warn_at_{};
@@ -212,7 +216,7 @@ void meta_actor::on_failure(const std::string& reason) {
   const bool restarts = restarts_.spend(home().now());
   log::error("JetStream meta group: this node's member has failed and is {}: {}",
              restarts ? "restarted" : "offline until the server restarts", reason);
-  failure_ = reason;
+  failure_ = last_failure_ = reason;
   reconciler_.reset();
   meta_.reset();
   open_at_ = restarts ? home().now() + open_again_after : nanos::max();
@@ -439,6 +443,8 @@ void meta_actor::report() {
   out.awaited = standing_.awaited;
   out.conflict = standing_.conflict;
   out.failure = standing_.later_level != 0 ? later_level_text(standing_.later_level) : failure_;
+  out.restarted = {restarts_.total(), last_failure_};
+  out.is_offline = open_at_ == nanos::max();
   out.group.name = setup_.configured().cluster;
   if (meta_) {
     const raft::group_member& member = meta_->member();

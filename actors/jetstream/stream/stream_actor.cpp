@@ -247,10 +247,27 @@ void stream_actor::work() {
     observer_->update(service_.consumers());
     bus_.flush_notices();
   } catch (const std::exception&) {
-    service_.close();
-    turns_.stop();
-    end_with(error_of(std::current_exception()));
+    fail(std::current_exception());
   }
+}
+
+void stream_actor::fail(const std::exception_ptr& why) {
+  service_.close();
+  // A group's next leader takes care of the waiting pulls.
+  if (consumer_set* consumers = service_.consumers(); consumers != nullptr && !setup_.group) {
+    try {
+      consumers->end_requests(pull_statuses::leadership_change);
+      bus_.flush_notices();
+    } catch (const std::exception& e) {
+      log::error("{} cannot end its waiting pulls: {}", label_of(setup_), e.what());
+    }
+  }
+  turns_.stop();
+  end_with(error_of(why));
+}
+
+std::string stream_actor::fault_label() const {
+  return role_ && !finishing_ ? setup_.account->name() + " > " + setup_.config.name : "";
 }
 
 void stream_actor::check_role_files() {

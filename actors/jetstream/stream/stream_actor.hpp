@@ -48,6 +48,8 @@ public:
   ~stream_actor() override;
 
   const char* name() const override { return "stream"; }
+  std::string fault_label() const;
+  void inject_failure() { fail(std::make_exception_ptr(injected_failure())); }
 
   /// Subscribes, or joins its group. On its reactor, or before anybody drives that.
   void open();
@@ -73,6 +75,7 @@ private:
   void deliver_infos();
 
   void work();
+  void fail(const std::exception_ptr& why);
   void check_role_files();
   void write();
   void submit(commit_unit unit) override;

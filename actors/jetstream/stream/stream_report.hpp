@@ -43,6 +43,10 @@ public:
       if (out_->offline_consumers.size() == consumers_at_once) break;
       out_->offline_consumers.emplace(name, one.reason);
     }
+    for (const auto& [name, one] : consumers.failures()) {
+      if (out_->restarted_consumers.size() == consumers_at_once) break;
+      out_->restarted_consumers[name] = {one.restarts.total(), one.last_error};
+    }
     return true;
   }
   void add_one(consumer_set& consumers, std::string_view name) {

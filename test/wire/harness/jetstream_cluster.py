@@ -21,6 +21,7 @@ class Node:
         self.is_up = False
         self.binary: str | None = None
         self.env: dict[str, str] = {}
+        self.flags: list[str] = []
         self.server: Server
 
     def __repr__(self) -> str:
@@ -35,7 +36,7 @@ class Node:
 
     def start(self) -> None:
         assert not self.is_up, f"{self} runs already"
-        self.server = Server("-n", self.name, "-sd", self.store, config=self._file(), monitor=True, binary=self.binary, env=self.env)
+        self.server = Server("-n", self.name, "-sd", self.store, *self.flags, config=self._file(), monitor=True, binary=self.binary, env=self.env)
         self.is_up = True
 
     def reload(self, config: str) -> None:
