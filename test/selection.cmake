@@ -31,7 +31,7 @@ troupe_list(TROUPE_THOROUGH wire
   replicated.jetstream_api replicated.consumers_push)
 troupe_list(TROUPE_THOROUGH service package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas)
-troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster)
+troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 
 # CI under the address sanitizer: hostile input, links, stores, replicas, stops.
@@ -40,7 +40,7 @@ troupe_list(TROUPE_CI_address wire
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
-  mqtt_store stop failures)
+  mqtt_store stop failures supervision)
 
 # CI under the thread sanitizer: links, replicas, backups, MQTT takeovers.
 troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers)

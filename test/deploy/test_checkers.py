@@ -11,12 +11,14 @@ sys.path.insert(0, f"{TREE}/deploy/lib")
 
 from faults import drawing, report  # noqa: E402
 from faults.expectations import Event, judge  # noqa: E402
-from faults.jetstream.checkers import Delivery, Operation, came_again, differences, doubles, lost, not_linearizable, repeated  # noqa: E402
+from faults.jetstream.checkers import Delivery, Operation, came_again, differences, doubles, lost, not_linearizable, overtaken, repeated  # noqa: E402
+from faults.jetstream.objects import ObjectTrial  # noqa: E402
 from faults.jetstream.trial import Tally  # noqa: E402
 from faults.quorum import groups_of  # noqa: E402
 from faults.run import Result  # noqa: E402
 from faults.scenario import read  # noqa: E402
 from faults.timeline import Slot, Term, Timeline  # noqa: E402
+from faults.workload import Load, Workload  # noqa: E402
 
 
 def has_an_order(history: list[Operation]) -> bool:
@@ -85,12 +87,26 @@ class Messages(unittest.TestCase):
         self.assertEqual(came_again(deliveries, [("late", 2), ("again", 2), ("again", 4)]), ["again"])
         self.assertEqual(repeated(deliveries), 3)
 
+    def test_order_holds_within_a_connection(self) -> None:
+        self.assertEqual(overtaken([(1, 1), (1, 7), (2, 3), (2, 5), (2, 4)]), [(5, 4)])
+
+    def test_a_confirmed_object_is_whole_and_in_order(self) -> None:
+        for change, lost_puts in ((list, []), (reversed, ["n1-0"]), (lambda p: p[1:], ["n1-0"]), (lambda p: p[:-1], ["n1-0"]),
+                                  (lambda p: p[:1] + p, ["n1-0"])):
+            trial = ObjectTrial(Workload({"n1": None}, Load(0, 0, 0)), 1)
+            trial.clients[0].served.extend([1, 0])  # the second put has failed
+            content = {}
+            for subject, body in change(trial.clients[0].pieces(0)):
+                content.setdefault(subject, []).append(hash(body))
+            trial.compare(content)
+            self.assertEqual(sorted(trial.unreadable), lost_puts)
+
     def test_each_finding_fails_its_expectation(self) -> None:
         strict = read({"expect": {"redeliveries": 0, "failed_requests": 0, "served_within": "1s"}}).expect
         clean = {"title": "T", "requests": 1, "served": 1, "failed": {}, "gap": 0}
         self.assertEqual(report.check_jetstream(strict, [Tally(**clean)]), [])
         for name, finding in {"lost_pubacks": {"lost": [1]}, "repeated_after_ack": {"came_again": ["a"]}, "T: x": {"unread": ["x"]},
-                              "linearizable": {"contradictions": ["x"]}, "replicas_agree": {"differences": ["x"]},
+                              "linearizable": {"contradictions": ["x"]}, "replicas_agree": {"differences": ["x"]}, "in_order": {"overtaken": ["x"]},
                               "redeliveries": {"redeliveries": 1}, "failed_requests": {"served": 0}, "served_within": {"gap": 2}}.items():
             (failure,) = report.check_jetstream(strict, [Tally(**clean | finding)])
             self.assertTrue(failure.startswith(name), failure)

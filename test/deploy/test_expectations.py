@@ -102,6 +102,13 @@ class Scenarios(ToolCase):
         self.refused("has no 'form', only kill, at, for", fault=[{"kill": "n1", "at": "1s", "form": "2s"}])
         self.refused("two faults at a time", fault=[{"cut": ["n1", "n2"], "at": 1, "for": 5}, {"silence": "n2", "at": 3}])
         self.refused("by is at most 10 s", fault=[{"delay": "n1", "at": 1, "by": "1min"}])
+        self.refused("at is a time such as", fault=[{"kill": "n1", "at": "-1s"}])
+        self.refused("clock needs a shift", fault=[{"clock": "n1", "at": 1}])
+        self.refused("actor is one of stream", fault=[{"fail": "n1", "at": 1}])
+        self.refused("times is from 1", fault=[{"fail": "n1", "at": 1, "actor": "link", "times": 0}])
+        self.refused("needs a workload with work_queue", fault=[{"fail": "n1", "at": 1, "actor": "consumer"}])
+        self.refused("is for local nodes", node={"a": {"url": "127.0.0.1"}}, fault=[{"clock": "a", "at": 1, "by": "-1h"}])
+        self.refused("an earlier copy_store", workload={"kv": 1}, fault=[{"copy_store": "n2", "at": 0}, {"old_store": "n1", "at": 1}])
 
     def test_the_rest(self) -> None:
         self.refused("nodes is from 1 to 16", nodes=17)

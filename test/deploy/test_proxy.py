@@ -6,6 +6,7 @@ import sys
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from tools import TREE, wait_until
 
@@ -94,6 +95,13 @@ class Links(unittest.TestCase):
         self.assertGreaterEqual(self.said(self.client), 0.2)  # there and back
         self.fault("slow", rate=100_000.0)
         self.assertGreaterEqual(self.said(self.client, b"x" * 20_000), 0.2)
+
+    def test_connections_share_a_slow_link(self) -> None:
+        self.fault("slow", rate=100_000.0)
+        began = time.monotonic()
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda client: self.said(client, b"x" * 20_000), [self.dial() for _ in range(4)]))
+        self.assertGreaterEqual(time.monotonic() - began, 0.8)
 
     def test_another_link(self) -> None:
         """It neither loses its connection nor is it refused one that it needs."""

@@ -158,6 +158,8 @@ class Cluster:
         self.seeds = seeds
         self.sync_always = False
         self.before_exec: dict[str, Callable[[], None]] = {}  # by node; runs in its new process
+        self.flags: dict[str, list[str]] = {}  # by node
+        self.environment: dict[str, dict[str, str]] = {}  # by node
 
     # -- the folder
 
@@ -226,7 +228,8 @@ class Cluster:
         _write(config, self.config(node))
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.log(node) + ".start")
-        node.process = processes.start([node.server, "-c", config], self.log(node) + ".start", self.own_session, self.before_exec.get(node.name))
+        node.process = processes.start([node.server, "-c", config, *self.flags.get(node.name, [])], self.log(node) + ".start",
+                                       self.own_session, self.before_exec.get(node.name), self.environment.get(node.name))
         self.save()
         try:
             wait_until(lambda: self._greets(node), "its greeting", START_SECONDS)

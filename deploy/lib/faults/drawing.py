@@ -13,7 +13,7 @@ ROW, PLOT = 22, 100
 LABEL_MAX = 36
 DECADES = {-4: "0.1 ms", -3: "1 ms", -2: "10 ms", -1: "100 ms", 0: "1 s", 1: "10 s"}
 NODE_COLOURS = ("#1f6fb2", "#20805a", "#8250b5", "#a3610a", "#0e7c8c", "#b03f7a", "#5c6675", "#6b7412")
-TITLES = {"core": "core NATS", "jetstream": "stream", "work_queue": "work queue", "kv": "key-value"}
+TITLES = {"core": "core NATS", "jetstream": "stream", "work_queue": "work queue", "kv": "key-value", "objects": "objects"}
 STYLE = """
 body { font: 15px system-ui, sans-serif; color: #1c2330; background: #fff; max-width: 1100px; margin: 2em auto; padding: 0 1em }
 h1 { font-size: 1.4em; margin-bottom: .2em } pre { white-space: pre-wrap; background: #f4f5f7; padding: 1em; font-size: 13px }

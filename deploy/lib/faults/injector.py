@@ -8,8 +8,10 @@ from typing import Protocol
 
 from local_process import free_port
 
+from .actors import FLAG, Actors, Unsupervised
 from .address import Address
-from .cluster import Cluster, Node, create, executable, give_jetstream, plan, plan_super
+from .clock import Clock
+from .cluster import Cluster, Node, create, executable, give_jetstream, is_nats_server, plan, plan_super
 from .proxy import Proxies
 from .scenario import LINK_FAULTS, STEPS, UNDO, Fault, Scenario
 from .text import Problem, plain
@@ -32,8 +34,11 @@ class Nodes(Protocol):
 
     def end(self, fault: Fault) -> str: ...
 
+    def is_down(self, node: str) -> bool:
+        """Whether a fault is known to have ended it."""
+
     def deaths(self) -> list[str]:
-        """What is known of nodes that ended without a fault."""
+        """What is known of nodes that ended without a fault, and of actors that were not restarted."""
 
     def close(self) -> None: ...
 
@@ -49,6 +54,8 @@ class LocalNodes:
         self.addresses = {n.name: n.address for n in nodes}
         self.proxies = Proxies(lambda: {n.process.pid: n.name for n in nodes if n.process})
         self.down: set[str] = set()
+        self.clocks: dict[str, Clock] = {}
+        self.unsupervised: list[str] = []
         try:
             self.prepare(scenario)
             for node in nodes:
@@ -64,6 +71,15 @@ class LocalNodes:
 
     def prepare(self, scenario: Scenario) -> None:
         """Runs before the first node starts."""
+        for node in self.cluster.nodes:
+            kinds = {fault.kind for fault in scenario.faults if node.name in fault.nodes}
+            if kinds & {"clock", "fail"} and is_nats_server(node.server):
+                raise Problem(f"{node.name} is nats-server: `clock` and `fail` work on Troupe only")
+            if "clock" in kinds:
+                self.clocks[node.name] = Clock(node)
+                self.cluster.environment[node.name] = self.clocks[node.name].environment
+            if "fail" in kinds:
+                self.cluster.flags[node.name] = [FLAG]
 
     def settle(self) -> None:
         pass
@@ -81,9 +97,13 @@ class LocalNodes:
             self.proxies.apply(self.pairs(fault), fault)
             return ""
         node = self.cluster.node(fault.nodes[0])
+        if fault.kind == "clock":
+            return self.clocks[node.name].shift(fault.shift)
         if node.process is None or not node.alive():
             if fault.kind != "restart":
                 raise Problem(f"{fault}: {node.name} does not run")
+        elif fault.kind == "fail":
+            return self.fail(node, fault)
         elif fault.kind == "pause":
             node.process.signal(signal.SIGSTOP)
         elif fault.kind == "lame_duck":
@@ -106,6 +126,8 @@ class LocalNodes:
             self.proxies.apply(self.pairs(fault), None)
             return ""
         node = self.cluster.node(fault.nodes[0])
+        if fault.kind == "clock":
+            return self.clocks[node.name].shift(0)
         if fault.kind == "pause":
             if node.process:
                 node.process.signal(signal.SIGCONT)
@@ -115,6 +137,20 @@ class LocalNodes:
         self.start(node)
         return ""
 
+    def fail(self, node: Node, fault: Fault) -> str:
+        try:
+            return Actors(node, fault.actor).fail(fault.times)
+        except Unsupervised as e:
+            self.unsupervised.append(f"{fault}: {e}; the end of its log:\n{self.cluster.last_words(node)}")
+            return str(e)
+        finally:
+            if not node.alive():
+                self.down.add(node.name)
+                self.proxies.refuse(node.name)
+
+    def is_down(self, node: str) -> bool:
+        return node in self.down
+
     def pairs(self, fault: Fault) -> list[tuple[str, str]]:
         """The name of a cluster stands for all its nodes."""
         here, *there = ([n.name for n in self.cluster.nodes if end in (n.name, n.cluster)] for end in fault.nodes)
@@ -122,7 +158,7 @@ class LocalNodes:
         return [(a, b) for a in here for b in others if a != b]
 
     def deaths(self) -> list[str]:
-        return [self.obituary(n) for n in self.cluster.nodes if n.name not in self.down and not n.alive()]
+        return self.unsupervised + [self.obituary(n) for n in self.cluster.nodes if n.name not in self.down and not n.alive()]
 
     def obituary(self, node: Node) -> str:
         return f"{node.name} ended by itself; the end of its log:\n{self.cluster.last_words(node)}"
@@ -130,6 +166,8 @@ class LocalNodes:
     def close(self) -> None:
         self.cluster.stop()
         self.proxies.close()
+        for clock in self.clocks.values():
+            clock.folder.cleanup()
 
 
 class OwnNodes:
@@ -179,6 +217,9 @@ class OwnNodes:
 
     def settle(self) -> None:
         pass
+
+    def is_down(self, node: str) -> bool:
+        return False
 
     def deaths(self) -> list[str]:
         return []

@@ -1,9 +1,10 @@
 """Processes that outlive the command that started them. A signal goes to a process only after its identity is checked."""
 
+import contextlib
 import os
 import signal
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -64,6 +65,26 @@ class Process:
         finally:
             os.close(descriptor)
 
+    def stands_still(self) -> bool:
+        """None of its threads runs."""
+        try:
+            return all(found[0] in "TZX" for thread in os.listdir(f"/proc/{self.pid}/task") if (found := _stat(int(thread))))
+        except OSError:
+            return True
+
+    @contextlib.contextmanager
+    def frozen(self, deadline: float) -> Iterator[None]:
+        """A process that was paused before stays so."""
+        stopped_here = not self.stands_still() and self.signal(signal.SIGSTOP)
+        try:
+            wait_until(lambda: not stopped_here or self.stands_still(), "its stop", deadline)
+            yield
+        except Timeout:
+            raise Problem(f"process {self.pid} does not stop: it may wait for a slow disk") from None
+        finally:
+            if stopped_here:
+                self.signal(signal.SIGCONT)
+
     def wait_end(self, deadline: float) -> bool:
         try:
             return wait_until(lambda: not self.alive(), f"the end of process {self.pid}", deadline)
@@ -81,7 +102,8 @@ class Process:
         return {"pid": self.pid, "started": self.started, "boot": self.boot}
 
 
-def start(argv: list[str], log: str, own_session: bool, before_exec: Callable[[], None] | None = None) -> Process:
+def start(argv: list[str], log: str, own_session: bool, before_exec: Callable[[], None] | None = None,
+          environment: dict[str, str] | None = None) -> Process:
     """Its output goes to the file `log`. Without a session of its own the process ends with the thread that calls."""
     def prepare() -> None:
         if not own_session:
@@ -92,7 +114,8 @@ def start(argv: list[str], log: str, own_session: bool, before_exec: Callable[[]
     with open(log, "ab") as out:
         try:
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, pass_fds=port_claims() if own_session else (),
-                                     start_new_session=True, preexec_fn=None if own_session and not before_exec else prepare)
+                                     start_new_session=True, preexec_fn=None if own_session and not before_exec else prepare,
+                                     env={**os.environ, **(environment or {})})
         except OSError as e:
             raise Problem(f"{argv[0]} cannot be started: {e.strerror}") from None
     found = _stat(child.pid)  # a child that has ended stays there until it is asked for

@@ -22,6 +22,7 @@ T = TypeVar("T")
 CHUNK = 64 << 10
 CHUNKS_MAX = 64  # under way in one direction of a connection; then its sender has to wait
 CALL_SECONDS = 10
+BURST_SECONDS = 0.05
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 
 
@@ -32,7 +33,8 @@ class Link:
     open: asyncio.Event
     cut: bool = False
     delay: float = 0
-    rate: float = 0
+    rate: float = 0  # of each direction, for all connections together
+    busy_until: dict[str, float] = field(default_factory=dict)  # by the receiving node
     connections: set[asyncio.StreamWriter] = field(default_factory=set)
 
     @property
@@ -146,7 +148,8 @@ class Proxies:
         writers = [writer]
         link = self._link(frozenset((node, "")))
         try:
-            link = self._link(frozenset((node, await self._dialer(port, accepted.getsockname()[1]))))
+            dialer = await self._dialer(port, accepted.getsockname()[1])
+            link = self._link(frozenset((node, dialer)))
             await link.open.wait()
             if link.cut:
                 return
@@ -155,8 +158,8 @@ class Proxies:
             link.connections.update(writers)
             self._balance()
             async with asyncio.TaskGroup() as pumps:
-                pumps.create_task(pump(link, reader, far_writer))
-                pumps.create_task(pump(link, far_reader, writer))
+                pumps.create_task(pump(link, reader, far_writer, node))
+                pumps.create_task(pump(link, far_reader, writer, dialer))
         except* OSError:
             pass
         finally:
@@ -174,7 +177,7 @@ class Proxies:
         return ""
 
 
-async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWriter, receiver: str) -> None:
     """Forwards one direction. Delayed bytes keep their order and spacing; the end of the stream is delayed like them."""
     clock = asyncio.get_running_loop().time
     under_way: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(CHUNKS_MAX)
@@ -196,7 +199,10 @@ async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWri
             if not data:
                 raise ConnectionResetError  # ends the other direction too
             if link.rate:
-                await asyncio.sleep(len(data) / link.rate)
+                # From `due`, so that the loop's late wake-ups do not add up over many small chunks.
+                begins = max(due, clock() - BURST_SECONDS, link.busy_until.get(receiver, 0))
+                link.busy_until[receiver] = begins + len(data) / link.rate
+                await asyncio.sleep(link.busy_until[receiver] - clock())
             sink.write(data)
             await sink.drain()
 

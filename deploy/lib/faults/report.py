@@ -43,6 +43,8 @@ def check_jetstream(expect: Expect, tallies: list[Tally]) -> list[str]:
     for t in tallies:
         if expect.linearizable and t.contradictions:
             failed.append(f"linearizable: {t.title} has {count(len(t.contradictions), 'contradiction')}, such as: {t.contradictions[0]}")
+        if expect.in_order and t.overtaken:
+            failed.append(f"in_order: {t.title} has stored {count(len(t.overtaken), 'message')} out of order, such as: {t.overtaken[0]}")
         if expect.replicas_agree and t.differences:
             failed.append(f"replicas_agree: {'; '.join(t.differences)}")
         if expect.served_within is not None and t.gap > expect.served_within:
@@ -140,7 +142,7 @@ def to_json(scenario: Scenario, result: Result, failed: list[str]) -> dict[str, 
 def tally_json(tally: Tally) -> dict[str, Any]:
     return {"messages": tally.requests, "pubacks": tally.served, "lost_pubacks": len(tally.lost), "failed": tally.failed,
             "longest_gap_seconds": round(tally.gap, 3), "replicas_read": tally.replicas, "differences": tally.differences,
-            "redeliveries": tally.redeliveries, "repeated_after_ack": len(tally.came_again),
+            "redeliveries": tally.redeliveries, "repeated_after_ack": len(tally.came_again), "stored_out_of_order": len(tally.overtaken),
             "contradictions": tally.contradictions[:CONTRADICTIONS_SHOWN]}
 
 

@@ -73,7 +73,7 @@ def timeline_of(paths: list[Path], trials: Trials, began: float, seconds: float)
 
 def play(scenario: Scenario, nodes: Nodes, trials: Trials, began: float, events: dict[Fault, Event], note: Callable[[str], None]) -> None:
     """Each fault at its time, or as soon as the one before is done. The scenario's clock stands still during a request to
-    JetStream, which may have to wait for an election."""
+    JetStream, which may have to wait for an election, and while actors restart."""
     steps = [(f.at, 1, f) for f in scenario.faults]
     steps += [(f.at + f.lasts, 0 if f.lasts else 2, f) for f in scenario.faults if f.lasts is not None]
     zero = began
@@ -87,6 +87,10 @@ def play(scenario: Scenario, nodes: Nodes, trials: Trials, began: float, events:
                 trials.step(fault, nodes.system)
             except Unavailable as e:
                 event.detail = f"not done: {e}"
+            zero += time.monotonic() - event.began
+        elif fault.kind == "fail":
+            event.detail = nodes.begin(fault)
+            event.gone = tuple(filter(nodes.is_down, fault.nodes))
             zero += time.monotonic() - event.began
         elif begins:
             event.detail = nodes.begin(fault)

@@ -6,19 +6,21 @@ import tomllib
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from .actors import ACTORS
 from .address import Address, parse
 from .cluster import CLUSTERS, NODES_MAX, super_names
 from .disk.store import FILES
 from .text import Problem, plain
-from .workload import JETSTREAM_RATE, MESSAGES_MAX, Load
+from .workload import CHUNK_BYTES, CHUNKS, JETSTREAM_RATE, MESSAGES_MAX, Load
 
 NODE_FAULTS = ("kill", "pause", "lame_duck", "restart")
 LINK_FAULTS = ("cut", "silence", "delay", "slow")
 DRIVE_FAULTS = ("power_cut", "full", "slow_disk")
 FILE_FAULTS = ("flip", "cut_file")
-DISK_FAULTS = (*DRIVE_FAULTS, *FILE_FAULTS, "wipe")
+DISK_FAULTS = (*DRIVE_FAULTS, *FILE_FAULTS, "wipe", "copy_store", "old_store")
 STEPS = ("lead", "scale", "remove_peer", "remove_server")  # requests to JetStream
-KINDS = (*NODE_FAULTS, *LINK_FAULTS, *DISK_FAULTS, *STEPS)
+KINDS = (*NODE_FAULTS, *LINK_FAULTS, *DISK_FAULTS, *STEPS, "clock", "fail")
+INSTANT = ("restart", "copy_store", "fail", *STEPS)
 REPLICAS_MAX = 5
 # The command that takes a fault back, on nodes of the user's own.
 UNDO = {"kill": "start", "lame_duck": "start", "pause": "resume", **dict.fromkeys(LINK_FAULTS, "heal")}
@@ -27,12 +29,14 @@ FAULTS_MAX = 1000
 FILE_MAX = 4 << 20
 SECONDS_MAX = 4 * 3600
 DELAY_MAX = 10
+SHIFT_MAX = 3650 * 86400
+FAILURES_MAX = 100
 RATE_MAX = 20_000
 BYTES_MAX = 100_000_000  # a second
 STORED_MAX = 2_000_000_000
 TAIL_SECONDS = 5  # of load after the last fault, when nothing else is said
 
-_SPAN = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|min|m|h)")
+_SPAN = re.compile(r"(-?\d+(?:\.\d+)?)\s*(ms|s|min|m|h)")
 _UNIT = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600}
 _SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([KM]?)B?(?:/s)?")
 
@@ -49,15 +53,18 @@ class Fault:
     files: str = ""
     replicas: int = 0
     may_fail: bool = False
+    shift: float = 0  # of the clock, in seconds
+    actor: str = ""
+    times: int = 1
 
     @property
     def is_instant(self) -> bool:
         """It leaves nothing to take back."""
-        return self.kind in ("restart", *STEPS) or (self.kind in FILE_FAULTS and self.lasts is None)
+        return self.kind in INSTANT or (self.kind in FILE_FAULTS and self.lasts is None)
 
     @property
     def stops_nodes(self) -> bool:
-        return self.kind in ("kill", "lame_duck", "power_cut", "wipe", *FILE_FAULTS) and not self.is_instant
+        return self.kind in ("kill", "lame_duck", "power_cut", "wipe", "old_store", *FILE_FAULTS) and not self.is_instant
 
     @property
     def destroys(self) -> bool:
@@ -73,7 +80,9 @@ class Fault:
 
     def __str__(self) -> str:
         more = {"restart": f" with {self.server}" if self.server else "", "delay": f" by {self.delay * 1000:g} ms",
-                "slow": f" to {self.rate / 1000:g} KB/s", "slow_disk": f" by {self.delay * 1000:g} ms",
+                "slow": f" to {self.rate / 1000:g} KB/s" + (f" and by {self.delay * 1000:g} ms" if self.delay else ""),
+                "slow_disk": f" by {self.delay * 1000:g} ms", "clock": f" by {self.shift:+,.10g} s",
+                "fail": f" ({self.actor}, {self.times} times)" if self.times > 1 else f" ({self.actor})",
                 "scale": f"to {self.replicas}"}.get(self.kind, f" ({self.files})" if self.files else "")
         return f"{self.kind.replace('_', ' ')} {(' | ' if self.kind in LINK_FAULTS else ', ').join(self.nodes)}{more}"
 
@@ -101,6 +110,7 @@ class Expect:
     failed_requests: int | None = None
     redeliveries: int | None = None
     served_within: float | None = None
+    in_order: bool = True
 
 
 @dataclass(frozen=True)
@@ -148,7 +158,7 @@ class Reader:
             raise Problem(f"{self.where}: {key} is from 1 to {REPLICAS_MAX}")
         return value or 0
 
-    def span(self, key: str, default: float | None = None) -> float | None:
+    def span(self, key: str, default: float | None = None, least: float = 0, most: float = SECONDS_MAX) -> float | None:
         """Seconds of "250ms", "2s", "1.5min" or a plain number of seconds."""
         value = self.take(key, (str, int, float), default)
         if value is default:
@@ -156,8 +166,8 @@ class Reader:
         match = _SPAN.fullmatch(value) if isinstance(value, str) else None
         if match:
             value = float(match[1]) * _UNIT[match[2]]
-        if isinstance(value, str) or not 0 <= value <= SECONDS_MAX:
-            raise Problem(f'{self.where}: {key} is a time such as "250ms", "2s" or "1min", at most 4 h')
+        if isinstance(value, str) or not least <= value <= most:
+            raise Problem(f'{self.where}: {key} is a time such as "250ms", "2s" or "1min", at most {most / 3600:g} h')
         return float(value)
 
     def size(self, key: str, default: str, least: int, most: int) -> int:
@@ -232,14 +242,8 @@ def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
     top.done()
     if own and sync_always:
         raise Problem("sync_always is for local nodes; your own have their configuration")
-    for fault in faults:
-        if own and fault.destroys:
-            raise Problem(f"{fault}: that is for local nodes, whose stores the tool has created. On your own, put it into a `kill` command")
-        if fault.kind in (*DISK_FAULTS, *STEPS) and not load.stored:
-            raise Problem(f"{fault} needs a workload with jetstream, work_queue or kv")
-        if fault.kind == "remove_server" and len(nodes) == 1:
-            raise Problem(f"{fault}: it is the only one")
-    if load.stored * load.stored_size * seconds > STORED_MAX:
+    check_faults(faults, load, nodes, bool(own))
+    if (load.stored * load.stored_size + load.objects * CHUNKS * CHUNK_BYTES) * seconds > STORED_MAX:
         raise Problem(f"that load would store more than {STORED_MAX / 1e9:g} GB on a node: lower its rates or stored_size")
     if seconds <= last:
         raise Problem(f"duration: the last fault begins or ends after {last:g} s; leave time to recover from it")
@@ -249,13 +253,29 @@ def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
     return Scenario(nodes, own, max(1, seeds), login, load, faults, expect, seconds, is_super, sync_always, damage_seed)
 
 
+def check_faults(faults: list[Fault], load: Load, nodes: list[str], own: bool) -> None:
+    for fault in faults:
+        if own and fault.destroys:
+            raise Problem(f"{fault}: that is for local nodes, whose stores the tool has created. On your own, put it into a `kill` command")
+        if (fault.kind in (*DISK_FAULTS, *STEPS) or fault.actor in ("stream", "meta")) and not load.stored:
+            raise Problem(f"{fault} needs a workload with jetstream, work_queue, kv or objects")
+        if fault.kind == "remove_server" and len(nodes) == 1:
+            raise Problem(f"{fault}: it is the only one")
+        if own and fault.kind in ("clock", "fail"):
+            raise Problem(f"{fault}: that is for local nodes. On your own, put it into a `pause` or `restart` command")
+        if fault.actor == "consumer" and not load.work_queue:
+            raise Problem(f"{fault} needs a workload with work_queue")
+        if fault.kind == "old_store" and set(fault.nodes) - {n for f in faults if f.kind == "copy_store" and f.at < fault.at for n in f.nodes}:
+            raise Problem(f"{fault} needs an earlier copy_store of the same node")
+
+
 def read_load(load: Reader, jetstream: bool) -> Load:
     if {"core", "stream"} <= load.table.keys():
         raise Problem("workload: stream is another name for core; JetStream's messages are jetstream = N")
     plain_kind = "stream" if "stream" in load.table else "core"
     stream, requests, queue, stored = (load.number(kind, 0, RATE_MAX) for kind in (plain_kind, "requests", "queue", "jetstream"))
     stored = stored or (JETSTREAM_RATE if jetstream else 0)
-    work_queue, kv = (load.number(kind, 0, RATE_MAX) for kind in ("work_queue", "kv"))
+    work_queue, kv, objects = (load.number(kind, 0, RATE_MAX) for kind in ("work_queue", "kv", "objects"))
     replicas, direct_gets = load.replicas("replicas"), load.take("direct_gets", bool, False)
     stored_size = load.size("stored_size", "0", 0, 512 << 10)
     clients = load.take("clients", str, "stay")
@@ -264,13 +284,13 @@ def read_load(load: Reader, jetstream: bool) -> Load:
     load.done()
     if (stream + requests + queue) * size > BYTES_MAX:
         raise Problem(f"workload: at most {BYTES_MAX / 1e6:.0f} MB a second")
-    if not stream + requests + queue + stored + work_queue + kv:
-        raise Problem("workload needs messages: core, requests, queue, jetstream, work_queue or kv")
+    if not stream + requests + queue + stored + work_queue + kv + objects:
+        raise Problem("workload needs messages: core, requests, queue, jetstream, work_queue, kv or objects")
     if clients not in ("stay", "move"):
         raise Problem('workload: clients is "stay" (each at its node) or "move" (to the next node when theirs is gone)')
     if not re.fullmatch(r"[\w-]+(\.[\w-]+)*", subject) or len(subject) > 100:
         raise Problem("workload: subject is the beginning of a subject, without wildcards")
-    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size)
+    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size, objects)
 
 
 def read_expect(expect: Reader) -> Expect:
@@ -283,7 +303,7 @@ def read_expect(expect: Reader) -> Expect:
     linearizable, replicas_agree = (expect.take(key, bool, not lost_pubacks) for key in ("linearizable", "replicas_agree"))
     found = Expect(duplicates, out_of_order, lost_without_fault, lost, recovery, lost_pubacks, expect.take("repeated_after_ack", int, 0),
                    linearizable, replicas_agree, expect.take("failed_requests", int), expect.take("redeliveries", int),
-                   expect.span("served_within"))
+                   expect.span("served_within"), expect.take("in_order", bool, not lost_pubacks))
     expect.done()
     return found
 
@@ -349,9 +369,9 @@ def read_fault(fault: Reader, nodes: list[str], clusters: tuple[str, ...]) -> Fa
     at = fault.span("at")
     if at is None:
         raise Problem(f'{fault.where} needs a time: at = "2s"')
-    lasts = fault.span("for") if kind not in ("restart", *STEPS) else None
+    lasts = fault.span("for") if kind not in INSTANT else None
     server = fault.take("server", str) if kind == "restart" else None
-    delay = fault.span("by", 0.1) if kind in ("delay", "slow_disk") else 0
+    delay = fault.span("by", 0 if kind == "slow" else 0.1) if kind in ("delay", "slow", "slow_disk") else 0
     if delay and delay > DELAY_MAX:
         raise Problem(f"{fault.where}: by is at most {DELAY_MAX} s" + ("; silence holds everything back" if kind == "delay" else ""))
     rate = fault.size("to", "64KB/s", 1000, 1_000_000_000) if kind == "slow" else 0
@@ -359,5 +379,13 @@ def read_fault(fault: Reader, nodes: list[str], clusters: tuple[str, ...]) -> Fa
     if kind in FILE_FAULTS and files not in FILES:
         raise Problem(f"{fault.where}: files is one of {', '.join(FILES)}")
     may_fail = kind in STEPS and fault.take("may_fail", bool, False)
+    shift = fault.span("by", None, -SHIFT_MAX, SHIFT_MAX) if kind == "clock" else 0
+    if kind == "clock" and not shift:
+        raise Problem(f'{fault.where}: clock needs a shift, such as by = "48h" or "-3min"')
+    actor, times = (fault.take("actor", str), fault.take("times", int, 1)) if kind == "fail" else ("", 1)
+    if kind == "fail" and actor not in ACTORS:
+        raise Problem(f"{fault.where}: actor is one of {', '.join(ACTORS)}")
+    if not 1 <= times <= FAILURES_MAX:
+        raise Problem(f"{fault.where}: times is from 1 to {FAILURES_MAX}")
     fault.done()
-    return Fault(kind, named, at, lasts, server, delay or 0, rate, files, replicas, may_fail)
+    return Fault(kind, named, at, lasts, server, delay or 0, rate, files, replicas, may_fail, shift or 0, actor, times)

@@ -28,6 +28,7 @@ SETTLE_SECONDS = 2  # for the last messages to arrive
 SEND_SECONDS = 10  # a server may make publishers wait
 JOIN_SECONDS = SEND_SECONDS + 1
 JETSTREAM_RATE = 100  # messages a second of --jetstream
+CHUNKS, CHUNK_BYTES = 8, 256  # of an object
 FLOW_SECONDS = 15  # until messages pass on all paths
 
 
@@ -79,10 +80,11 @@ class Load:
     replicas: int = 0  # 0: three where that can be had, else one
     direct_gets: bool = False
     stored_size: int = 0
+    objects: float = 0  # puts
 
     @property
     def stored(self) -> float:
-        return self.jetstream + self.work_queue + self.kv
+        return self.jetstream + self.work_queue + self.kv + self.objects * (CHUNKS + 1)
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,6 @@
 """Local nodes whose stores this run has created, so that their disks may fail."""
 
+import contextlib
 import signal
 import subprocess
 from pathlib import Path
@@ -23,6 +24,7 @@ class DiskNodes(LocalNodes):
         super().__init__(scenario, servers, folder)
 
     def prepare(self, scenario: Scenario) -> None:
+        super().prepare(scenario)
         for node in self.cluster.nodes:
             kinds = {fault.kind for fault in scenario.faults if node.name in fault.nodes}
             if not node.jetstream and kinds & set(DISK_FAULTS):
@@ -67,6 +69,11 @@ class DiskNodes(LocalNodes):
     def strike(self, name: str, fault: Fault) -> str:
         if fault.kind == "power_cut":
             return f"{name} lost {count(self.drives[name].cut_power(), 'unsynced byte')}"
+        if fault.kind == "copy_store":
+            process = self.cluster.node(name).process
+            with process.frozen(STOP_SECONDS) if process else contextlib.nullcontext():
+                self.stores[name].take_copy()
+                return f"{name}: {count(len(self.stores[name].files()), 'file')}"
         if fault.kind == "full":
             self.drives[name].refused = 0
             self.drives[name].set_full(True)
@@ -74,6 +81,8 @@ class DiskNodes(LocalNodes):
             self.drives[name].delayed, self.drives[name].delay = 0, fault.delay
         elif fault.kind == "wipe":
             self.stores[name].wipe()
+        elif fault.kind == "old_store":
+            self.stores[name].put_copy_back()
         else:
             places = self.stores[name].damage(fault.files, cut=fault.kind == "cut_file")
             return f"{name}: " + ", ".join(places[:5]) + (" ..." if len(places) > 5 else "")

@@ -5,6 +5,7 @@ import fnmatch
 import os
 import random
 import shutil
+import tempfile
 
 from ..text import Problem
 
@@ -26,6 +27,7 @@ class Store:
         os.mkdir(path, 0o700)
         self.path = os.path.realpath(path)
         self.random = random.Random(seed)
+        self.copy = ""
 
     def has(self, real_path: str) -> bool:
         return real_path == self.path or real_path.startswith(self.path + "/")
@@ -54,6 +56,17 @@ class Store:
         if not places:
             raise Problem(f'{self.path} has no files of the kind "{kind}" to damage: has the node a replica, and has it written them yet?')
         return places
+
+    def take_copy(self) -> None:
+        """Replaces the copy before it."""
+        if self.copy:
+            shutil.rmtree(self.copy)
+        self.copy = tempfile.mkdtemp(prefix=os.path.basename(self.path) + ".copy-", dir=os.path.dirname(self.path))
+        shutil.copytree(self.path, self.copy, symlinks=True, dirs_exist_ok=True)
+
+    def put_copy_back(self) -> None:
+        shutil.rmtree(self.path)
+        shutil.copytree(self.copy, self.path, symlinks=True)
 
     def wipe(self) -> None:
         shutil.rmtree(self.path)

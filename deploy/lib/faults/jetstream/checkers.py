@@ -38,6 +38,11 @@ def differences(one: Mapping[int, int], other: Mapping[int, int]) -> list[int]:
     return sorted(sequence for sequence in one.keys() | other.keys() if one.get(sequence) != other.get(sequence))
 
 
+def overtaken(publishes: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Of one client's confirmed publishes, as connection and sequence in the order of sending: the neighbours that changed places."""
+    return [(a, b) for (one, a), (other, b) in itertools.pairwise(publishes) if one == other and b < a]
+
+
 def came_again(deliveries: Iterable[Delivery], confirmations: Iterable[tuple[str, float]]) -> list[str]:
     """Jobs that a pull got although their ack was confirmed before it. An earlier pull's delivery may just have been under way."""
     first = dict(sorted(confirmations, reverse=True))

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from raw_client import RawClient, pub
 
 from ..workload import BEHIND_MAX, MESSAGES_MAX, SETTLE_SECONDS, TICK, Member, Workload
+from . import checkers
 from .api import Message
 
 CAUSES_MAX = 10
@@ -78,6 +79,7 @@ class Publisher(Requester):
         super().__init__(load, node, role, rate)
         self.subject = f"{load.prefix}.{role}.{node}"
         self.sequences = array("Q")  # 0 without a PubAck
+        self.connections = array("L")  # on which each was sent
 
     def label(self, number: int) -> str:
         return f"{self.node}/{number}"
@@ -89,7 +91,12 @@ class Publisher(Requester):
         """Numbers and their sequences."""
         return ((number, sequence) for number, sequence in enumerate(self.sequences) if sequence)
 
+    def overtaken(self) -> list[str]:
+        pairs = checkers.overtaken((self.connections[number], sequence) for number, sequence in self.acknowledged())
+        return [f"the client of {self.node} sent sequence {a} before {b}" for a, b in pairs]
+
     def request(self, number: int, reply: str) -> bytes:
+        self.connections.append(self.connection)
         self.sequences.append(0)
         return pub(self.subject, self.body(number), reply)
 

@@ -14,6 +14,20 @@ from .trial import Tally, Trial, some
 IN_FLIGHT = 50
 
 
+def last_sequence(session: Session, stream: str, clients: int) -> int:
+    return min(int(session.ask(f"STREAM.INFO.{stream}")["state"]["last_seq"]), MESSAGES_MAX * clients)
+
+
+def messages_of(session: Session, stream: str, last: int) -> Iterator[tuple[int, str, bytes]]:
+    """Sequences, subjects and bodies."""
+    for start in range(1, last + 1, IN_FLIGHT):
+        sequences = range(start, min(start + IN_FLIGHT, last + 1))
+        answers = session.request_all(f"$JS.API.STREAM.MSG.GET.{stream}", [b'{"seq":%d}' % n for n in sequences], (NO_MESSAGE,))
+        for n, answer in zip(sequences, answers, strict=True):
+            if message := answer.get("message"):
+                yield n, message.get("subject", ""), base64.b64decode(message.get("data", ""))
+
+
 class StreamTrial(Trial):
     key, title = "jetstream", "JetStream"
     clients: Sequence[Publisher]
@@ -33,13 +47,8 @@ class StreamTrial(Trial):
         return ((sequence, hash(client.body(number))) for client in self.clients for number, sequence in client.acknowledged())
 
     def read(self, session: Session, server: str) -> None:
-        last = min(session.ask(f"STREAM.INFO.{self.name}")["state"]["last_seq"], MESSAGES_MAX * len(self.clients))
-        content = {}
-        for start in range(1, last + 1, IN_FLIGHT):
-            sequences = range(start, min(start + IN_FLIGHT, last + 1))
-            answers = session.request_all(f"$JS.API.STREAM.MSG.GET.{self.name}", [b'{"seq":%d}' % n for n in sequences], (NO_MESSAGE,))
-            content.update({n: hash(base64.b64decode(answer["message"].get("data", "")))
-                            for n, answer in zip(sequences, answers, strict=True) if "message" in answer})
+        last = last_sequence(session, self.name, len(self.clients))
+        content = {n: hash(body) for n, _, body in messages_of(session, self.name, last)}
         self.lost.update(checkers.lost(self.promises(), content))
         self.doubles.update(checkers.doubles(content))
         other, its_last, its_content = self.first = self.first or (server, last, content)
@@ -53,4 +62,5 @@ class StreamTrial(Trial):
         tally.contradictions = checkers.not_linearizable([checkers.Operation("write", client.sent[number], client.served[number], sequence)
                                                           for client in self.clients for number, sequence in client.acknowledged()])
         tally.contradictions += [f"the message at sequence {n} was sent once and is stored twice" for n in sorted(self.doubles)]
+        tally.overtaken = [found for client in self.clients for found in client.overtaken()]
         tally.summary = tally.pubacks("message", "sequences")

@@ -41,6 +41,7 @@ class Tally:
     came_again: list[str] = field(default_factory=list)
     redeliveries: int = 0
     contradictions: list[str] = field(default_factory=list)
+    overtaken: list[str] = field(default_factory=list)
 
     def pubacks(self, noun: str, where: str) -> str:
         return (f"{count(self.requests, noun)}, {count(self.served, 'PubAck')}, {len(self.lost):,} of them lost"

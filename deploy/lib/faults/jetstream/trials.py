@@ -14,6 +14,7 @@ from . import groups
 from .api import NO_STREAM, Api, Session, Unavailable
 from .clients import LeaderWatcher
 from .key_value import KeyValueTrial
+from .objects import ObjectTrial
 from .stream import StreamTrial
 from .trial import Tally, Trial
 from .work_queue import WorkQueueTrial
@@ -39,7 +40,7 @@ class Trials:
         self.replicas = load.replicas
         self.api = Api(workload.nodes, workload.prefix)
         self.servers = server_names(workload.nodes)
-        kinds = ((StreamTrial, load.jetstream), (WorkQueueTrial, load.work_queue), (KeyValueTrial, load.kv))
+        kinds = ((StreamTrial, load.jetstream), (WorkQueueTrial, load.work_queue), (KeyValueTrial, load.kv), (ObjectTrial, load.objects))
         self.planned: list[Trial] = [kind(workload, rate) for kind, rate in kinds if rate]
         self.running: list[Trial] = []
         self.watchers: list[LeaderWatcher] = []

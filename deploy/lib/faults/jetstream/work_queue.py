@@ -135,5 +135,6 @@ class WorkQueueTrial(Trial):
         confirmations = [confirmation for worker in self.workers for confirmation in worker.confirmations]
         tally.came_again = checkers.came_again(deliveries, confirmations)
         tally.redeliveries = checkers.repeated(deliveries)
+        tally.overtaken = [found for client in self.clients for found in client.overtaken()]
         tally.summary = (f"{tally.pubacks('job', 'jobs')}\n       {len(deliveries):,} deliveries, {tally.redeliveries:,} repeated; "
                          f"{len(confirmations):,} acks confirmed, {len(tally.came_again):,} of these jobs came again")
