@@ -11,8 +11,8 @@ void run_phase(std::span<commit_entry> entries, Step step) {
   for (commit_entry& one : entries) {
     std::optional<error>& failure = one.lane->failure;
     if (failure) one.how = *failure;
-    if (one.how && one.messages != nullptr) one.how = step(*one.messages);
-    if (one.how && one.consumers != nullptr) one.how = step(*one.consumers);
+    if (one.how && one.messages != nullptr) one.how = step(*one.messages, *one.lane);
+    if (one.how && one.consumers != nullptr) one.how = step(*one.consumers, *one.lane);
     if (!one.how && !failure) failure = one.how.error();
   }
 }
@@ -27,6 +27,9 @@ void offer_all(std::span<commit_entry> entries, journal& shared, bool is_used) {
   }
   shared.commit();
 }
+
+void be_frugal(write_job& job) { job.be_frugal(); }
+void be_frugal(consumer_job& /*job*/) {}
 
 /// Messages that were on their way when the disk ran full must not use up the spare file's room.
 bool admit_late(write_job& job, disk_reserve& reserve) {
@@ -47,17 +50,19 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   for (commit_entry& one : entries)
     if (one.lane->failure) one.how = *one.lane->failure;
 
-  run_phase(entries, [&](auto& job) -> result<void> {
-    if (reserve != nullptr && reserve->is_full() && !admit_late(job, *reserve))
+  run_phase(entries, [&](auto& job, const commit_lane& lane) -> result<void> {
+    if (reserve != nullptr && reserve->is_full() && !admit_late(job, *reserve) && !lane.is_replica)
       return error{errc::limit_exceeded, "no space left on the disk"};
     auto done = job.write();
     const bool has_room = (is_no_space(done) || job.disk_is_full()) && make_room();
-    return has_room && job.may_use_reserve() ? job.write() : done;
+    if (!has_room || !(job.may_use_reserve() || (lane.is_replica && !done))) return done;
+    be_frugal(job);
+    return job.write();
   });
   if (shared != nullptr) offer_all(entries, *shared, reserve == nullptr || !reserve->is_full());
 
   bool lacks_space = false;
-  run_phase(entries, [&](auto& job) {
+  run_phase(entries, [&](auto& job, const commit_lane& /*lane*/) {
     auto done = job.sync();
     lacks_space = lacks_space || is_no_space(done);
     if (!done && shared != nullptr) shared->distrust_files();
@@ -66,7 +71,7 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   if (lacks_space) make_room();
   if (shared != nullptr && shared->is_distrusted()) (void)shared->clear();
 
-  run_phase(entries, [&](auto& job) {
+  run_phase(entries, [&](auto& job, const commit_lane& /*lane*/) {
     auto done = job.finish();
     if (is_no_space(done)) make_room();
     return done;

@@ -18,6 +18,9 @@ namespace troupe::storage {
 struct commit_lane {
   /// Of the first entry that failed. All later ones are left out, and get this error.
   std::optional<error> failure;
+  /// Its messages are committed in their group. No removal can pass them, so they may use the
+  /// reserve too.
+  bool is_replica = false;
 };
 
 /// The disk work of one turn of a stream. Either job may be null.

@@ -29,6 +29,7 @@ troupe_list(TROUPE_THOROUGH wire
   replicated.stream_rules replicated.stream_differential replicated.consumers_alike replicated.consumers_large
   replicated.mirrors replicated.feature_flags replicated.reload_jetstream replicated.jetstream_accounts
   replicated.jetstream_api replicated.consumers_push)
+troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH service package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas)
 troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)

@@ -101,7 +101,8 @@ raft::node_facts configured_facts(const node_context& node) {
 /// nullptr: the node cannot join a JetStream cluster.
 std::shared_ptr<jetstream::cluster_tools>
 make_cluster_tools(const jetstream_service::environment& env,
-                   const std::shared_ptr<node_storage>& opened) {
+                   const std::shared_ptr<node_storage>& opened,
+                   const std::shared_ptr<jetstream::usage_meter>& usage) {
   const node_storage& storage = *opened;
   node_context& node = *env.context;
   const node_policy_ptr policy = node.policy();
@@ -130,11 +131,15 @@ make_cluster_tools(const jetstream_service::environment& env,
   network.level = tools->level;
   network.facts.has_streams = !storage.directory->streams().empty();
   network.check_log = [log = storage.log] { return log->health(); };
-  network.check_reluctance = [weak = std::weak_ptr(opened), log = storage.log,
-                              is_lame_duck = tools->is_lame_duck] {
+  tools->is_disk_full = [weak = std::weak_ptr(opened)] {
     const auto store = weak.lock();
+    return store && store->reserve->is_full();
+  };
+  network.check_reluctance = [is_disk_full = tools->is_disk_full, log = storage.log, usage,
+                              is_lame_duck = tools->is_lame_duck] {
     return (*is_lame_duck ? 1U : 0U) | (log->health().is_full ? 2U : 0U)
-           | (store && store->reserve->is_full() ? 4U : 0U);
+           | (is_disk_full() || usage->disk.is_exceeded() ? 4U : 0U)
+           | (usage->memory.is_exceeded() ? 8U : 0U);
   };
   network.on_failure = env.on_failure;
   tools->network = std::make_shared<raft::raft_network>(std::move(network));
@@ -199,7 +204,9 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   const config::jetstream_options& js = policy->options->js;
   jetstream::manager_parts parts;
   parts.system = env.system;
-  const auto cluster = make_cluster_tools(env, storage);
+  parts.catalog = std::make_shared<jetstream::stream_catalog>();
+  parts.catalog->usage->disk.volume = storage->disk_space.volume;
+  const auto cluster = make_cluster_tools(env, storage, parts.catalog->usage);
   const auto has_open_border = [context = env.context](const std::string& account) {
     const auto options = context->policy()->options;
     const auto fallback = options->default_js_domain.find(account);
@@ -213,7 +220,6 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
                               cluster ? cluster->self : raft::node_id{},
                               cluster ? cluster->level : shared_level{}, has_open_border},
       js);
-  parts.catalog = std::make_shared<jetstream::stream_catalog>();
   parts.tools = make_stream_tools(*policy->options, env, storage, cluster);
   parts.facts = make_stream_facts(*policy, cluster_of(node));
   parts.storage = std::move(storage);
@@ -450,6 +456,17 @@ std::shared_ptr<jetstream::migration_node> jetstream_service::migration() const 
 std::shared_ptr<jetstream::operator_bus> jetstream_service::operator_bus() const {
   const auto now = running();
   return now && !now->finishing ? now->tools.operators : nullptr;
+}
+
+std::string jetstream_service::log_failure() const {
+  const auto now = running();
+  if (!now || now->finishing || !now->parts.storage->log) return {};
+  return now->parts.storage->log->health().failure;
+}
+
+std::shared_ptr<jetstream::usage_meter> jetstream_service::usage() const {
+  const auto now = running();
+  return now ? now->parts.catalog->usage : nullptr;
 }
 
 bool jetstream_service::is_finished() const {

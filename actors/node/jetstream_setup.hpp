@@ -29,6 +29,7 @@ class migration_node;
 class operator_bus;
 struct node_storage;
 struct storage_setup;
+struct usage_meter;
 enum class node_phase : std::uint8_t;
 } // namespace jetstream
 
@@ -69,6 +70,10 @@ public:
   std::shared_ptr<jetstream::operator_bus> operator_bus() const;
   /// From its JetStream cluster. JetStream is off then, although the options have it.
   bool is_removed() const { return *is_removed_; }
+  /// Empty unless the log of the replicas has failed, which only a restart repairs.
+  std::string log_failure() const;
+  /// Of the server's limits; nullptr without JetStream.
+  std::shared_ptr<jetstream::usage_meter> usage() const;
 
   /// Has all streams write what they have, and end. May be called repeatedly.
   void finish() const;

@@ -105,6 +105,7 @@ public:
   result<observe::gateway_snapshot> gateways(observe::routed_interest what);
   result<observe::leaf_snapshot> leafs(observe::routed_interest what);
   bool is_removed_from_jetstream() const;
+  std::string jetstream_log_failure() const;
   /// nullptr: the node is in no JetStream cluster.
   std::shared_ptr<jetstream::migration_node> migration() const;
   /// nullptr without JetStream.

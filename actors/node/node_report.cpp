@@ -90,6 +90,8 @@ std::shared_ptr<jetstream::operator_bus> node::operator_bus() const {
 
 bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(); }
 
+std::string node::jetstream_log_failure() const { return p_->jetstream->log_failure(); }
+
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
   return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();
 }

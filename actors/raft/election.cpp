@@ -92,6 +92,7 @@ void election::advance(node_id gone, core_time now) {
   if (now < due_) return;
   awaited_ = {};
   due_ = now + retry_delay();
+  if (now < abstains_until_) return;
   // While its own vote is not durable, another term would only add a write.
   if (may_campaign() && (votes_.empty() || context_.log.has_kept_promises())) poll(now);
 }

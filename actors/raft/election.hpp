@@ -39,6 +39,7 @@ public:
   void on_hello(node_id from);
   /// An obstacle to a campaign has gone.
   void hurry(core_time now);
+  void abstain(core_time until) { abstains_until_ = until; }
 
 private:
   struct ballot {
@@ -63,6 +64,7 @@ private:
   member_context& context_;
   ballots pre_votes_, votes_;
   core_time due_ = never;
+  core_time abstains_until_ = core_time::min();
   core_time voted_at_ = never; // for another member, while that vote is being written
   node_id awaited_{};          // the preferred leader, until the first pre-vote
   unsigned attempts_ = 0;

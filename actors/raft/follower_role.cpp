@@ -43,6 +43,11 @@ bool follower_role::matches(log_position previous) const {
   return previous.index <= log.committed() || log.tail().holds(previous);
 }
 
+bool follower_role::admits(const log_entry& entry) const {
+  return entry.kind != entry_kind::command || !entry.body || !context_.admits
+         || context_.admits(*entry.body);
+}
+
 void follower_role::refuse(const append_request& append) {
   const log_position previous = append.previous;
   refusal_ = {previous.index, context_.log.tail().last_within({previous.index - 1, previous.term})};
@@ -60,21 +65,30 @@ void follower_role::on_append(append_request append, core_time now) {
   round_ = std::max(round_, append.round);
   held_by_all_ = append.held_by_all;
   owes_answer_ |= append.wants_answer;
+  progress_ = {log.term(), append.commit, append.last};
   if (append.is_established && !first_commit_) first_commit_ = append.commit;
   if ((log.is_in_doubt() && !take_notice(append.doubt)) || log.checkpoint().is_receiving) {
     owes_answer_ = true;
     return;
   }
+  if (declined_) log.commit_through(std::min({append.commit, matched_, log.last().index}));
   if (!matches(append.previous)) return refuse(append);
   // No leader sends so much beyond an ack; the next append finds the gap.
   if (log.tail().weight(log.durable(), log.last().index) > context_.limits.unapplied)
     append.entries.clear();
-  matched_ = std::max(matched_, append.previous.index + append.entries.size());
+  log_index taken = append.previous.index + append.entries.size();
   for (log_entry& entry : append.entries) {
     if (entry.at.index <= log.committed() || log.tail().holds(entry.at)) continue;
     if (entry.at.index <= log.last().index) log.cut_after(entry.at.index - 1);
+    if (!admits(entry)) {
+      taken = entry.at.index - 1;
+      declined_ = std::move(entry);
+      break;
+    }
+    declined_.reset();
     log.append(std::move(entry));
   }
+  matched_ = std::max(matched_, taken);
   if (refusal_ && refusal_->previous <= matched_) refusal_.reset();
   log.commit_through(std::min({append.commit, matched_, log.last().index}));
 }
@@ -94,6 +108,10 @@ void follower_role::flush(bool may_ack) {
     log.end_doubt(doubt_ends_at_);
     owes_answer_ = true;
   }
+  if (declined_ && (is_receiving || admits(*declined_))) {
+    declined_.reset();
+    owes_answer_ = true;
+  }
   if (!log.has_kept_promises()) return;
   const log_index ready =
       context_.rules.syncs_before_ack ? std::min(matched_, log.durable()) : matched_;
@@ -103,9 +121,11 @@ void follower_role::flush(bool may_ack) {
   }
   owes_answer_ |= std::exchange(told_, context_.reluctant) != context_.reluctant;
   if (!std::exchange(owes_answer_, false)) return;
+  // A refusal would have the leader send the declined entries again, without a pause.
+  const auto refusal = declined_ ? std::nullopt : std::exchange(refusal_, std::nullopt);
   context_.send(leader_,
                 append_answer{leader_start_, matched_, acked_, log.tail().position(log.committed()),
-                              round_, is_receiving, std::exchange(refusal_, std::nullopt), told_});
+                              round_, is_receiving, refusal, told_});
 }
 
 } // namespace troupe::raft

@@ -13,6 +13,12 @@ namespace troupe::raft {
 /// Whether the append differs from an entry that the log knows to be committed.
 bool contradicts_commit(const member_log& log, const append_request& append, term_number term);
 
+/// Of a leader's log.
+struct leader_progress {
+  term_number term{};
+  log_index commit{}, last{};
+};
+
 class follower_role {
 public:
   follower_role(member_context& context, node_id leader, incarnation of)
@@ -26,6 +32,8 @@ public:
   log_index held_by_all() const { return held_by_all_; }
   /// The first commit index that the leader named after it had committed in its term.
   std::optional<log_index> first_commit() const { return first_commit_; }
+  leader_progress progress() const { return progress_; }
+  bool declines_entry() const { return declined_.has_value(); }
   /// No beat is missed before this time.
   core_time patient_until() const { return patient_until_; }
 
@@ -43,6 +51,7 @@ public:
 private:
   bool take_notice(const std::optional<doubt_notice>& notice);
   bool matches(log_position previous) const;
+  bool admits(const log_entry& entry) const;
   void refuse(const append_request& append);
 
   member_context& context_;
@@ -53,6 +62,8 @@ private:
   log_index doubt_ends_at_{}, members_since_{};
   std::optional<log_index> first_commit_;
   std::optional<append_refusal> refusal_;
+  std::optional<log_entry> declined_; // the next one, for which the owner has no room
+  leader_progress progress_;
   reluctance told_ = reluctance::none;
   std::uint64_t round_ = 0, silent_beats_ = 0;
   core_time patient_until_{};

@@ -152,6 +152,25 @@ public:
   /// An operator's rescue: it becomes the only voter. Entries that its log lacks are lost.
   void seize();
 
+  // Room.
+
+  /// A follower asks before it appends a command. Once that is declined it takes no further entry,
+  /// and asks again in each `advance`. It goes on answering, so its leader stays.
+  void set_admission(std::function<bool(std::string_view body)> admits) {
+    core_.set_admission(std::move(admits));
+  }
+  bool declines_entry() const { return core_.declines_entry(); }
+  /// Its own, or as of the last append; empty without a leader.
+  leader_progress progress_of_leader() const { return core_.progress_of_leader(); }
+  std::uint64_t unapplied_bytes() const {
+    return core_.log().tail().weight(applied().index, last().index);
+  }
+  std::uint64_t unlogged_bytes() const {
+    return core_.log().tail().weight(core_.log().durable(), last().index);
+  }
+  /// Before `advance`: resigns, and does not campaign for so long.
+  void abstain(core_time span) { core_.abstain(now() + span); }
+
   // Transfers: the owners of leader and follower exchange the state by notes.
 
   /// The leader's log does not reach back to this member's, or an earlier transfer has not ended.

@@ -307,6 +307,11 @@ bool raft_core::is_current() const {
   return has_caught_up_ && !log().is_in_doubt() && !needs_transfer() && has_leader();
 }
 
+leader_progress raft_core::progress_of_leader() const {
+  if (leader_) return {log().term(), log().committed(), log().last().index};
+  return follower_ && has_leader() ? follower_->progress() : leader_progress{};
+}
+
 std::vector<peer_status> raft_core::peers() const {
   std::vector<peer_status> all;
   context_.for_others([&](node_id node) {
@@ -392,6 +397,11 @@ std::uint64_t raft_core::begin_round() {
   invariant(is_leader());
   leader_->set_round(++round_);
   return round_;
+}
+
+void raft_core::abstain(core_time until) {
+  resign();
+  election_.abstain(until);
 }
 
 void raft_core::seize(core_time now) {

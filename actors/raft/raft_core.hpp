@@ -95,6 +95,12 @@ public:
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
 
   void set_reluctance(reluctance now) { context_.reluctant = now; }
+  void set_admission(std::function<bool(std::string_view)> admits) {
+    context_.admits = std::move(admits);
+  }
+  bool declines_entry() const { return follower_ && follower_->declines_entry(); }
+  leader_progress progress_of_leader() const;
+  void abstain(core_time until);
   void set_holders(std::vector<node_id> nodes) { context_.holders = std::move(nodes); }
   bool ignores(node_id node) const;
 

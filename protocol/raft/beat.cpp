@@ -18,6 +18,7 @@ struct beat_document {
   std::int64_t memory_room = 0, disk_room = 0;
   std::vector<std::uint64_t> hears;
   // The beats of release 0.1.0 lack these.
+  bool is_memory_full = false, is_disk_full = false;
   std::string release = "0.1.0";
   level_number domain_level = first_level;
   std::uint64_t run = 0, frames = 0;
@@ -68,6 +69,8 @@ struct json_record<beat_document> {
       field_if<&beat_document::is_outpost>("outpost"),
       field_if<&beat_document::memory_room>("memory_room"),
       field_if<&beat_document::disk_room>("disk_room"),
+      field_if<&beat_document::is_memory_full>("memory_full"),
+      field_if<&beat_document::is_disk_full>("disk_full"),
       field_if<&beat_document::hears>("hears"),
       field_if<&beat_document::run>("run"),
       field_if<&beat_document::frames>("frames"),
@@ -95,6 +98,8 @@ std::string write_beat(const beat& from) {
                     .memory_room = from.facts.memory_room,
                     .disk_room = from.facts.disk_room,
                     .hears = {},
+                    .is_memory_full = from.facts.is_memory_full,
+                    .is_disk_full = from.facts.is_disk_full,
                     .release = from.release,
                     .domain_level = from.facts.domain_level};
   for (const incarnation peer : from.hears)
@@ -128,6 +133,8 @@ std::optional<beat> read_beat(std::string_view payload) {
   for (const std::uint64_t peer : in.hears)
     out.hears.push_back(incarnation{peer});
   if (!read_store_marks(in, out)) return std::nullopt;
+  out.facts.is_memory_full = in.is_memory_full;
+  out.facts.is_disk_full = in.is_disk_full;
   return out;
 }
 

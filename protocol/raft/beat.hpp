@@ -27,6 +27,8 @@ struct node_facts {
   std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
   bool is_outpost = false;                     // it extends the JetStream of a hub, or may do so
   level_number domain_level = first_level;     // at which it writes
+  /// At its limit: it takes no new replicas of that kind.
+  bool is_memory_full = false, is_disk_full = false;
   bool operator==(const node_facts&) const = default;
 };
 

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -22,6 +23,7 @@
 #include "storage/files/file_system.hpp"
 #include "storage/log/log_format.hpp"
 #include "storage/log/log_part.hpp"
+#include "storage/volume_gauge.hpp"
 
 namespace troupe::storage {
 
@@ -34,6 +36,10 @@ struct log_options {
   size_t parts_kept = 8;
   /// Hears of damage that a read finds, on the thread of the read.
   std::function<void(const std::string& finding)> on_damage{};
+  /// The log keeps it up to date, and while it is short retires all parts that it can.
+  std::shared_ptr<volume_gauge> volume{};
+  /// In each tick of a full log; may free space.
+  std::function<void()> on_full{};
 };
 
 class log_directory {

@@ -27,13 +27,13 @@ bool log_retirement::is_wasteful(std::span<const part_usage> parts) const {
   return bytes > 2 * needed + std::min<uint64_t>(part_bytes_, 1 << 20);
 }
 
-uint64_t log_retirement::oldest_to_keep(std::span<const part_usage> parts,
-                                        uint64_t most_copied) const {
+uint64_t log_retirement::oldest_to_keep(std::span<const part_usage> parts, uint64_t most_copied,
+                                        bool is_short) const {
   // Each start leaves a small part. The least weight bounds their number.
   const auto weight = [&](const part_usage& part) { return std::max(part.bytes, part_bytes_ / 8); };
   // The log may hold twice what is needed on top, so that a round of copying frees more than it
   // writes, also while a checkpoint stands still.
-  uint64_t total = 0, allowed = kept_bytes_, copied = 0;
+  uint64_t total = 0, allowed = is_short ? 0 : kept_bytes_, copied = 0;
   for (const part_usage& part : parts) {
     total += weight(part);
     allowed += 2 * part.needed;

@@ -35,8 +35,10 @@ public:
   /// Most of the parts' bytes are superfluous, and enough to be worth a round.
   bool is_wasteful(std::span<const part_usage> parts) const;
   /// The oldest part to keep after the next step, which copies one part or about `most_copied`.
-  /// `parts` ends with the one that is written to, which stays.
-  uint64_t oldest_to_keep(std::span<const part_usage> parts, uint64_t most_copied) const;
+  /// `parts` ends with the one that is written to, which stays. `is_short`: the volume has no room
+  /// for entries that only a follower might want.
+  uint64_t oldest_to_keep(std::span<const part_usage> parts, uint64_t most_copied,
+                          bool is_short) const;
 
 private:
   struct wish {

@@ -167,7 +167,14 @@ result<void> node_log::noted(result<void> how) {
 
 result<void> node_log::commit(std::span<const log_write> writes) {
   if (failure_) return *failure_;
-  return noted(write(writes));
+  auto done = noted(write(writes));
+  if (const auto& volume = directory_.options().volume) volume->after_write();
+  return done;
+}
+
+bool node_log::is_volume_short() const {
+  const auto& volume = directory_.options().volume;
+  return volume && volume->is_short();
 }
 
 result<uint64_t> node_log::append(log_format::frame_builder& frame, uint64_t oldest) {
@@ -244,7 +251,11 @@ result<void> node_log::confirm() {
 
 result<void> node_log::tick(std::chrono::nanoseconds now) {
   if (failure_) return *failure_;
-  return noted(unless_no_space(upkeep(now)));
+  const log_options& options = directory_.options();
+  auto done = noted(unless_no_space(upkeep(now)));
+  if (is_full() && options.on_full) options.on_full();
+  if (options.volume) options.volume->measure();
+  return done;
 }
 
 result<void> node_log::upkeep(std::chrono::nanoseconds now) {
@@ -252,7 +263,7 @@ result<void> node_log::upkeep(std::chrono::nanoseconds now) {
   const std::chrono::nanoseconds quiet_for = now - *quiet_since_;
   retirement_.on_tick(now);
   const bool turns_idle = quiet_for >= log_retirement::idle_delay && !std::exchange(is_idle_, true);
-  if ((turns_idle || is_full()) && retirement_.is_wasteful(usage()))
+  if ((turns_idle || is_full() || is_volume_short()) && retirement_.is_wasteful(usage()))
     retirement_.demand(chain_.parts().back().number);
   if (retirement_.demanded() >= chain_.parts().front().number
       || newest_at_retirement_ != chain_.parts().back().number)
@@ -281,8 +292,8 @@ result<void> node_log::retire() {
   if (retirement_.demanded() >= chain_.parts().back().number)
     if (auto done = chain_.begin_part(); !done) return done;
   const std::vector<part_usage> parts = usage();
-  const uint64_t oldest =
-      retirement_.oldest_to_keep(parts, is_full() ? chain_.spare_bytes() / 8 : most_copied_at_once);
+  const uint64_t oldest = retirement_.oldest_to_keep(
+      parts, is_full() ? chain_.spare_bytes() / 8 : most_copied_at_once, is_volume_short());
   const bool has_unwritten_doubt = directory_.has_marks();
   if (oldest == parts.front().number && !has_unwritten_doubt) {
     newest_at_retirement_ = parts.back().number;

@@ -71,6 +71,7 @@ private:
   result<void> write_members(std::span<const log_write> writes);
   result<uint64_t> append(log_format::frame_builder& frame, uint64_t oldest);
   result<void> upkeep(std::chrono::nanoseconds now);
+  bool is_volume_short() const;
   std::vector<part_usage> usage() const;
   result<void> retire();
   result<void> copy_needed(log_format::frame_builder& frame, uint64_t below) const;

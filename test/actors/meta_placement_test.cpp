@@ -91,6 +91,16 @@ TEST_CASE("placement: a stream stays in one cluster, the client's if that has th
   CHECK(f.place(2, R"(,"placement":{"cluster":"east"})").empty());
 }
 
+TEST_CASE("placement: a node at its limit takes no replica of that kind") {
+  placing f({node_up(1), node_up(2)});
+  f.view.nodes[0].is_disk_full = true;
+  SECTION("in use") { f.view.nodes[1].is_memory_full = true; }
+  SECTION("of zero") { f.view.nodes[1].memory_room = 0; }
+  CHECK(f.place(1) == "2");
+  CHECK(f.place(1, R"(,"storage":"memory")") == "1");
+  CHECK(f.place(2, R"(,"storage":"memory")") == ", insufficient storage");
+}
+
 TEST_CASE("placement: max_bytes has to fit beside the reservations of its kind") {
   placing f({node_up(1)});
   f.view.nodes[0].disk_room = f.view.nodes[0].memory_room = 100;

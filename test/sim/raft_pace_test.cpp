@@ -58,6 +58,33 @@ TEST_CASE("raft group: a new leader serves 150 ms after the old one is gone", "[
   }
 }
 
+TEST_CASE("raft group: a declined entry is sent once, and dropped if its leader abstains",
+          "[raft]") {
+  bool has_room = false;
+  unsigned appends = 0;
+  toy_group group;
+  group.start_voters();
+  for (const unsigned node : {2U, 3U})
+    group[node].core->set_admission([&](std::string_view) { return has_room; });
+  group.passes = [&](unsigned, unsigned, const raft_message& message) {
+    const auto* append = std::get_if<append_request>(&message.body);
+    if (append != nullptr && !append->entries.empty()) ++appends;
+    return true;
+  };
+  const member_log& log = group[1].core->log();
+  REQUIRE(group[1].publish());
+  const log_position declined = log.last();
+  group.run(10s);
+  CHECK(appends == 2);
+  CHECK(group.leader() == 1);
+  CHECK(log.committed() < declined.index);
+  has_room = GENERATE(false, true);
+  if (!has_room) group[1].core->abstain(never);
+  group.run(3s);
+  CHECK(log.committed() >= declined.index);
+  CHECK((log.last() == declined) == has_room);
+}
+
 TEST_CASE("raft group: the groups of a failed node spread over the others", "[raft]") {
   std::map<unsigned, unsigned> led;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {

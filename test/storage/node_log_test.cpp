@@ -238,6 +238,26 @@ TEST_CASE("node_log: a full disk retires the parts that are not needed", "[log]"
   node.crash_and_check();
 }
 
+TEST_CASE("node_log: on a short volume it keeps only what is needed, also under load", "[log]") {
+  uint64_t free = 1 << 30;
+  log_driver node;
+  node.options.part_bytes = 16 << 10;
+  node.options.parts_kept = 100;
+  node.options.volume = std::make_shared<volume_gauge>([&] {
+    return volume_gauge::reading{free, 0};
+  });
+  node.open();
+  const auto used_after_load = [&] {
+    for (int i = 0; i < 100; ++i)
+      REQUIRE((node.append(std::string(4000, 'x')) && node.checkpoint()));
+    return node.files.used();
+  };
+  CHECK(used_after_load() > 400'000);
+  free = 6 << 20;
+  CHECK(used_after_load() < 100'000);
+  node.crash_and_check();
+}
+
 TEST_CASE("node_log: space that comes and goes loses nothing", "[log]") {
   for (uint64_t seed = 0; seed < log_seeds; ++seed) {
     CAPTURE(seed);

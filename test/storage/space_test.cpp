@@ -195,6 +195,15 @@ TEST_CASE_METHOD(small_disk, "space: messages on their way do not take the spare
   CHECK(is_no_space(put("a", 1'000'000)));
 }
 
+TEST_CASE_METHOD(small_disk, "space: the committed messages of a replica take that room") {
+  lane.is_replica = true;
+  reserve.grow(6 << 20);
+  files.space = files.used();
+  CHECK(put("a", 1'000'000));
+  CHECK(reserve.is_full());
+  CHECK(put("a", 1'000'000));
+}
+
 TEST_CASE_METHOD(small_disk, "space: the spare file follows the size of the streams") {
   reserve.grow(6 << 20);
   CHECK(files.used("r/spare") == 4 << 20);

@@ -243,5 +243,7 @@ class Replicas(ReplicaCase):
         (self.faults[leader] / "fdatasync").write_text(str(errno.EIO))
         a.c.send(pub("s.a", "unconfirmed"))
         wait_until(lambda: self.leader(via=self.others(leader)[0]) is not leader and leader.trouble(), "another leader")
+        wait_until(lambda: leader.server.http("/healthz?js-enabled-only=1")[0] == 503, "a bad liveness probe")
+        self.assertEqual(leader.server.http("/healthz?js-server-only=1")[0], 200)
         last = a.store("s.a", "after")
         self.assertEqual([a.bodies()[seq] for seq in (first, last)], [b"before", b"after"])

@@ -118,6 +118,7 @@ void commit_thread::commit(std::span<entry> jobs) {
   for (const entry& one : jobs)
     group_.push_back({&one.lane->jobs, one.unit.messages.get(), one.unit.consumers.get()});
   storage::commit_group(group_, &journal_, &reserve_);
+  if (space_.volume) space_.volume->after_write();
   for (std::size_t i = 0; i < jobs.size(); ++i)
     jobs[i].lane->on_unit_done(std::move(jobs[i].unit), group_[i].how);
 }

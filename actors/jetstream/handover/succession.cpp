@@ -42,12 +42,20 @@ std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> pee
   return best->node;
 }
 
+voter_rooms count_rooms(std::span<const raft::peer_status> peers) {
+  voter_rooms out;
+  for (const raft::peer_status& peer : peers) {
+    if (!peer.is_voter) continue;
+    ++out.all;
+    if (peer.reluctant == raft::reluctance::full_disk) ++out.full;
+    else if (peer.may_lead) ++out.with_room;
+  }
+  return out;
+}
+
 bool lacks_room_for_quorum(std::span<const raft::peer_status> peers) {
-  const auto voters = std::ranges::count(peers, true, &raft::peer_status::is_voter) + 1;
-  const auto full = std::ranges::count_if(peers, [](const raft::peer_status& peer) {
-    return peer.is_voter && peer.reluctant == raft::reluctance::full_disk;
-  });
-  return 2 * (voters - full) <= voters;
+  const voter_rooms voters = count_rooms(peers);
+  return voters.full > 0 && 2 * (voters.with_room + 1) <= voters.all;
 }
 
 } // namespace troupe::jetstream

@@ -36,7 +36,13 @@ private:
 std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
                                           raft::reluctance below, std::uint64_t spread);
 
-/// For a leader whose own disk has room: the voters without room leave no majority.
+struct voter_rooms {
+  int all = 1;                 // with the leader
+  int full = 0, with_room = 0; // of the followers; the rest is down or receiving
+};
+voter_rooms count_rooms(std::span<const raft::peer_status> peers);
+
+/// For a leader whose own node has room: each majority has a voter without room.
 bool lacks_room_for_quorum(std::span<const raft::peer_status> peers);
 
 } // namespace troupe::jetstream

@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 
+#include <filesystem>
 #include <utility>
 
 #include "actors/jetstream/meta/migration_port.hpp"
@@ -19,11 +20,27 @@ std::int64_t default_max_memory() {
   return ::sysinfo(&machine) == 0 ? three_quarters(machine.totalram * machine.mem_unit) : -1;
 }
 
+/// The log and the spare file have their room in the last quarter.
+std::uint64_t bytes_of_log_and_spare(const std::filesystem::path& store) {
+  const auto size_of = [](const std::filesystem::path& file) -> std::uint64_t {
+    std::error_code gone;
+    const std::uintmax_t size = std::filesystem::file_size(file, gone);
+    return gone ? 0 : size;
+  };
+  std::uint64_t bytes = size_of(store / "spare");
+  std::error_code failure;
+  for (std::filesystem::directory_iterator at(store / "log", failure), end; !failure && at != end;
+       at.increment(failure))
+    bytes += size_of(at->path());
+  return bytes;
+}
+
 /// Stored streams count as free space, or the limit would shrink with each start.
 std::int64_t default_max_storage(const std::string& path, std::int64_t stored) {
   struct statvfs disk {};
   if (::statvfs(path.c_str(), &disk) != 0) return -1;
-  return three_quarters(disk.f_bavail * disk.f_frsize + static_cast<std::uint64_t>(stored));
+  return three_quarters(disk.f_bavail * disk.f_frsize + static_cast<std::uint64_t>(stored)
+                        + bytes_of_log_and_spare(path + "/troupe"));
 }
 
 } // namespace

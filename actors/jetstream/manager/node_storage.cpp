@@ -38,6 +38,21 @@ result<void> check_directories(const std::string& store_dir) {
   return {};
 }
 
+/// The usual sizes suit a volume of some GiB. On a smaller one, the log and the spare file take a
+/// 16th of it each, so that they and the headroom fit beside the default `max_file`.
+void fit_to_volume(node_storage& node, storage::log_options& log) {
+  constexpr std::uint64_t least = 1 << 20, most = 32 << 20, page = 4096;
+  std::error_code failure;
+  const std::uint64_t size = std::filesystem::space(node.directory->path(), failure).capacity;
+  if (failure || size == 0) return;
+  storage_setup& sizes = node.setup;
+  log.part_bytes = std::clamp(size / 128, least, most);
+  sizes.segment_bytes = std::clamp(size / 32, least, most);
+  sizes.journal_bytes = std::min(sizes.journal_bytes, std::max(size / 64, least));
+  sizes.spare_step_bytes =
+      std::min(sizes.spare_step_bytes, std::max(size / 512 / page * page, least / 16));
+}
+
 /// The log keeps eight parts; together they take at most a quarter of a small `max_file`.
 result<void> open_log(node_storage& node, std::int64_t max_storage) {
   constexpr std::int64_t smallest_part = 1 << 20, parts_in_limit = 32;
@@ -47,6 +62,12 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
   node.was_removed = static_cast<bool>(mark);
   storage::log_options options{path + "/log", path + "/quarantine", node.keys,
                                node.directory->identity().domain != 0};
+  options.volume = node.disk_space.volume = std::make_shared<storage::volume_gauge>([&node, path] {
+    return storage::volume_gauge::reading{node.disk->free_bytes(path),
+                                          node.disk_space.taken_bytes()};
+  });
+  options.on_full = [&node] { node.commits->on_no_space(); };
+  if (!node.setup.disk) fit_to_volume(node, options);
   if (max_storage >= 0)
     options.part_bytes =
         std::min(options.part_bytes,
@@ -103,10 +124,10 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
       return error{ok.error().code, "JetStream: " + ok.error().context};
-  out->journal =
-      std::make_unique<storage::journal>(*out->disk, out->directory->path(), setup.journal_bytes);
+  out->journal = std::make_unique<storage::journal>(*out->disk, out->directory->path(),
+                                                    out->setup.journal_bytes);
   out->reserve = std::make_unique<storage::disk_reserve>(*out->disk, out->directory->path(),
-                                                         setup.spare_step_bytes);
+                                                         out->setup.spare_step_bytes);
   if (out->disk->sync_directory(out->directory->path()) && posix && !posix->syncs_directories())
     log::warn("JetStream: the file system of \"{}\" cannot sync folders, so a power cut may take "
               "new files with it",

@@ -62,6 +62,7 @@ private:
   void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
+  bool is_disk_full() const;
   bool is_beyond_leaf(const raft::node_facts& other) const;
   founding_input founding_of() const;
   domain_view view_of();
@@ -196,7 +197,10 @@ void meta_actor::work(const std::function<void()>& first) {
 }
 
 void meta_actor::advance() {
-  if (home().now() >= survey_at_) survey();
+  const bool has_room_again =
+      (own_.is_disk_full && !is_disk_full())
+      || (own_.is_memory_full && !setup_.local->usage->memory.is_exceeded());
+  if (home().now() >= survey_at_ || has_room_again) survey();
   calls_->advance();
   if (meta_) {
     const auto state = [this] {
@@ -313,9 +317,15 @@ raft::node_facts meta_actor::own_facts() const {
   own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : first_level;
   own.memory_room = local.usage->memory.limit;
   own.disk_room = local.usage->disk.limit;
+  own.is_memory_full = local.usage->memory.is_exceeded();
+  own.is_disk_full = is_disk_full();
   own.has_streams =
       (meta_ && !meta_->catalog().accounts().empty()) || local.has_streams_of(domain_);
   return own;
+}
+
+bool meta_actor::is_disk_full() const {
+  return setup_.local->usage->disk.is_exceeded() || context_.tools.is_disk_full();
 }
 
 bool meta_actor::is_beyond_leaf(const raft::node_facts& other) const {
@@ -354,6 +364,8 @@ domain_view meta_actor::view_of() {
                           facts.disk_room, level, facts.is_outpost && is_beyond_leaf(facts),
                           std::string(release), facts.domain_level});
     context_.tools.set_name(id, facts.name);
+    view.nodes.back().is_memory_full = facts.is_memory_full;
+    view.nodes.back().is_disk_full = facts.is_disk_full;
   };
   add(context_.port.self(), own_, true, own_release().level, own_release().version);
   for (const raft::peer_state& peer : context_.port.peers()) {

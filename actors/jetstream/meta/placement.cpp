@@ -55,6 +55,19 @@ struct placement_candidate {
   bool is_kept = false;
 };
 
+bool is_node_full(const meta_catalog& catalog, const placement_request& request,
+                  raft::node_id node) {
+  const auto at = std::ranges::find(request.heard, node, &heard_node::id);
+  if (at == request.heard.end()) return false;
+  const bool is_memory = request.config.storage == storage_type::memory;
+  if ((is_memory ? at->memory_room : at->disk_room) == 0) return true;
+  // A client may create a stream as soon as it has deleted the one that filled the node.
+  return (is_memory ? at->is_memory_full : at->is_disk_full)
+         && std::ranges::none_of(catalog.tombstones(), [node](const auto& one) {
+              return has_node(one.second.nodes, node);
+            });
+}
+
 bool takes_replica(const meta_catalog& catalog, const placement_request& request,
                    const placement_candidate& one, placement_reasons& why) {
   const stream_config& config = request.config;
@@ -63,6 +76,7 @@ bool takes_replica(const meta_catalog& catalog, const placement_request& request
   else if (request.adds_only_up && !one.is_up && !one.is_kept) why.is_offline = true;
   else if (is_new
            && (has_node(request.too_small, one.node->id)
+               || is_node_full(catalog, request, one.node->id)
                || !has_room(catalog, request.heard, one.node->id, config.storage,
                             config.max_bytes)))
     why.lacks_room = true;

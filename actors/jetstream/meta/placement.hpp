@@ -26,6 +26,7 @@ struct heard_node {
   bool is_observer = false;                      // beyond a leaf connection: it does not vote
   std::string release{};
   level_number domain_level = first_level; // at which it writes
+  bool is_memory_full = false, is_disk_full = false;
 };
 
 /// The domain as this node sees it now.

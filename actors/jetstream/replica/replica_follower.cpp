@@ -1,5 +1,6 @@
 #include "actors/jetstream/replica/replica_follower.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
@@ -14,7 +15,12 @@ namespace {
 constexpr std::size_t applied_bytes_per_turn = 2 << 20, applied_bytes_of_entry = 4096;
 constexpr std::size_t most_unwritten_bytes = 32 << 20;
 /// The node's log copies the entries that no checkpoint covers when it retires their part.
-constexpr std::size_t checkpoint_after_bytes = 32 << 20;
+/// They take their space twice meanwhile.
+std::size_t checkpoint_after_bytes(const storage_meter& node) {
+  constexpr std::int64_t least = 256 << 10, most = 32 << 20;
+  return static_cast<std::size_t>(node.volume ? std::clamp(node.volume->room() / 16, least, most)
+                                              : most);
+}
 
 } // namespace
 
@@ -84,7 +90,7 @@ void replica_follower::on_entry(std::size_t bytes) {
   p_.commits.touch_log(p_.turns.home().now());
   has_erasure_ = p_.files.take_erasure() || has_erasure_;
   unsynced_bytes_ += bytes;
-  if (unsynced_bytes_ > checkpoint_after_bytes) p_.commits.sync();
+  if (unsynced_bytes_ > checkpoint_after_bytes(p_.core.usage().server())) p_.commits.sync();
 }
 
 // Transfers.
@@ -105,6 +111,10 @@ void replica_follower::on_note(raft::node_id from, replica_note note) {
 result<void> replica_follower::receive() {
   raft::group_member& member = p_.member;
   if (transfer_ && transfer_->is_installed()) return {};
+  if (is_blocked_ && member.is_receiving()) {
+    transfer_.reset(); // a new one also brings the removals among the messages that it has
+    return {};
+  }
   if (transfer_ && transfer_->leader() != member.leader()) transfer_.reset();
   // Only a whole leader sends a head. Until then a replica with a hole may be needed to lead.
   if (!member.is_receiving() && (member.needs_transfer() || (transfer_ && transfer_->has_head()))) {

@@ -38,6 +38,8 @@ public:
   void on_note(raft::node_id from, replica_note note);
   /// The files have just the entries that the member counts as applied.
   bool is_consistent() const;
+  /// The node has no room for a transfer.
+  void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// An entry was applied, or taken as the leader.
   void on_entry(std::size_t bytes);
 
@@ -78,6 +80,7 @@ private:
   std::size_t unsynced_bytes_ = 0;
   storage::hole_kind hole_;
   bool has_erasure_ = false, owes_checkpoint_ = false, has_copied_ = false;
+  bool is_blocked_ = false;
   std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false);
 };
 

@@ -11,7 +11,6 @@
 #include "actors/raft/raft_network.hpp"
 #include "protocol/invariant.hpp"
 #include "protocol/jetstream/asset_options.hpp"
-#include "storage/disk_reserve.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -23,7 +22,8 @@ constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
 std::string_view reason_for(raft::reluctance own) {
   if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";
   if (own == raft::reluctance::leaving) return "its server is about to stop";
-  return own == raft::reluctance::full_disk ? "its disk is full" : "its files are damaged";
+  return own == raft::reluctance::full_disk ? "its disk is full, or its server at its limit"
+                                            : "its files are damaged";
 }
 
 raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
@@ -151,10 +151,11 @@ void stream_replica::on_written(const commit_unit& unit) {
 
 void stream_replica::begin_turn() {
   using role = message_relay::role;
+  if (s_.setup.store.kind == storage::medium::disk) is_log_full_ = tools_.log->health().is_full;
+  room_.begin_turn(is_log_full_, failure_ == raft::reluctance::full_disk);
   member_.set_reluctance(reluctance());
   member_.advance();
   if (!member_.failure().empty()) throw std::runtime_error(member_.failure());
-  if (s_.setup.store.kind == storage::medium::disk) is_log_full_ = tools_.log->health().is_full;
   if (is_log_full_) pace_.on_full_turn();
   else pace_.on_turn(member_.committed(), member_.writable(), now());
   check_files();
@@ -178,6 +179,7 @@ void stream_replica::begin_turn() {
 
 void stream_replica::follow() {
   if (!follower_) return repair_.mend();
+  follower_->set_blocked(room_.decided().is_blocked());
   if (const auto ok = leader_ ? result<void>() : follower_->advance(); !ok) {
     repair_.look_at_reads();
     if (!repair_.order() && ok.error().code != errc::io_failed)
@@ -201,6 +203,8 @@ void stream_replica::end_turn() {
       member_.send_note(to, note);
   }
   check_leader();
+  room_.count_owed();
+  report_.set_blocked(room_.decided().is_blocked());
   follow_wish();
   report_.on_turn({.is_serving = leader_.has_value(), .is_recalling_ids = !recall_.is_done()});
 }
@@ -398,13 +402,11 @@ std::optional<api_error> stream_replica::step_down(const stream_placement& wante
 
 raft::reluctance stream_replica::reluctance() const {
   using enum raft::reluctance;
-  const stream_tools& node = *s_.setup.tools;
   if (repair_.hole() > storage::hole_kind::messages) return std::max(failure_, no_state);
   if (repair_.hole() != storage::hole_kind::none || repair_.has_scrubbed_damage())
     return std::max(failure_, hole);
   if (failure_ != none) return failure_;
-  if (s_.setup.store.kind == storage::medium::disk && (is_log_full_ || node.reserve->is_full()))
-    return full_disk;
+  if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
   if (is_finishing_ || tools_.is_leaving()) return leaving;
   return pace_.is_slow(now()) ? slow_disk : none;
 }
@@ -412,10 +414,12 @@ raft::reluctance stream_replica::reluctance() const {
 void stream_replica::consider_handover() {
   const std::vector<raft::peer_status> peers =
       member_.is_leader() ? member_.peers() : std::vector<raft::peer_status>{};
-  is_quorum_full_ = lacks_room_for_quorum(peers);
   if (is_finishing_ && !leader_ && !may_be_succeeded()) relay_.give_up();
   if (!member_.is_leader() || (leader_ && leader_->is_draining())) return;
-  const raft::reluctance own = reluctance();
+  raft::reluctance own = reluctance();
+  if (own == raft::reluctance::full_disk && files_ && !room_.is_disk_full()
+      && !room_.decided().hands_over() && !tools_.is_leaving())
+    own = raft::reluctance::none;
   if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
               tools_.name_of(*handover_.successor()), reason_for(own));

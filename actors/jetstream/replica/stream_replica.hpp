@@ -18,6 +18,7 @@
 #include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/read_gate.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
+#include "actors/jetstream/replica/replica_room.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "actors/jetstream/replica/wish_follower.hpp"
 #include "actors/jetstream/report/replica_report.hpp"
@@ -43,7 +44,7 @@ public:
   void on_reopened(const error* failure) override;
   void replace_store(opened_store next, storage::hole_kind hole) override;
   bool is_log_full() const override { return is_log_full_; }
-  bool is_quorum_full() const override { return is_quorum_full_; }
+  bool is_quorum_full() const override { return room_.decided().is_quorum_full(); }
 
   void on_change() override;
   void begin_turn() override;
@@ -101,6 +102,7 @@ private:
   message_relay relay_{s_, member_, port_};
   read_gate reads_;
   disk_pace pace_;
+  replica_room room_{s_, member_, port_};
   // These while it has files; a follower only if they have no flaws.
   storage::consumer_log* log_ = nullptr;
   commit_core* commits_ = nullptr;
@@ -112,7 +114,7 @@ private:
   replica_repair repair_;
   wish_follower wish_{s_.setup, member_, port_, repair_};
   handover_core handover_{value(s_.setup.group->id)};
-  bool is_finishing_ = false, is_log_full_ = false, is_quorum_full_ = false;
+  bool is_finishing_ = false, is_log_full_ = false;
   bool has_been_current_ = false;                     // with these files
   raft::reluctance failure_ = raft::reluctance::none; // of a write
   bool is_reading_ = false;                           // for a peer

@@ -115,9 +115,10 @@ void replica_report::report_health() {
   const transit_grace::standing found{.is_current = trouble.empty(),
                                       .is_voter = member.members().is_voter(member.self()),
                                       .is_changing = s_.setup.place.wish != nullptr};
-  const bool is_in_transit =
-      transit_.step(found, group_.port.home().now()) && !has_hole_ && !lacks_former_peer();
+  const bool is_in_transit = transit_.step(found, group_.port.home().now()) && !has_hole_
+                             && !is_blocked_ && !lacks_former_peer();
   if (counts_as_current(group_, !has_hole_ && !is_recalling_ids_, grace_)) trouble = {};
+  if (is_blocked_ && !has_hole_) trouble = "its server has no room for more messages";
   if (trouble == trouble_ && is_in_transit == is_in_transit_) return;
   trouble_ = trouble;
   is_in_transit_ = is_in_transit;

@@ -34,6 +34,8 @@ public:
 
   /// At the end of each turn, outside of matches.
   void on_turn(standing now);
+  /// Before `on_turn`: its node has no room for what it lacks.
+  void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// The replica has begun to serve, and has loaded its consumers.
   void on_lead();
 
@@ -64,6 +66,7 @@ private:
   std::optional<api_time> leader_since_; // while it serves
   std::string_view trouble_;             // as told to the manager
   bool is_in_transit_ = false;           // the same
+  bool is_blocked_ = false;
   bool has_hole_ = false, is_recalling_ids_ = false;
 };
 

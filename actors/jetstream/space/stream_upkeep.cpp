@@ -8,6 +8,7 @@ stream_upkeep::stream_upkeep(storage::stream_store& store, storage::medium kind,
       waste_(node.waste), writer_(node.writers), compacting_(node.compacting),
       seen_(store.totals()) {
   taken_.set(store.space().taken);
+  if (node.volume) owed_.emplace(node.volume->owed);
 }
 
 void stream_upkeep::advance(commit_core& commits, bool is_disk_full, std::int64_t account_limit,
@@ -27,6 +28,10 @@ void stream_upkeep::advance(commit_core& commits, bool is_disk_full, std::int64_
                   .account_limit = account_limit};
   if (const std::int64_t limit = usage_.limit.load(relaxed); limit >= 0)
     node.room = std::min(limit, node.room) - usage_.used.load(relaxed) - node_.waste.load(relaxed);
+  if (owed_) {
+    owed_->set(state.unwritten);
+    node.room = std::min(node.room, room_by_volume(node_.volume->room(), node_.volume->headroom()));
+  }
 
   const upkeep_core::orders orders = core_.advance(own, node, now);
   writer_.set(core_.is_quiet() ? 0 : 1);
@@ -41,6 +46,7 @@ void stream_upkeep::on_committed(const commit_unit& unit, nanos now) {
 }
 
 void stream_upkeep::on_failure() {
+  if (owed_) owed_->set(0);
   writer_.set(0);
   compacting_.set(0);
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "actors/jetstream/commit/commit_core.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
@@ -38,6 +39,7 @@ private:
   space_meter& node_;
   upkeep_core core_;
   space_meter::part taken_, waste_, writer_, compacting_;
+  std::optional<space_meter::part> owed_; // to the volume
   storage::store_state seen_;
 };
 

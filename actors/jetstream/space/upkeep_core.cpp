@@ -30,6 +30,10 @@ constexpr std::int64_t fastest_bytes_per_second = 1 << 30;
 
 } // namespace
 
+std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom) {
+  return volume_room - std::min(headroom / 4, on_disk.reserve / 4) - on_disk.reserve / 2;
+}
+
 upkeep_core::upkeep_core(storage::medium kind, nanos now)
     : kind_(kind), quiet_at_(now + quiet_after) {}
 

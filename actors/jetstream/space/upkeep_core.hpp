@@ -25,6 +25,9 @@ struct node_space {
   std::int64_t account_limit = -1;  // of this stream; below 0: none
 };
 
+/// A `node_space::room` at which compaction gets eager before the volume refuses messages.
+std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom);
+
 class upkeep_core {
 public:
   using nanos = std::chrono::nanoseconds;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -33,6 +34,8 @@ public:
   std::shared_ptr<raft::raft_network> network;
   std::shared_ptr<cluster_board> board;
   std::shared_ptr<const std::atomic<bool>> is_lame_duck; // may be null
+  /// A write has found no space.
+  std::function<bool()> is_disk_full = [] { return false; };
   std::atomic<bool> is_stopping{false};
 
   bool is_leaving() const { return is_stopping || (is_lame_duck && *is_lame_duck); }

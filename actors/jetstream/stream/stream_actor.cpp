@@ -100,6 +100,7 @@ void stream_actor::start_parts() {
                   is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
                   steady_now());
   lane_ = std::make_shared<write_lane>();
+  lane_->jobs.is_replica = setup_.group.has_value();
   lane_->on_unit_done = [to = address()](commit_unit unit, const result<void>& how) {
     send_outcome(to, {unit_written{std::move(unit), how}});
   };
@@ -366,8 +367,11 @@ void stream_actor::report_disk() {
   core_->set_disk_full(is_full);
   if (!is_full) return setup_.manager->set_write_error("");
   const bool is_elsewhere = role_->is_quorum_full() && !is_own_disk_full();
-  const std::string_view why =
-      is_elsewhere ? "no space left on the disks of a majority of its replicas" : disk_full_text;
+  const std::string_view of_majority =
+      is_in_memory() ? "no space left within the max_memory_store of a majority of its replicas"
+                     : "no space left on the disks of a majority of its replicas, or within their "
+                       "max_file_store";
+  const std::string_view why = is_elsewhere ? of_majority : disk_full_text;
   if (is_elsewhere) setup_.manager->set_write_error(why);
   else setup_.manager->set_disk_full();
   log::error("{} refuses messages: {}", label_of(setup_), why);

@@ -142,6 +142,10 @@ std::vector<std::string> stream_core::take_warnings(std::int64_t now) {
   const bool is_memory = config_.storage == storage_type::memory;
   const auto report = [&](storage_meter& meter, const char* owner, const char* option) {
     if (!meter.takes_warning(now)) return;
+    if (meter.volume && meter.has_room(0))
+      return warn("refuses messages: the volume of the store is down to the "
+                  + std::to_string(meter.volume->headroom())
+                  + " bytes that replication needs; remove messages or enlarge it");
     warn(std::string("refuses messages: JetStream ") + (is_memory ? "memory" : "file")
          + " resource limits exceeded for " + owner + ", with "
          + std::to_string(meter.used + meter.others) + " of " + std::to_string(meter.limit.load())

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "protocol/jetstream/stream_config.hpp"
+#include "storage/volume_gauge.hpp"
 
 namespace troupe::jetstream {
 
@@ -18,6 +19,7 @@ struct storage_meter {
   std::atomic<std::int64_t> others{0}; // in a cluster: of other streams under the same limit
   std::atomic<std::int64_t> limit{-1};
   std::atomic<std::int64_t> warned_at{0};
+  std::shared_ptr<storage::volume_gauge> volume; // of a cluster node's disk; set before any stream
 
   bool has_room(std::int64_t more) const {
     const std::int64_t most = limit.load(std::memory_order_relaxed);
@@ -25,6 +27,7 @@ struct storage_meter {
            || used.load(std::memory_order_relaxed) + others.load(std::memory_order_relaxed) + more
                   <= most;
   }
+  bool is_exceeded() const { return !has_room(0) || (volume && volume->room() < 0); }
   /// True once a minute for all streams together, and after a step of the clock.
   bool takes_warning(std::int64_t now) {
     constexpr std::int64_t minute_ns = 60'000'000'000;
@@ -64,7 +67,7 @@ public:
     account_ = std::move(account);
     set(bytes);
   }
-  bool server_has_room() const { return server_->of(kind_).has_room(0); }
+  bool server_has_room() const { return !server().is_exceeded(); }
   bool account_has_room(std::int64_t more) const { return account_->of(kind_).has_room(more); }
   storage_meter& server() const { return server_->of(kind_); }
   storage_meter& account() const { return account_->of(kind_); }

@@ -1,8 +1,10 @@
 #include "test/sim/jetstream/fault_injector.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "actors/jetstream/stream/usage_meter.hpp"
 #include "test/sim/jetstream/old_stores.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -28,6 +30,7 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
     for (std::string& config : world.configs)
       config.insert(config.find("store_dir"), "scrub_interval: 2s, ");
   }
+  if (shape.replicas >= 3) all.push_back(node_at_limit);
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
   if (!shape.faults.empty()) kinds_ = shape.faults;
@@ -99,6 +102,7 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   if (kind >= rare_path::flipped_stream && kind <= rare_path::damaged_catalog)
     return damage_files(kind, node, duration);
   if (kind == rare_path::full_disk) return fill_disk(node, duration);
+  if (kind == rare_path::node_at_limit) return exceed_limits(node, 2 * duration);
   if (kind == rare_path::shifting_majority) return shift_majority(node, duration);
   if ((kind == rare_path::kill || kind == rare_path::clean_restart) && !may_restart(node)) return;
   note(kind, node);
@@ -294,6 +298,26 @@ void fault_injector::fill_disk(size_t node, nanos duration) {
   simulated_host& host = world_.hosts[node];
   host.disk.files().space = world_.below(2) == 0 ? 0 : host.disk.files().used();
   end_after(duration, [&host] { host.disk.files().space = UINT64_MAX; });
+}
+
+/// As by streams of their own, on this node and half of the time on others too: just, beyond the
+/// grace of a follower, or beyond its overdraft.
+void fault_injector::exceed_limits(size_t node, nanos duration) {
+  constexpr std::array<int64_t, 4> excesses{-500, 1, 16 << 20, 128 << 20};
+  const uint64_t others = world_.below(2) == 0 ? 0 : world_.below(UINT64_MAX);
+  for (size_t one = 0; one < world_.servers.size(); ++one) {
+    if ((one != node && (others >> one & 1) == 0) || !world_.servers[one]) continue;
+    const auto usage = world_.servers[one]->streams.usage();
+    if (!usage) continue;
+    note(rare_path::node_at_limit, one);
+    filled_.insert(one);
+    const int64_t excess = excesses.at(world_.below(excesses.size()));
+    for (jetstream::storage_meter* meter : {&usage->disk, &usage->memory}) {
+      const int64_t ballast = std::max<int64_t>(meter->limit - meter->used + excess, 0);
+      meter->used += ballast;
+      end_after(duration, [usage, meter, ballast] { meter->used -= ballast; });
+    }
+  }
 }
 
 bool fault_injector::explains(size_t node, std::string_view text) const {

@@ -46,6 +46,7 @@ private:
   void damage_files(rare_path kind, size_t node, nanos duration);
   void damage_file(rare_path kind, size_t node, const std::string& path);
   void fill_disk(size_t node, nanos duration);
+  void exceed_limits(size_t node, nanos duration);
   void shift_majority(size_t lagging, nanos duration);
   void isolate(size_t node, nanos duration);
   void pause(simulated_server& server, nanos duration);

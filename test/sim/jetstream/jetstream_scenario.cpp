@@ -27,8 +27,9 @@ constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 8> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 9> logged_paths{{
     {"this replica is repaired", rare_path::repair},
+    {"since its server has no room", rare_path::declined_entry},
     {"begins a group", rare_path::new_group},
     {"with this replica alone", rare_path::ended_group},
     {"has left this server", rare_path::deleted_replica},

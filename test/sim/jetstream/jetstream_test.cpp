@@ -63,8 +63,9 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
     paths.insert(paths.end(), {empty_disk, damaged_log, shifting_majority, step_down, failover,
                                reopening, transfer, fault_in_transfer, catalog_transfer, doubt});
   if (shape.replicas == 3 && shape.nodes == 3 && !shape.is_in_memory)
-    paths.insert(paths.end(), {flipped_stream, cut_stream, rotten_segment, damaged_catalog,
-                               full_disk, repair, direct_get, old_store});
+    paths.insert(paths.end(),
+                 {flipped_stream, cut_stream, rotten_segment, damaged_catalog, full_disk, repair,
+                  direct_get, old_store, node_at_limit, declined_entry});
   return paths;
 }
 
@@ -133,6 +134,13 @@ TEST_CASE("simulated JetStream: so does the only node with JetStream among three
 
 TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][replicas][search]") {
   search_seeds(three_replicas, TROUPE_SIM_SEEDS * 3 / 2);
+}
+
+TEST_CASE("simulated JetStream: nodes at their limits", "[jetstream][replicas][search]") {
+  using enum rare_path;
+  jetstream_shape shape = three_replicas;
+  shape.faults = {node_at_limit, node_at_limit, node_at_limit, full_disk, kill, partition};
+  search_seeds(shape, TROUPE_SIM_SEEDS / 8);
 }
 
 TEST_CASE("simulated JetStream: dead letters, order by key and linearizable gets",

@@ -1,0 +1,24 @@
+#include "storage/volume_gauge.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::storage {
+
+volume_gauge::volume_gauge(std::function<reading()> read) : read_(std::move(read)) { measure(); }
+
+void volume_gauge::measure() {
+  constexpr uint64_t endless = INT64_MAX / 4, least = 4 << 20, most = 128 << 20;
+  const std::lock_guard lock{mutex_};
+  const reading now = read_();
+  const uint64_t free = std::min(now.free, endless);
+  free_ = static_cast<int64_t>(free);
+  headroom_ = static_cast<int64_t>(std::clamp((free + now.streams) / 8, least, most));
+}
+
+void volume_gauge::after_write() {
+  constexpr int64_t ample = int64_t{2} << 30;
+  if (room() < ample) measure();
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,135 @@
+// A replica on a node that is at its limit.
+#include <string>
+#include <vector>
+
+#include "actors/jetstream/replica/room_core.hpp"
+#include "storage/replica/entry_format.hpp"
+#include "test/catch.hpp"
+
+using namespace std::chrono_literals;
+
+namespace troupe::jetstream {
+namespace {
+
+constexpr std::int64_t room_mib = 1 << 20;
+
+struct replica_at_limit {
+  /// An entry with a message of `size` bytes, or none, after which the stream has grown so much.
+  bool admits(std::size_t size, std::int64_t growth, std::int64_t unapplied = 0) const {
+    std::string entry;
+    if (size > 0)
+      storage::format::put_message(entry, {stream_seq{1}, 1, "a", {}, std::string(size, 'x')});
+    storage::format::store_digest digest;
+    digest.first = digest.last = stream_seq{1};
+    digest.messages = 1;
+    digest.bytes = static_cast<std::uint64_t>(view.own_bytes + growth);
+    storage::format::put_digest(entry, digest);
+    return core.admits(budget, view.own_bytes, unapplied, entry);
+  }
+  bool follow(room_core::nanos now) {
+    core.on_turn(budget, leader, now);
+    return core.follow(view);
+  }
+  std::optional<room_core::nanos> lead(room_core::nanos now, int full_followers) {
+    std::vector<raft::peer_status> peers(2);
+    for (raft::peer_status& peer : peers) {
+      peer.is_voter = peer.may_lead = true;
+      if (full_followers-- > 0) peer.reluctant = raft::reluctance::full_disk;
+    }
+    core.on_turn(budget, leader, now);
+    return core.lead(peers);
+  }
+
+  room_core core;
+  node_budget budget{.limit = 16 * room_mib, .limit_room = -2 * room_mib};
+  raft::leader_progress leader{raft::term_number{1}, raft::log_index{9}, raft::log_index{9}};
+  room_core::follower_view view{.own_bytes = 18 * room_mib, .leader_bytes = 30 * room_mib};
+};
+
+} // namespace
+
+TEST_CASE_METHOD(replica_at_limit, "room: beyond its grace a follower lets no stream grow") {
+  CHECK_FALSE(admits(100, 100));
+  CHECK(admits(100, 0));
+  CHECK(admits(0, 100));
+  budget.limit_room = -1;
+  CHECK(admits(100, 100));
+  CHECK_FALSE(admits(100, room_mib + 100, room_mib));
+  budget.limit_room = 0;
+  CHECK(admits(2 * room_mib, 2 * room_mib));
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: a follower that the quorum needs overdraws") {
+  SECTION("since a peer is down or full") { view.others_suffice = false; }
+  SECTION("since nothing is committed") {
+    leader.last = raft::log_index{10};
+    follow(0s);
+    follow(1999ms);
+    CHECK_FALSE(admits(100, 100));
+  }
+  follow(2s);
+  CHECK(admits(100, 100));
+  CHECK_FALSE(admits(100, 63 * room_mib, 63 * room_mib));
+  view.leader_bytes = 100 * room_mib; // it would not get there
+  follow(3s);
+  CHECK_FALSE(admits(100, 100));
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: the end of the headroom is for removals") {
+  budget = {.headroom = 4 * room_mib, .volume_room = -3 * room_mib};
+  view.others_suffice = false;
+  view.leader_bytes = 0;
+  follow(0s);
+  CHECK_FALSE(admits(100, 0));
+  CHECK(admits(0, -100));
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: a blocked follower copies a stream that has shrunk") {
+  view.declines = true;
+  CHECK_FALSE(follow(0s));
+  CHECK_FALSE(follow(5s));
+  view.leader_bytes = 17 * room_mib;
+  view.last = leader.commit;
+  CHECK_FALSE(follow(6s));
+  view.last = raft::log_index{1};
+  CHECK(follow(7s));
+  view.copies = true;
+  follow(7s);
+  CHECK_FALSE(core.is_blocked());
+  ++view.own_bytes; // the report was stale
+  for (const auto now : {8s, 20s}) {
+    follow(now);
+    CHECK(core.is_blocked());
+  }
+  budget.limit_room = 0;
+  follow(21s);
+  CHECK_FALSE(core.is_blocked());
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: a leader hands over only to a majority with room") {
+  lead(0s, 0);
+  CHECK_FALSE(core.hands_over());
+  CHECK(core.next_due() == 500ms);
+  const int full = GENERATE(0, 1, 2);
+  lead(500ms, full);
+  CHECK(core.hands_over() == (full == 0));
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: after a purge the followers have time to report") {
+  lead(0s, 2);
+  budget.limit_room = budget.limit;
+  lead(9s, 2);
+  CHECK_FALSE(core.is_quorum_full());
+  lead(10s, 2);
+  CHECK(core.is_quorum_full());
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: a leader resigns over entries that no majority takes") {
+  leader.last = raft::log_index{10};
+  CHECK_FALSE(lead(0s, 2));
+  CHECK_FALSE(lead(4s, 2));
+  CHECK_FALSE(lead(5s, 1));
+  CHECK(lead(5s, 2));
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,69 @@
+"""Small volumes of a cluster are filled and emptied in each way, again and again, without a restart."""
+
+import contextlib
+import unittest
+
+from harness import wait_until
+from harness.client import pub
+from harness.jetstream_cluster import Node
+from harness.reload_case import troupe_only
+from harness.room_case import BODY, MB, RoomCase
+
+BEYOND_THE_VOLUME = "jetstream { max_file: 1GB }\n"
+
+
+@troupe_only
+class Volumes(RoomCase):
+    def work_off(self, via: Node) -> None:
+        a, reader = self.at(via), self.reader(via)
+        while left := a.insist("$JS.API.STREAM.INFO.S")["state"]["messages"]:
+            if (job := reader.pull(expires=10**9).next()).reply:
+                self.assertIn(job.body, (BODY, b""), left)
+                a.ask(job.reply, "+ACK")
+
+    def shorten(self, via: Node) -> None:
+        config = self.at(via).insist("$JS.API.STREAM.INFO.S")["config"]
+        for most in (3, -1):
+            self.assertNotIn("error", self.at(via).insist("$JS.API.STREAM.UPDATE.S", {**config, "max_msgs": most}))
+
+    def fill_and_empty(self, nodes: list[Node]) -> None:
+        self.stream(retention="workqueue")
+        self.stream("OTHER")
+        self.at(nodes[0]).consumer(ack_wait=2 * 10**9)
+        for empty in (self.purge, self.work_off, self.shorten) * 2:
+            self.fill(nodes[0], burst=7)
+            empty(nodes[0])
+            for stream in ("S", "OTHER"):
+                self.await_recovery(nodes[0], stream)
+        self.assertNotIn("the disk is full", self.cluster.log())
+
+    def test_equal_volumes_with_default_limits(self) -> None:
+        self.fill_and_empty(self.on_volumes(48, 48, 48))
+
+    def test_unequal_volumes_with_limits_beyond_them(self) -> None:
+        self.fill_and_empty(self.on_volumes(128, 48, 24, config=BEYOND_THE_VOLUME))
+
+    def test_a_bounded_stream_turns_over_many_volumes(self) -> None:
+        n0, _, _ = self.on_volumes(48, 48, 48)
+        self.stream(max_bytes=24 * MB)
+        for _ in range(1200):
+            self.at(n0).store("s.a", BODY)
+        self.await_recovery(n0)
+
+    def test_another_program_fills_the_volumes_of_a_majority(self) -> None:
+        n0, *followers = self.on_volumes(48, 48, 48)
+        self.stream()
+        a = self.lead(n0)
+        for _ in range(160):
+            a.store("s.a", BODY)
+        for node in followers:
+            with contextlib.suppress(OSError):
+                (self.volume(node) / "ballast").write_bytes(bytes(48 * MB))
+        a.c.send(pub("s.a", BODY) * 40)
+        wait_until(lambda: "a majority of its replicas" in n0.server.log(), "the refusal")
+        self.purge(n0)
+        self.await_recovery(n0)
+
+
+if __name__ == "__main__":
+    unittest.main()
