@@ -59,10 +59,14 @@ result<void> stream_store::recover(const message_visitor& known) {
   if (!report) return report.error();
   recovery_ = std::move(*report);
   if (options_.on_lost) std::ranges::for_each(recovery_.lost, options_.on_lost);
+  if (options_.kind == medium::disk && (known.visit || options_.mode == open_mode::inspect)) {
+    const int64_t since = known.visit ? known.since : INT64_MAX;
+    if (auto done = ids_.open(*files_, since, index_.marks.next - 1, recovery_); !done) return done;
+  }
   writer_.emplace(files_,
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
                                  options_.random, options_.kind},
-                  index_);
+                  index_, ids_);
   writer_->set_mark(recovery_.mark, recovery_.is_mark_in_last_segment);
   if (recovery_.needs_new_segment) writer_->begin_segment();
   if (!recovery_.is_vouched) writer_->vouch();

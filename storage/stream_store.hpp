@@ -135,6 +135,10 @@ public:
   /// What a message adds to `bytes`.
   uint64_t size_of(size_t subject, size_t headers, size_t body) const;
 
+  /// Its owner notes the message ids. They are durable if the store was opened with a visitor.
+  stream_ids& ids() { return ids_; }
+  const stream_ids& ids() const { return ids_; }
+
   // Removing. The result says what went.
 
   /// Errors: `not_found`; `unavailable` as said above. With `erase` the bytes are overwritten on
@@ -282,6 +286,7 @@ private:
   space_rule rule_;
   store_options options_;
   message_index index_;
+  stream_ids ids_;
   std::optional<stream_writer> writer_;
   mutable std::optional<stream_reader> reader_;
   recovery_report recovery_;

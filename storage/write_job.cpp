@@ -67,6 +67,8 @@ result<void> write_job::write(const write_step& step) {
 }
 
 result<void> write_job::write() {
+  if (saved_ids_ && saved_ids_->is_first)
+    if (auto done = id_files_->create(); !done) return done;
   for (const write_step& step : writes_)
     if (auto done = write(step); !done) return done;
   return {};
@@ -96,6 +98,8 @@ void write_job::close_files() {
 
 result<void> write_job::finish() {
   close_files();
+  if (saved_ids_)
+    if (auto done = id_files_->save(*saved_ids_); !done) return done;
   file_system& system = *files_->system;
   for (const auto& [from, to] : renames_)
     if (auto done = system.rename(from, to); !done) return done;
@@ -108,7 +112,7 @@ result<void> write_job::finish() {
     if (auto done = erase(*files_, message); !done) return done;
   for (const std::string& path : removals_)
     if (auto done = remove_file(system, path); !done) return done;
-  return {};
+  return id_files_ ? id_files_->catch_up() : result<void>{};
 }
 
 void write_job::abandon() {

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +22,7 @@
 #include "protocol/result.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/files/shared_file.hpp"
+#include "storage/ids/id_files.hpp"
 #include "storage/message.hpp"
 #include "storage/segment/segment_file.hpp"
 
@@ -38,7 +40,8 @@ public:
   void erase_from(journal& shared) { journal_ = &shared; }
   /// Makes durable what was written. Does nothing for a job that may be synced later.
   result<void> sync();
-  /// What had to wait for the sync: overwrites erased messages, removes superfluous files.
+  /// What had to wait for the sync: saves ids, overwrites erased messages, removes superfluous
+  /// files.
   result<void> finish();
   /// In place of the phases that are left: closes its files.
   void abandon();
@@ -85,6 +88,8 @@ private:
   std::vector<message_bytes> erases_;
   std::vector<std::pair<std::string, std::string>> renames_;
   std::vector<std::string> removals_;
+  std::shared_ptr<id_files> id_files_; // null while the stream has none
+  std::optional<id_save> saved_ids_;
   uint64_t number_ = 0;
   stream_seq last_{};
   size_t bytes_ = 0;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "actors/auth/operator_accounts.hpp"
+#include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/manager/manager.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
@@ -111,6 +112,7 @@ make_cluster_tools(const jetstream_service::environment& env,
   if (!storage.log || !network.system_account) return nullptr;
   const storage::store_identity identity = storage.directory->identity();
   auto tools = std::make_shared<jetstream::cluster_tools>();
+  tools->consumers = std::make_shared<jetstream::consumer_board>();
   tools->self = identity.node != 0 ? raft::node_id{identity.node}
                                    : raft::node_id_of(policy->info.server_name);
   tools->set_name(tools->self, policy->info.server_name);

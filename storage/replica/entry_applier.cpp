@@ -70,6 +70,9 @@ result<void> apply_effect(stream_store& store, const format::effect& effect,
   case effect_kind::remove:
   case effect_kind::erase:
     return apply_removal(store, message, effect.kind == effect_kind::erase);
+  case effect_kind::id:
+    if (listener.on_id) listener.on_id(message.body, message.sequence, message.time);
+    return {};
   case effect_kind::first:
     store.remove_before(message.sequence);
     return {};

@@ -22,9 +22,9 @@ result<void> compare_digest(const stream_store& store, const format::store_diges
 /// Takes the last time from the leader too, unless a transfer has brought the store beyond it.
 void set_store_mark(stream_store& store, raft::log_position at, const format::store_digest& leader);
 
-/// Stages a message, a skip, a removal, an erasure or `first`. Errors: `malformed` for another
-/// kind; `io_failed` if the store lacks sequences before it, or has the message under another
-/// subject.
+/// Stages a message, a skip, a removal, an erasure, an id or `first`. Errors: `malformed` for
+/// another kind; `io_failed` if the store lacks sequences before it, or has the message under
+/// another subject.
 result<void> apply_effect(stream_store& store, const format::effect& effect,
                           const apply_listener& listener);
 

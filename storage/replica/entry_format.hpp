@@ -20,7 +20,7 @@ enum class effect_kind : uint8_t {
   remove = 3,    //
   erase = 4,     //
   first = 5,     // everything before the sequence is removed
-  id = 6,        // the Nats-Msg-Id of a skipped message
+  id = 6,        // the Nats-Msg-Id of a skipped message; in a slice of any, hashed
   consumers = 7, // changes as in consumers.log
   digest = 8,    // ends an entry or a snapshot
   gone = 9,      // in a slice: sequences without a message

@@ -59,7 +59,9 @@ std::optional<uint64_t> check_patch(std::string_view bytes, sequence_range range
   uint64_t count = 0;
   format::effect effect;
   for (stream_seq next = range.first; !bytes.empty(); ++count) {
-    if (!format::take_effect(bytes, effect) || effect.message.sequence < next
+    if (!format::take_effect(bytes, effect)) return std::nullopt;
+    if (!has_messages && effect.kind == format::effect_kind::id) continue;
+    if (effect.message.sequence < next
         || effect.kind != (has_messages ? format::effect_kind::message : format::effect_kind::gone))
       return std::nullopt;
     next = effect.message.sequence + (has_messages ? 1 : effect.count);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "protocol/jetstream/publish_headers.hpp"
 #include "storage/replica/entry_applier.hpp"
 #include "storage/replica/entry_format.hpp"
 #include "storage/replica/erasure_list.hpp"
@@ -91,10 +92,12 @@ result<void> replica_files::apply(raft::log_position at, std::string_view entry,
     }
     changes_store = store_lacks_it;
     has_erasure_ = has_erasure_ || effect.kind == effect_kind::erase;
-    if (effect.kind == effect_kind::id) {
-      if (listener.on_id) listener.on_id(fields.body, fields.sequence, fields.time);
-    } else if (store_lacks_it) {
+    if (store_lacks_it || effect.kind == effect_kind::id) {
       if (auto done = apply_effect(store_, effect, listener); !done) return done;
+    } else if (effect.kind == effect_kind::message && listener.on_id) {
+      // A power cut may keep the removal of a segment's messages, and tear that segment.
+      const std::string_view id = read_publish_headers(fields.headers).msg_id;
+      if (!id.empty()) listener.on_id(id, fields.sequence, fields.time);
     }
   }
   if (!entry.empty()) return error{errc::malformed, "an entry goes on behind its digest"};

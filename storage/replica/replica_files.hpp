@@ -32,7 +32,7 @@ struct file_marks {
 struct apply_listener {
   /// Each appended message. The views live during the call.
   std::function<void(const message_view&)> on_message;
-  /// Each `note_id` of the leader, also in entries that the store has already.
+  /// Each `note_id` of the leader, and all ids in slices and in entries that the store has already.
   std::function<void(std::string_view id, stream_seq sequence, std::int64_t time)> on_id;
 };
 

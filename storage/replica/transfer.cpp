@@ -57,7 +57,8 @@ result<search_result> apply_gone(stream_store& store, sequence_range gone, uint3
 result<void> apply_slice_effect(stream_store& store, const format::effect& effect,
                                 const apply_listener& listener) {
   using format::effect_kind;
-  if (effect.kind == effect_kind::first) return apply_effect(store, effect, listener);
+  if (effect.kind == effect_kind::first || effect.kind == effect_kind::id)
+    return apply_effect(store, effect, listener);
   if (effect.kind != effect_kind::message && effect.kind != effect_kind::needs)
     return error{errc::malformed, "a slice has an effect of an entry"};
   const stream_seq next = store.index().marks.next;

@@ -154,11 +154,11 @@ private:
   }
 
   /// Skips are dropped: frames say where the stream goes on. So are marks: the job that puts the
-  /// copy in place first syncs the last segment, which has the latest.
+  /// copy in place first syncs the last segment, which has the latest. That job saves the ids too.
   void add_other(const segment_walk& walk) {
     using format::record_kind;
     const record_kind kind = walk.record.kind;
-    if (kind >= record_kind::optional && kind != record_kind::mark) image_->add_record(walk.bytes);
+    if (kind > record_kind::ids) image_->add_record(walk.bytes);
     if (kind != record_kind::removal && kind != record_kind::erasure) return;
     auto& all = kind == record_kind::removal ? removed_ : erased_;
     if (const auto ranges = format::decode_ranges(walk.record.message.body))

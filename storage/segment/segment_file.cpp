@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/ids/stored_id.hpp"
 #include "storage/segment/compressed_segment.hpp"
 #include "storage/segment/segment_walk.hpp"
 
@@ -40,6 +41,13 @@ std::string with_encrypted_records(std::string_view bytes, const format::segment
     } else if (walk.what == segment_walk::item::record
                && walk.record.kind == format::record_kind::message) {
       format::append_record(body, walk.record.kind, walk.record.message, &key);
+    } else if (walk.what == segment_walk::item::record
+               && walk.record.kind == format::record_kind::ids) {
+      message_view record = walk.record.message;
+      const std::string packed =
+          pack_ids(unpack_ids(record.body, &key).value_or(std::vector<stored_id>{}), &key);
+      record.body = packed;
+      format::append_record(body, walk.record.kind, record, nullptr);
     } else {
       (walk.frame ? body : out).append(walk.bytes);
     }

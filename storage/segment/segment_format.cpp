@@ -79,7 +79,8 @@ void encode_frame(const frame_header& frame, char* to) {
   put(to + 8, frame.body_bytes);
   put(to + 12, frame.records);
   put(to + 16, frame.durable);
-  put(to + 20, static_cast<uint8_t>((frame.is_continued ? 1 : 0) | (frame.closes_segment ? 2 : 0)));
+  put(to + 20, static_cast<uint8_t>((frame.is_continued ? 1 : 0) | (frame.closes_segment ? 2 : 0)
+                                    | (frame.has_id_files ? 4 : 0)));
   put(to + 24, frame.salt);
   put(to + 32, value(frame.next));
   put(to + 40, value(frame.live));
@@ -104,6 +105,7 @@ std::optional<frame_header> decode_frame(std::string_view bytes, uint64_t salt) 
   frame.durable = get<uint32_t>(at + 16);
   frame.is_continued = (at[20] & 1) != 0;
   frame.closes_segment = (at[20] & 2) != 0;
+  frame.has_id_files = (at[20] & 4) != 0;
   frame.salt = salt;
   frame.next = get_seq(at + 32);
   frame.live = get_seq(at + 40);

@@ -61,6 +61,7 @@ struct frame_header {
   stream_seq live{};    // the stream's first message then: whatever is before it is gone for good
   bool is_continued = false;   // its job goes on in the next frame
   bool closes_segment = false; // the next frame is in the next segment
+  bool has_id_files = false;   // the stream's folder has the file `ids`
 };
 
 void encode_frame(const frame_header& frame, char* to);
@@ -81,6 +82,7 @@ enum class record_kind : uint8_t {
   // A reader passes over kinds from 8 on that it does not know, and refuses the others.
   optional = 8,
   mark = 8, // the body names the last entry of a replicated stream that has changed it
+  ids = 9,  // the body has message ids that no message of the segments carries
 };
 
 struct record {

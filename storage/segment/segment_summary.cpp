@@ -30,6 +30,7 @@ public:
         advance(walk_.frame->next);
         out_.marks.live = std::max(out_.marks.live, walk_.frame->live);
         out_.is_closed = walk_.frame->closes_segment;
+        out_.has_id_files |= walk_.frame->has_id_files;
         continue;
       }
       const bool is_record = walk_.what == segment_walk::item::record;
@@ -76,6 +77,8 @@ private:
     format::record& record = walk_.record;
     const message_view& message = record.message;
     if (record.kind == record_kind::mark) return add_mark(message);
+    if (record.kind == record_kind::ids)
+      out_.newest_with_headers = std::max(out_.newest_with_headers, message.time);
     if (record.kind >= record_kind::optional) return true;
     if (record.kind == record_kind::removal || record.kind == record_kind::erasure)
       return add_removal(record);

@@ -37,7 +37,7 @@ struct segment_summary {
   stream_marks marks;
   std::optional<raft::log_position> mark; // the last one
   int64_t newest = 0;                     // the highest time of a message
-  int64_t newest_with_headers = never;    // ... of one with headers
+  int64_t newest_with_headers = never;    // ... of one with headers, or of a record of ids
   std::vector<sequence_range> removed;    // joined; here or in earlier segments
   std::vector<sequence_range> erased;     // those of them whose bytes are overwritten
   /// Numbers for each message: sequences and bytes since the one before, twice its size and 1 for
@@ -47,6 +47,7 @@ struct segment_summary {
   /// messages, distance of the first from the segment's first sequence, of the last from the first.
   std::string subjects;
   std::vector<segment_damage> damage; // not stored
+  bool has_id_files = false;          // as a frame says; not stored
 };
 
 /// Decrypts `bytes` in place. `unsupported` if a newer release wrote the segment.

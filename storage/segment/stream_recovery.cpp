@@ -59,6 +59,7 @@ private:
     in->set_stored(file.is_compressed() ? file.size : summary->end);
     builder_.add(in, *summary);
     report_.ends.push_back(summary->marks.next);
+    report_.has_id_files |= summary->has_id_files;
     live_ = std::max(live_, summary->marks.live);
     report_.mark = summary->mark.value_or(report_.mark);
     report_.is_mark_in_last_segment = summary->mark.has_value();
@@ -96,6 +97,9 @@ private:
           && message.time >= known_.since
           && format::open_message(walk.record, &(*bytes)[walk.offset], key))
         known_.visit(message);
+      if (walk.what == segment_walk::item::record && walk.record.kind == format::record_kind::ids)
+        if (const auto ids = unpack_ids(message.body, files_.key.get()))
+          report_.ids.insert(report_.ids.end(), ids->begin(), ids->end());
     }
     return {};
   }

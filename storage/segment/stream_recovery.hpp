@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/ids/stored_id.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/segment/segment_file.hpp"
 #include "storage/sequence_range.hpp"
@@ -28,6 +29,8 @@ struct recovery_report {
   bool is_mark_in_last_segment = false;
   stream_seq live{};            // the first message, as the frames say
   std::vector<stream_seq> ends; // for each stored segment: the sequence behind its content
+  std::vector<stored_id> ids;   // of the records of ids that a visitor's time reaches
+  bool has_id_files = false;    // as the frames say
 };
 
 /// Told of each message with headers that is not older than `since`, in their order, also of those

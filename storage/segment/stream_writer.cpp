@@ -1,6 +1,7 @@
 #include "storage/segment/stream_writer.hpp"
 
 #include <algorithm>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,8 +32,8 @@ std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
 } // namespace
 
 stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
-                             message_index& index)
-    : files_(std::move(files)), options_(std::move(options)), index_(index) {
+                             message_index& index, stream_ids& ids)
+    : files_(std::move(files)), options_(std::move(options)), index_(index), ids_(ids) {
   if (index_.segments.empty()) begin_segment();
   else told_ = index_.marks;
 }
@@ -134,6 +135,7 @@ void stream_writer::close_frame(frame_end ends) {
   frame.live = index_.marks.live;
   cover_ = frame.is_continued = ends != frame_end::job;
   frame.closes_segment = ends == frame_end::segment;
+  frame.has_id_files = ids_.has_files();
   format::encode_frame(frame, in.data.get() + frame_at_);
   if (frame_records_ > 0 || marks_changed()) told_end_ = active().end;
   told_ = index_.marks;
@@ -162,6 +164,7 @@ void stream_writer::erase(segment& in, size_t slot) {
   ++in.erasures;
   in.has_summary = false;
   const stream_seq sequence = in.index.sequence(slot);
+  ids_.on_erase(sequence);
   erased_.push_back(sequence);
   erases_.push_back({in.number, in.index.offset(slot), in.index.size(slot), sequence});
 }
@@ -177,6 +180,17 @@ void stream_writer::put_removals() {
   std::erase_if(removed_, [&](stream_seq s) { return s < index_.marks.live; });
   put_removals(format::record_kind::removal, removed_);
   put_removals(format::record_kind::erasure, erased_);
+}
+
+void stream_writer::put_ids() {
+  constexpr size_t ids_of_record = 1024;
+  const std::vector<stored_id> all = ids_.take_unrecorded();
+  for (size_t at = 0; at < all.size(); at += ids_of_record) {
+    const auto part = std::span{all}.subspan(at, std::min(ids_of_record, all.size() - at));
+    const std::string body = pack_ids(part, files_->key.get());
+    const int64_t newest = std::ranges::max(part, {}, &stored_id::time).time;
+    append(format::record_kind::ids, {index_.marks.next - 1, newest, {}, {}, body});
+  }
 }
 
 void stream_writer::put_mark() {
@@ -258,6 +272,7 @@ void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in
 }
 
 std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
+  put_ids();
   put_removals();
   rotate_for_space();
   put_mark();
@@ -266,6 +281,7 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
     frame_records_ = 0;
     put_mark(); // that may have begun a segment
   }
+  std::optional<id_save> saved_ids = ids_.plan_save(vanishing_end());
   close_frame(frame_end::job);
   if (changes_files()) rename_job_ = jobs_ + 1;
 
@@ -274,11 +290,14 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   add_writes(*job, ends);
   plan_space(*job, ends, sync);
   add_removals(*job);
-  if (sync || !job->removals_.empty() || !job->erases_.empty() || !creating_.empty())
+  job->saved_ids_ = std::move(saved_ids);
+  if (ids_.has_files()) job->id_files_ = ids_.files();
+  if (sync || job->saved_ids_ || !job->removals_.empty() || !job->erases_.empty()
+      || !creating_.empty())
     add_syncs(*job, ends);
   drop_removed_files();
-  if (job->writes_.empty() && job->syncs_.empty() && job->removals_.empty()
-      && job->renames_.empty())
+  if (job->writes_.empty() && job->syncs_.empty() && job->removals_.empty() && job->renames_.empty()
+      && !job->saved_ids_)
     return nullptr;
 
   job->files_ = files_;
@@ -333,6 +352,18 @@ void stream_writer::add_removals(write_job& job) {
     job.removals_.push_back(segments[i]->file->path);
     job.removals_.push_back(files_->summary_path(segments[i]->number));
   }
+}
+
+stream_seq stream_writer::vanishing_end() const {
+  const auto& segments = index_.segments;
+  const bool replaces = renamed_ && !renames_.empty();
+  stream_seq end{};
+  for (size_t i = 0; i + 1 < segments.size(); ++i) {
+    const stream_seq next = segments[i + 1]->index.first();
+    if (next > index_.marks.live && !replaces) break;
+    if ((next <= index_.marks.live && segments[i]->file) || segments[i] == renamed_) end = next;
+  }
+  return end;
 }
 
 /// Only now: what this job removes is synced, too. A crash may come before it is gone, and a

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/ids/stream_ids.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
 #include "storage/segment/segment.hpp"
@@ -36,7 +37,7 @@ struct writer_options {
 class stream_writer {
 public:
   stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
-                message_index& index);
+                message_index& index, stream_ids& ids);
 
   /// Encodes a record behind the last one and returns its offset in the last segment.
   uint64_t append(format::record_kind kind, const message_view& message);
@@ -124,6 +125,7 @@ private:
   uint64_t durable_offset() const;
   void put_removals();
   void put_removals(format::record_kind kind, std::vector<stream_seq>& sequences);
+  void put_ids();
   void put_mark();
   bool marks_changed() const;
 
@@ -132,6 +134,8 @@ private:
                                  const std::shared_ptr<segment>& in);
   void add_syncs(write_job& job, open_job& ends);
   void add_removals(write_job& job);
+  /// Behind the last segment that the next job deletes or replaces; 0 if there is none.
+  stream_seq vanishing_end() const;
   void drop_removed_files();
   void release();
   void trim(size_t keep_bytes);
@@ -139,6 +143,7 @@ private:
   std::shared_ptr<const stream_files> files_;
   writer_options options_;
   message_index& index_;
+  stream_ids& ids_;
 
   std::deque<piece> pieces_; // in the order of the files; the last one is appended to
   std::vector<std::shared_ptr<block>> spare_;

@@ -102,7 +102,7 @@ TEST_CASE("bytes: the enumerators of the store are as recorded", "[bytes]") {
   CHECK_ENUMERATORS(r, storage::format::effect_kind, message, skip, remove, erase, first, id,
                     consumers, digest, gone, needs);
   CHECK_ENUMERATORS(r, storage::format::record_kind, message, skip, removal, erasure, encrypted,
-                    optional, mark);
+                    optional, mark, ids);
   CHECK_ENUMERATORS(r, storage::format::log_record_kind, changes, encrypted, optional);
   CHECK_ENUMERATORS(r, storage::format::change, select, create, update, remove, delivered, acked,
                     floor, restart, advance, mark, clear);

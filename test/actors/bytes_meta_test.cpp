@@ -99,11 +99,18 @@ held_copy imported_copy(const std::string& on) {
           .has_heir = on == "has_heir"};
 }
 
+consumer_edit edit_of_consumers() {
+  const kept_ptr one = std::make_shared<const kept_consumer>(
+      kept_consumer{.name = "C", .config = "{}", .created = 3});
+  return {
+      .account = "account", .stream = "S", .id = 33, .base = 2, .puts = {one}, .removals = {"D"}};
+}
+
 } // namespace
 
 TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
   recording r("calls.txt");
-  static_assert(std::variant_size_v<call_body> == 18, "record the new call");
+  static_assert(std::variant_size_v<call_body> == 19, "record the new call");
   const auto call = [&r](const std::string& name, const call_body& body) {
     r.check(name, call_message{.id = 300, .body = body});
   };
@@ -142,11 +149,12 @@ TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
   call_2("ended_restores",
          ended_restores{.restores = {{.id = 2, .account = "account", .name = "name"}}});
   call_2("restores_call", restores_call{});
+  call_2("consumer_edit", edit_of_consumers());
 }
 
 TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "[bytes]") {
   recording r("catalog.txt");
-  static_assert(std::variant_size_v<catalog_command> == 7, "record the new command");
+  static_assert(std::variant_size_v<catalog_command> == 8, "record the new command");
   const catalog_node node{.id = node_id{2},
                           .name = "name",
                           .cluster = "cluster",
@@ -184,6 +192,9 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
   REQUIRE(catalog.apply(log_index{7}, domain_state{.level = 2, .rescues = 4, .departures = {}}));
   REQUIRE(catalog.apply(log_index{8}, begin));
   r.check("meta_catalog.2", catalog);
+  REQUIRE(catalog.apply(log_index{9}, edit_of_consumers()));
+  r.check("meta_catalog.consumers.2", catalog);
+  r.check<catalog_command>("consumer_edit.2", edit_of_consumers(), level_2);
   r.check<catalog_command>("stream_assignment.2", assignment(), level_2);
   r.check<catalog_command>("restore_begin.2", begin, level_2);
   r.check<catalog_command>("restore_end.2", restore_end{.id = 2, .account = "account", .name = "S"},

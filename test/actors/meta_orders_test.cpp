@@ -1,4 +1,5 @@
 // The orders of the meta actor at a manager without reactors, on a store in memory.
+#include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/manager/assigned_streams.hpp"
 
 #include <memory>
@@ -59,6 +60,7 @@ struct ordered_manager : troupe::test::actor_fixture {
     REQUIRE((*opened)->log);
     const auto tools = std::make_shared<stream_tools>();
     tools->cluster = std::make_shared<cluster_tools>();
+    tools->cluster->consumers = std::make_shared<consumer_board>();
     tools->cluster->self = raft::node_id{1};
     tools->cluster->log = (*opened)->log;
     parts.system = &sys;

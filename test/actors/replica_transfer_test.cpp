@@ -107,7 +107,7 @@ struct transfer_pair {
   void receive(const replica_note& note) {
     const auto* piece = std::get_if<note_piece>(&note);
     if (const auto whole = piece != nullptr ? receiver.on_piece(*piece) : note)
-      receiver.on_note(*whole, follower.core->store());
+      receiver.on_note(*whole);
     REQUIRE(receiver.advance(*follower.files, listener));
   }
   /// Ends the transfer, and applies the entries behind it.
@@ -178,8 +178,8 @@ TEST_CASE("transfer: a replica's own messages are compared before any changes") 
     own.skip(3, 1);
     if (is_behind) expected = "its last sequence is 9, and the leader's 8";
   }
-  f.receiver.on_note(f.exchange(), own);
-  f.receiver.on_note(f.exchange(), own);
+  f.receiver.on_note(f.exchange());
+  f.receiver.on_note(f.exchange());
   const auto found = f.receiver.compare(own, is_behind);
   REQUIRE(found);
   CHECK(found->difference == expected);
@@ -336,16 +336,42 @@ TEST_CASE("transfer: a malformed slice or snapshot is an error, and installs not
   auto head = std::get<head_note>(f.exchange());
   SECTION("a slice") {
     f.receive(head);
-    f.receiver.on_note(slice_note{1, stream_seq{1}, stream_seq{7}, {}, "\x01"},
-                       f.follower.core->store());
+    f.receiver.on_note(slice_note{1, stream_seq{1}, stream_seq{7}, {}, "\x01"});
   }
   SECTION("a snapshot of messages that no slice has brought") {
     head.last = {};
-    f.receiver.on_note(head, f.follower.core->store());
+    f.receiver.on_note(head);
   }
   CHECK_FALSE(f.receiver.advance(*f.follower.files, f.listener));
   CHECK_FALSE(f.receiver.is_installed());
   CHECK(f.follower.files->marks() == storage::file_marks{});
+}
+
+TEST_CASE(
+    "transfer: at level 2 bounded slices bring all ids, also those before the first message") {
+  constexpr std::uint64_t last = 20'000;
+  transfer_pair f;
+  f.level = copied_ids.since;
+  for (stream_copy* one : {&f.leader, &f.follower})
+    one->core->store().remove_before(stream_seq{last + 1});
+  for (std::uint64_t seq = 1; seq <= last; ++seq)
+    f.leader.core->add_id(std::to_string(seq), stream_seq{seq}, 1);
+  f.seal();
+  f.receive(f.exchange());
+  CHECK(f.receiver.head().ids.empty());
+  std::size_t slices = 0;
+  for (; !f.receiver.is_installed(); ++slices) {
+    f.receive(f.exchange());
+    for (int step = 0; step < 8; ++step)
+      REQUIRE(f.receiver.advance(*f.follower.files, f.listener));
+  }
+  CHECK((slices == 3 && f.ids.size() == last));
+  dedupe_table table(10ns);
+  for (const auto& [id, seq] : f.ids)
+    table.add(id, seq, 1);
+  CHECK(table.find("9000", 10) == stream_seq{9000});
+  CHECK_FALSE(table.find("9000", 11));
+  CHECK_FALSE(table.find("0", 10));
 }
 
 TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {

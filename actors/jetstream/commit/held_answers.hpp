@@ -18,6 +18,7 @@ enum class answer_kind : uint8_t {
   plain,
   stored,            // says that a message is stored: not true if the disk fails
   only_if_committed, // if the disk fails, a call of the API gets an error, and others nothing
+  keeper_signal,     // for no client: tells the `consumer_keeper` that its turn is committed
 };
 
 class held_answers {

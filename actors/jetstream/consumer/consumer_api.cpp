@@ -163,6 +163,9 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   consumer_rules_context context = rules_context_of(call, asked, stream);
   if (auto why = check_level(asked.config, call.limits.level.get())) return why;
   if (auto why = check_dead_letter(call, asked.config, old)) return why;
+  if (consumers.watcher() != nullptr && asked.config.is_durable()
+      && (old == nullptr || to_json(asked.config).size() > to_json(old->config()).size()))
+    if (auto why = consumers.watcher()->check_room()) return why;
   std::vector<consumer_beside> others;
   if (stream.retention == retention_policy::workqueue) {
     // The filters of an offline consumer are unknown, and another one could take its messages.

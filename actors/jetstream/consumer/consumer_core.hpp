@@ -70,6 +70,7 @@ public:
   consumer_core& operator=(const consumer_core&) = delete;
 
   const std::string& name() const { return name_; }
+  std::int64_t created() const { return created_; }
   const consumer_config& config() const { return config_; }
   const message_cursor& cursor() const { return cursor_; }
   /// No message waits for a delivery or an ack.

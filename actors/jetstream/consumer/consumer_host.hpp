@@ -26,6 +26,8 @@ struct consumer_settings {
   /// For infos; may be empty.
   std::function<std::optional<cluster_info>(const consumer_config&)> cluster_of{};
   std::function<void(const std::string& name)> on_created{}; // may be empty
+  /// Durable ones with `mem_storage` are in the log, so that they last as long as their stream.
+  bool logs_durables = false;
 };
 
 struct consumer_host {

@@ -114,6 +114,25 @@ void consumer_set::load(const storage::stored_consumer& from) {
     unready_.push_back(from.name);
 }
 
+void consumer_set::restore(const std::string& name, const std::string& config,
+                           std::int64_t created) {
+  remove(name);
+  stream_seq first = stream_.store().totals().first;
+  if (const auto read = read_consumer_config(config))
+    first = std::max(first, stream_seq{std::min(read->opt_start_seq, highest_start)});
+  storage::stored_consumer from{{}, name, config, created, {}};
+  from.state.delivered.stream = from.state.ack_floor.stream = first - 1;
+  if (log_ != nullptr) {
+    from.number = log_->create(name, config, created);
+    log_->reset(from.number, from.state);
+  }
+  load(from);
+}
+
+void consumer_set::note_change(const consumer_core& consumer) {
+  if (watcher_ != nullptr && consumer.config().is_durable()) watcher_->on_changed(consumer.name());
+}
+
 consumer_core& consumer_set::create(const std::string& name, consumer_config config,
                                     stream_seq first,
                                     std::optional<storage::subject_filters> filters) {
@@ -121,11 +140,13 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
   from.name = name;
   from.created = now_;
   from.state.delivered.stream = from.state.ack_floor.stream = first - 1;
-  if (log_ != nullptr && (host_.settings.logs_all || (!config.mem_storage && !config.direct))) {
+  const bool lasts = !config.mem_storage || (host_.settings.logs_durables && config.is_durable());
+  if (log_ != nullptr && (host_.settings.logs_all || (lasts && !config.direct))) {
     from.number = log_->create(name, to_json(config), now_);
     log_->reset(from.number, from.state);
   }
   consumer_core& added = add(std::move(config), from, std::move(filters));
+  note_change(added);
   const consumer_config& its = added.config();
   if (!its.direct) added.events(now_).created();
   if (host_.settings.on_created) host_.settings.on_created(name);
@@ -139,6 +160,7 @@ void consumer_set::update(consumer_core& consumer, consumer_config config) {
   by_filter_.remove(consumer);
   consumer.update(std::move(config), now_);
   by_filter_.add(consumer);
+  note_change(consumer);
   listener_.on_updated(consumer);
 }
 
@@ -149,6 +171,7 @@ void consumer_set::fit_to_stream() {
     consumer_config config = consumer.config();
     config.num_replicas = replicas;
     consumer.update(std::move(config), now_);
+    note_change(consumer);
   }
 }
 
@@ -160,11 +183,13 @@ void consumer_set::reset(consumer_core& consumer, stream_seq from) {
 bool consumer_set::remove(std::string_view name) {
   if (consumer_core* consumer = find(name)) {
     failures_.erase(consumer->name());
+    note_change(*consumer);
     consumer->on_deleted(now_);
     erase(*consumer);
   } else if (const auto at = offline_.find(name); at != offline_.end()) {
     if (log_ != nullptr) log_->remove(at->second.stored.number);
     failures_.erase(at->first);
+    if (watcher_ != nullptr) watcher_->on_changed(at->first);
     offline_.erase(at);
   } else {
     return false;

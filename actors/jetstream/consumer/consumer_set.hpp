@@ -35,6 +35,18 @@ protected:
   ~consumer_listener() = default;
 };
 
+/// Hears of the changes of durable consumers' configurations.
+class durable_watcher {
+public:
+  /// It was created, updated or removed.
+  virtual void on_changed(const std::string& name) = 0;
+  /// Before a creation or an update.
+  virtual std::optional<api_error> check_room() const = 0;
+
+protected:
+  ~durable_watcher() = default;
+};
+
 /// A consumer that is kept, but not served.
 struct offline_consumer {
   storage::stored_consumer stored;
@@ -79,12 +91,17 @@ public:
   void set_time(std::int64_t now) { now_ = now; }
   void set_committed(stream_seq last) { host_.committed = last; }
 
+  void watch(durable_watcher* watcher) { watcher_ = watcher; }
+  const durable_watcher* watcher() const { return watcher_; }
+
   /// For a replicated stream, before `load`: with all entries of its log.
   void keep_activities(std::span<const storage::stored_consumer> stored) {
     host_.activities = activity_log(log_, stored);
   }
   /// Serves a consumer from its stored state. One with the number 0 is not in the log.
   void load(const storage::stored_consumer& from);
+  /// Serves a consumer whose position is lost, from the first message that its policy allows.
+  void restore(const std::string& name, const std::string& config, std::int64_t created);
   /// `config` is checked. `first`: where it begins.
   /// `filters`: those of `config`, if they are indexed already.
   consumer_core& create(const std::string& name, consumer_config config, stream_seq first,
@@ -121,6 +138,7 @@ private:
   consumer_core& add(consumer_config&& config, const storage::stored_consumer& from,
                      std::optional<storage::subject_filters> filters = std::nullopt);
   void erase(consumer_core& consumer);
+  void note_change(const consumer_core& consumer);
   void release(stream_seq seq);
   request_step retain();
   /// False if the message has to be read first.
@@ -135,6 +153,7 @@ private:
   stream_core& stream_;
   storage::consumer_log* log_;
   consumer_listener& listener_;
+  durable_watcher* watcher_ = nullptr;
   consumer_host host_;
   by_name<consumer_core> consumers_;
   by_name<offline_consumer> offline_;

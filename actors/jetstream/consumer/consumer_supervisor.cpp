@@ -28,7 +28,8 @@ consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus&
                              },
                              [&tell = stream.facts.on_consumer_created](const std::string& name) {
                                if (tell) tell(name);
-                             }},
+                             },
+                             stream.tools->cluster != nullptr},
                             [this](consumer_actor& actor) {
                               schedule(actor);
                               turns_.soon();

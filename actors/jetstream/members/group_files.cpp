@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <future>
 
+#include "actors/jetstream/consumer/consumer_keeper.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/snapshots.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/jetstream/publish_headers.hpp"
 #include "storage/consumer/consumer_file.hpp"
 #include "storage/replica/mending.hpp"
 #include "storage/replica/replica_files.hpp"
@@ -37,18 +40,27 @@ void report_consumer_damage(const storage::consumer_log& consumers,
   if (!consumers.notes().empty() && options.on_lost) options.on_lost({});
 }
 
+storage::apply_listener listener_of_ids(storage::stream_ids& ids) {
+  return {[&ids](const storage::message_view& m) {
+            const std::string_view id = read_publish_headers(m.headers).msg_id;
+            if (!id.empty()) ids.note(id, m.sequence, m.time);
+          },
+          std::bind_front(&storage::stream_ids::keep, &ids)};
+}
+
 } // namespace
 
 result<group_files> group_files::open(storage::file_system& files,
-                                      const storage::store_options& options, bool has_group) {
-  auto store = storage::stream_store::open(files, options);
-  if (!store) return store.error();
-  for (const std::string& note : (*store)->recovery().notes)
+                                      const storage::store_options& options, bool has_group,
+                                      std::chrono::nanoseconds window) {
+  auto opened = open_store(files, options, window, observe::wall_nanoseconds());
+  if (!opened) return opened.error();
+  for (const std::string& note : opened->store->recovery().notes)
     log::warn("JetStream: {}", note);
   // This forgets the deliveries of messages that a crash has taken.
   if (!has_group) {
-    const auto plain =
-        storage::consumer_log::open(files, options.directory, (*store)->totals().last, options.key);
+    const auto plain = storage::consumer_log::open(files, options.directory,
+                                                   opened->store->totals().last, options.key);
     if (!plain) return plain.error();
     report_consumer_damage(**plain, options);
   }
@@ -61,7 +73,7 @@ result<group_files> group_files::open(storage::file_system& files,
   out.hole_ =
       (*consumers)->notes().empty() ? *hole : std::max(*hole, storage::hole_kind::consumers);
   out.on_lost_ = options.on_lost;
-  out.store_ = std::move(*store);
+  out.store_ = std::move(opened->store);
   out.consumers_ = std::move(*consumers);
   out.is_in_memory_ = options.kind == storage::medium::memory;
   return out;
@@ -99,6 +111,7 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
   if (!stored.checkpoint || stored.checkpoint->is_receiving || hole_ == storage::hole_kind::all)
     return {};
   storage::replica_files replica(*store_, *consumers_);
+  const storage::apply_listener listener = listener_of_ids(store_->ids());
   const raft::log_index last = stored.before_entries.index + stored.entries.size();
   if (auto ok = accept_losses(*stored.checkpoint, last); !ok) return ok;
   for (raft::log_index done = stored.checkpoint->at.index; done < last;) {
@@ -106,7 +119,7 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
     if (!entries) return entries.error();
     for (const raft::log_entry& entry : *entries) {
       if (entry.kind == raft::entry_kind::command && entry.body)
-        if (auto ok = replica.apply(entry.at, *entry.body, false, {}); !ok) return ok;
+        if (auto ok = replica.apply(entry.at, *entry.body, false, listener); !ok) return ok;
       done = entry.at.index;
     }
     if (auto ok = write(); !ok) return ok;
@@ -117,7 +130,8 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
 result<void> group_files::replace_consumers(raft::log_position at,
                                             std::vector<storage::stored_consumer> all) {
   std::erase_if(all, [](const storage::stored_consumer& one) {
-    return storage::is_pseudo_consumer(one.name) && one.name != source_set::checkpoint_name;
+    return storage::is_pseudo_consumer(one.name) && one.name != source_set::checkpoint_name
+           && one.name != consumer_keeper::marker_name;
   });
   std::uint32_t number = 0;
   for (storage::stored_consumer& one : all)

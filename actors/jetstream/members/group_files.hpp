@@ -4,6 +4,7 @@
 // A disk job of the manager, while the stream has no actor.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 
@@ -17,9 +18,10 @@ namespace troupe::jetstream {
 
 class group_files {
 public:
-  /// `has_group`: as the stream's `meta` says.
+  /// `has_group`: as the stream's `meta` says. `window`: its duplicate window.
   static result<group_files> open(storage::file_system& files,
-                                  const storage::store_options& options, bool has_group);
+                                  const storage::store_options& options, bool has_group,
+                                  std::chrono::nanoseconds window);
 
   /// Applies all entries that the node's log has beyond the files. Only for the sole voter of a
   /// group, or for the survivor of a rescue: some may not be committed.

@@ -49,7 +49,8 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
   if (!place) return place.error();
   carried.files = place->files;
   const raft::group_id old{meta.group};
-  auto files = group_files::open(*place->files, place->store, old != raft::group_id{});
+  auto files = group_files::open(*place->files, place->store, old != raft::group_id{},
+                                 config->duplicate_window);
   if (!files) return files.error();
   if (old != raft::group_id{}) {
     if (meta.id != 0 && value(old) != meta.id && files->lacks_beginning(cluster.log->load(old)))

@@ -23,6 +23,7 @@ public:
     if (const auto* change = std::get_if<change_call>(&call)) std::get<0>(out) = change->account;
     else if (const auto* report = std::get_if<report_call>(&call))
       std::get<0>(out) = report->account;
+    else if (const auto* edit = std::get_if<consumer_edit>(&call)) std::get<0>(out) = edit->account;
     else out = owner(std::string(), from, call.index());
     return out;
   }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/imported/copy_exchange.hpp"
 #include "actors/jetstream/members/cluster_upgrade.hpp"
 #include "actors/jetstream/members/server_dismissal.hpp"
@@ -59,6 +60,7 @@ private:
   void serve_in_turn(raft::node_id from, call_body call, call_port::on_reply reply);
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
 
+  void send_edit(const consumer_edit& edit, const consumer_board::on_reply& then);
   void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
@@ -136,6 +138,11 @@ meta_actor::behavior_type meta_actor::make_behavior() {
   copies_.emplace(context_, *calls_, *setup_.local);
   requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_, *setup_.migration);
   domain_report_.emplace(setup_, context_.port);
+  setup_.tools->consumers->connect(
+      [this, post = context_.courier](const consumer_edit& edit,
+                                      const consumer_board::on_reply& then) {
+        post([this, edit, then] { send_edit(edit, then); });
+      });
   warn_at_ = home().now() + warn_of_wait_after;
   return {
       [this](const start_meta& how) {
@@ -161,6 +168,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
 
 void meta_actor::on_exit() {
   alive_.reset();
+  setup_.tools->consumers->connect(nullptr);
   awaited_.clear();
   alarm_.cancel();
   if (router_) router_->refuse_all();
@@ -277,6 +285,15 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
   if (meta_) return meta_->serve(from, std::move(call), std::move(reply));
   out.outcome = call_outcome::again;
   reply(std::move(out));
+}
+
+void meta_actor::send_edit(const consumer_edit& edit, const consumer_board::on_reply& then) {
+  constexpr std::chrono::seconds timeout{3};
+  const raft::node_id leader = meta_ ? meta_->member().leader() : raft::node_id{};
+  if (leader == raft::node_id{}) return then("the cluster has no meta leader");
+  calls_->call(leader, edit, home().now() + timeout, [then](const call_reply& reply) {
+    then(reply.outcome == call_outcome::done ? reply.response : "the meta leader does not answer");
+  });
 }
 
 void meta_actor::obey(const operator_order& order) {

@@ -157,10 +157,11 @@ struct call_reply {
   std::vector<raft::node_id> restoring{};
 };
 
-using call_body = std::variant<call_reply, barrier_call, change_call, offer_call, removals_done,
-                               step_down_call, report_call, peers_report, rescue_call, level_call,
-                               standings_call, seize_call, dismissal_call, partial_offer,
-                               copies_call, consumers_call, ended_restores, restores_call>;
+using call_body =
+    std::variant<call_reply, barrier_call, change_call, offer_call, removals_done, step_down_call,
+                 report_call, peers_report, rescue_call, level_call, standings_call, seize_call,
+                 dismissal_call, partial_offer, copies_call, consumers_call, ended_restores,
+                 restores_call, consumer_edit>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

@@ -52,6 +52,8 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     return set_domain(*state);
   } else if (const auto* begin = std::get_if<restore_begin>(&command)) {
     return begin_restore(begin->stream);
+  } else if (const auto* edit = std::get_if<consumer_edit>(&command)) {
+    consumers_.apply(*edit);
   } else if (const auto* end = std::get_if<restore_end>(&command)) {
     if (const assignment_ptr open = find_restore(end->account, end->name);
         open && open->id == end->id)
@@ -107,6 +109,7 @@ void meta_catalog::remove(const stream_removal& which) {
   stream_tombstone tombstone{stream->id, which.account, which.name, stream->peers};
   std::ranges::copy(stream->moves.leaving, std::back_inserter(tombstone.nodes));
   if (drop_gone_nodes(tombstone)) add_tombstone(std::move(tombstone));
+  consumers_.erase(which.account, which.name);
   in.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
 }
@@ -226,7 +229,7 @@ node_load meta_catalog::load_of(raft::node_id node) const {
 }
 
 std::uint64_t meta_catalog::weight() const {
-  std::uint64_t sum = tombstones_.size() * catalog_weight(0);
+  std::uint64_t sum = tombstones_.size() * catalog_weight(0) + consumers_.weight();
   for (const auto& [name, in] : accounts_)
     sum += in.weight;
   return sum;
@@ -258,6 +261,7 @@ catalog_image meta_catalog::image() const {
   for (const auto& [id, tombstone] : tombstones_)
     out.tombstones.push_back(tombstone);
   out.domain = domain_;
+  out.consumers = consumers_.image();
   for (const auto& [name, in] : restores_)
     for (const auto& [stream_name, stream] : in.streams)
       out.restores.push_back(stream);
@@ -275,6 +279,7 @@ std::string catalog_image::encode() const {
   out.since(reserved_restores.since, restores.size());
   for (const assignment_ptr& stream : restores)
     out.since(reserved_restores.since, *stream);
+  if (!consumers.empty()) out.since(kept_consumers.since, consumers);
   return out.take();
 }
 
@@ -291,8 +296,11 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
       in(stream.moves);
     if (in.level() >= reserved_restores.since) restores = read_catalog_list<stream_assignment>(in);
   }
-  if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   meta_catalog out;
+  if (in.level() >= kept_consumers.since && !in.is_done())
+    for (const consumer_edit& list : read_catalog_list<consumer_edit>(in))
+      out.consumers_.apply(list);
+  if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   if (auto ok = out.set_domain(state); !ok) return ok.error();
   for (const catalog_node& node : members)
     out.nodes_[node.id] = node;

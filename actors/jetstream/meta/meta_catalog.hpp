@@ -1,4 +1,5 @@
-// The state of the meta group: the nodes and streams of a domain. It has no consumers.
+// The state of the meta group: the nodes and streams of a domain, and the durable consumers of its
+// memory streams.
 //
 // Pure. A copy shares the assignments.
 #pragma once
@@ -15,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/consumer/consumer_lists.hpp"
 #include "actors/jetstream/manager/stream_registry.hpp"
 #include "protocol/raft/ids.hpp"
 #include "protocol/release.hpp"
@@ -135,7 +137,7 @@ struct restore_end {
   std::string account, name;
 };
 using catalog_command = std::variant<catalog_node, stream_assignment, stream_removal, removals_done,
-                                     domain_state, restore_begin, restore_end>;
+                                     domain_state, restore_begin, restore_end, consumer_edit>;
 
 /// The replicas and reservations of one node.
 struct node_load {
@@ -165,6 +167,7 @@ struct catalog_image {
   std::vector<stream_tombstone> tombstones;
   domain_state domain;
   std::vector<assignment_ptr> restores;
+  std::vector<consumer_edit> consumers;
 
   /// At the level of its domain.
   std::string encode() const;
@@ -190,6 +193,7 @@ public:
   /// The streams of `restore_begin`. No other lookup finds them.
   const catalog_accounts& restores() const { return restores_; }
   assignment_ptr find_restore(std::string_view account, std::string_view stream) const;
+  const consumer_lists& consumers() const { return consumers_; }
   node_load load_of(raft::node_id node) const;
   /// Of the account's tombstones, which pile up while a node is down.
   std::uint64_t weight_of_deleted(const std::string& account) const;
@@ -204,7 +208,7 @@ public:
     return role_of(node) == node_role::removed && load_of(node).streams > 0;
   }
 
-  /// Of all streams and tombstones.
+  /// Of all streams, tombstones and consumers.
   std::uint64_t weight() const;
   catalog_image image() const;
   std::string encode() const { return image().encode(); }
@@ -226,6 +230,7 @@ private:
 
   std::map<raft::node_id, catalog_node> nodes_;
   catalog_accounts accounts_, restores_;
+  consumer_lists consumers_;
   std::map<std::uint64_t, stream_tombstone> tombstones_;
   std::map<std::string, std::uint64_t> deleted_; // the number of tombstones, by account
   std::map<raft::node_id, node_load> loads_;

@@ -322,6 +322,18 @@ void meta_core::on_ended(const ended_restores& ended) {
       propose(one);
 }
 
+call_reply meta_core::edit_consumers(raft::node_id from, const consumer_edit& edit) {
+  call_reply out;
+  const assignment_ptr stream = catalog_.find(edit.account, edit.stream);
+  if (!stream || stream->id != edit.id || !has_node(stream->peers, from)
+      || catalog_.domain().level < kept_consumers.since)
+    out.response = "the catalog does not have the stream on this server";
+  else out.response = catalog_.consumers().objection_to(edit);
+  out.has_changed = out.response.empty() && !edit.is_empty();
+  if (out.has_changed) propose(edit);
+  return out;
+}
+
 /// A client repeats such a restore elsewhere. If the node goes on after all, the adoption checks
 /// name and subjects.
 void meta_core::end_restores_of_absent_nodes() {

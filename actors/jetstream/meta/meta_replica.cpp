@@ -4,6 +4,7 @@
 #include <chrono>
 #include <stdexcept>
 
+#include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/replica/group_info.hpp"
 #include "actors/jetstream/replica/missing_peers.hpp"
 #include "actors/observe/logger.hpp"
@@ -51,6 +52,7 @@ void meta_replica::load(found_catalog file) {
   }
   for (const auto& [id, node] : catalog_.nodes())
     context_.tools.set_name(id, node.name);
+  context_.tools.consumers->assign(catalog_.consumers());
   if (loaded_ < member_.applied().index) {
     log::error("JetStream: the file of the catalog is missing or damaged; it is copied from the "
                "meta leader");
@@ -125,8 +127,12 @@ void meta_replica::apply(const raft::log_entry& entry) {
     context_.tools.set_name(node->id, node->name);
   if (const auto* stream = std::get_if<stream_assignment>(&*command))
     changes_.streams.emplace(stream->account, stream->name);
-  if (const auto* removal = std::get_if<stream_removal>(&*command))
+  if (const auto* removal = std::get_if<stream_removal>(&*command)) {
     changes_.streams.emplace(removal->account, removal->name);
+    context_.tools.consumers->erase(removal->account, removal->name);
+  }
+  if (const auto* edit = std::get_if<consumer_edit>(&*command))
+    context_.tools.consumers->apply(*edit);
 }
 
 // Leading.
@@ -272,6 +278,8 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
     leader_->on_removals_done({from, done->ids});
   } else if (const auto* ended = std::get_if<ended_restores>(&call)) {
     leader_->on_ended(*ended);
+  } else if (const auto* edit = std::get_if<consumer_edit>(&call)) {
+    out = leader_->edit_consumers(from, *edit);
   } else if (const auto* order = std::get_if<step_down_call>(&call)) {
     out.response = step_down(*order);
   } else if (const auto* report = std::get_if<peers_report>(&call)) {
@@ -395,6 +403,7 @@ void meta_replica::install(parsed_catalog theirs) {
         is_saving_ = false;
         if (!how) return log::error("JetStream cannot store its catalog: {}", how.error().context);
         catalog_ = std::move(*next);
+        context_.tools.consumers->assign(catalog_.consumers());
         for (const auto& [id, node] : catalog_.nodes())
           context_.tools.set_name(id, node.name);
         loaded_ = at.index;

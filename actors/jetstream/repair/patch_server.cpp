@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/replica/id_effects.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -35,15 +37,19 @@ std::optional<stream_seq> patch_server::answer(const patch_source& from, held_no
   std::optional<stream_seq> missing;
   for (const auto& [peer, asked] : std::exchange(requests_, {})) {
     if (!may_answer_patch(from, asked)) continue;
-    auto patch =
-        storage::read_patch(from.store, {asked.from, end_of_answers(from, asked) - asked.from},
-                            asked.wants_messages ? messages : removals, from.unknown);
+    const bool has_ids = !asked.wants_messages && from.level >= copied_ids.since;
+    stream_seq end = end_of_answers(from, asked);
+    if (has_ids) end = storage::end_of_id_page(from.store, asked.from, end);
+    auto patch = storage::read_patch(from.store, {asked.from, end - asked.from},
+                                     asked.wants_messages ? messages : removals, from.unknown);
     if (!patch) continue;
     if (patch->slice.next == asked.from) {
       missing = patch->slice.needs_read;
       requests_[peer] = asked;
       continue;
     }
+    if (has_ids && !patch->is_lacking)
+      storage::put_id_page(patch->slice.bytes, from.store, asked.from, patch->slice.next);
     const bool is_whole = follows_log(from) && from.hole == storage::hole_kind::none;
     answers_.hold(peer,
                   patch_note{asked.search, asked.from, patch->slice.next, from.term, from.log_end,

@@ -23,6 +23,7 @@ struct patch_source {
   bool is_consistent = true;    // it has applied the entries that its files have
   raft::log_index applied{}, log_end{};
   raft::term_number term{};
+  level_number level = first_level;
 };
 
 class patch_server {

@@ -48,7 +48,8 @@ void replica_repair::examine(const storage::file_marks& marks, hole_kind noted) 
   const bool is_short = marks.messages.index < stored.marks.messages.index;
   if (marks.consumers.index < stored.marks.consumers.index || (is_short && !stored.digest))
     hole_ = std::max(hole_, hole_kind::consumers);
-  if (is_short || has_flaws()) hole_ = std::max(hole_, hole_kind::messages);
+  if (is_short || has_flaws() || store.ids().has_losses())
+    hole_ = std::max(hole_, hole_kind::messages);
   if (hole_ == hole_kind::none && stored.digest && marks.messages == stored.marks.messages
       && !storage::compare_digest(store, *stored.digest))
     return on_difference("its messages are not those of its last checkpoint");
@@ -256,7 +257,7 @@ void replica_repair::sweep(replica_follower& follower, storage::replica_files& f
     const storage::store_state own = s_.core.store().totals();
     const stream_seq last = std::max(own.last, stream_seq{1});
     sweep_ = std::make_unique<removal_sweep>(
-        patch_request{random_seed(), std::clamp(own.first, stream_seq{1}, last), last + 1, false,
+        patch_request{random_seed(), stream_seq{1}, last + 1, false,
                       std::max(files.marks().messages.index, member_.applied().index),
                       hole_ != hole_kind::messages});
   }
@@ -276,9 +277,10 @@ void replica_repair::sweep(replica_follower& follower, storage::replica_files& f
 bool replica_repair::apply_removals(storage::replica_files& files) {
   using outcome = storage::search_result::outcome;
   // An empty stream asks too, and must not take the sequence that it asks for.
-  if (s_.core.store().totals().messages == 0) removals_.clear();
+  if (s_.core.store().totals().last == stream_seq{}) removals_.clear();
   if (removals_.empty()) return true;
-  const auto step = files.apply_slice(removals_, removals_done_, {});
+  const auto step = files.apply_slice(removals_, removals_done_,
+                                      {{}, std::bind_front(&stream_core::add_id, &s_.core)});
   if (!step) {
     begin(hole_);
     return false;

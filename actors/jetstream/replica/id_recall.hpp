@@ -1,5 +1,5 @@
-// A replica fetches from a peer the message ids that its files do not have: those of removed and
-// skipped messages. Otherwise it would store a repeated job again when it leads.
+// At level 1 a replica fetches the ids of removed and skipped messages from a peer: release 0.1.0
+// does not store them, and transfers and repairs of that level do not bring them all.
 //
 // It asks page by page, and only up to a sequence that its files have. So the answers show
 // committed ids, and the peer neither holds them nor keeps any state.

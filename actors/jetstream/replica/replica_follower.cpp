@@ -105,7 +105,7 @@ void replica_follower::on_note(raft::node_id from, replica_note note) {
   // A new leader may not have applied all that this replica has.
   const auto* head = std::get_if<head_note>(&note);
   if (head != nullptr && head->at.index < p_.member.applied().index) return;
-  transfer_->on_note(std::move(note), p_.core.store());
+  transfer_->on_note(std::move(note));
 }
 
 result<void> replica_follower::receive() {

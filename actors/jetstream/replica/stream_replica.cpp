@@ -56,9 +56,9 @@ stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
       member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
-      // The founder of a group has inherited all ids, and its peers have no others.
-      recall_(s_.setup.group->is_sound ? stream_seq{} : s_.core.store().totals().last),
       report_(s_, {member_, port_, tools_}, files_), repair_(s_, member_, port_, report_) {
+  // The founder of a group has inherited all ids, and its peers have no others.
+  if (!s_.setup.group->is_sound) begin_recall();
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
 }
@@ -79,7 +79,7 @@ void stream_replica::use_files(const role_files& files) {
   failure_ = raft::reluctance::none;
   files_.emplace(s_.core.store(), *log_);
   repair_.examine(files_->marks(), files.hole);
-  if (files.hole != storage::hole_kind::none) recall_ = id_recall(s_.core.store().totals().last);
+  if (files.hole != storage::hole_kind::none) begin_recall();
   if (repair_.has_flaws() || repair_.order()) return;
   follower_.emplace(
       follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_, s_.turns, s_.alarm},
@@ -283,8 +283,12 @@ void stream_replica::serve_gets() {
   s_.alarm.not_after(reads_.next_due());
 }
 
+void stream_replica::begin_recall() {
+  if (member_.level() < copied_ids.since) recall_ = id_recall(s_.core.store().totals().last);
+}
+
 void stream_replica::recall_ids() {
-  if (member_.is_receiving()) recall_ = id_recall(s_.core.store().totals().last);
+  if (member_.is_receiving()) begin_recall();
   if (recall_.is_done() || !member_.is_current()) return;
   const raft::node_id peer = source_of_ids(member_);
   if (peer == member_.self()) return;
@@ -321,7 +325,8 @@ void stream_replica::answer_patches() {
        .is_consistent = follower_ && follower_->is_consistent(),
        .applied = member_.applied().index,
        .log_end = std::max(member_.last().index, newest_mark(files_->marks()).index),
-       .term = member_.term()},
+       .term = member_.term(),
+       .level = member_.level()},
       now()));
 }
 

@@ -81,6 +81,7 @@ private:
   void begin_drain();
   void hand_over(raft::node_id to);
   void end_leadership();
+  void begin_recall();
   void recall_ids();
   void lead();
   void check_leader();
@@ -98,7 +99,7 @@ private:
   waiting_pulls pulls_;
   transfer_sender sender_;
   patch_server patches_;
-  id_recall recall_;
+  id_recall recall_{stream_seq{}};
   message_relay relay_{s_, member_, port_};
   read_gate reads_;
   disk_pace pace_;

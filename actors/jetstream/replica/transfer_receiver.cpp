@@ -47,12 +47,12 @@ std::optional<replica_note> transfer_receiver::on_piece(const note_piece& piece)
   return std::nullopt;
 }
 
-void transfer_receiver::on_note(replica_note note, const storage::stream_store& store) {
+void transfer_receiver::on_note(replica_note note) {
   if (auto* head = std::get_if<head_note>(&note); head != nullptr) {
     if (head->transfer != id_ || head_) return;
     head_ = std::move(*head);
     log_end_ = head_->log_end;
-    next_ = std::max(store.totals().first, stream_seq{1});
+    next_ = stream_seq{1}; // it may lack the ids of the messages before its first
     ask_at_ = next_ > head_->last ? nanos::max() : nanos::min();
   } else if (auto* slice = std::get_if<slice_note>(&note); slice != nullptr) {
     if (slice->transfer != id_ || !head_ || slice_ || is_installed_ || slice->from != next_

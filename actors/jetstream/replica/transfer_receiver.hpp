@@ -28,7 +28,7 @@ public:
   nanos next_due() const { return ask_at_; }
   /// Returns the note for `on_note` with its last piece.
   std::optional<replica_note> on_piece(const note_piece& piece);
-  void on_note(replica_note note, const storage::stream_store& store);
+  void on_note(replica_note note);
 
   /// Before `advance`, which may follow only without a difference or a read: compares the store
   /// with the notes that have come. `is_behind`: as for `compare_slice`.

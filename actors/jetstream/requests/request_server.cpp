@@ -40,7 +40,7 @@ bool changes_consumer(api_call call) {
 } // namespace
 
 stream_request* request_server::add(lane& to, std::size_t bytes) {
-  if (gets_.requests.size() + calls_.requests.size() >= most_stream_requests
+  if (gets_.requests.size() + calls_.requests.size() + parked_.size() >= most_stream_requests
       || waiting_bytes_ > most_request_bytes)
     return nullptr;
   stream_request& added = to.requests.emplace_back();
@@ -207,13 +207,50 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
   left_ -= std::ssize(said.body) / json_per_weight;
   if (request.call == api_call::consumer_names || request.call == api_call::consumer_list)
     left_ -= setup_.facts.consumers / steps_per_weight;
-  note_response(said.body);
   commits_->touch_log(turns_.home().now());
+  if (keeper_ != nullptr && changes_consumer(request.call) && park(said)) return {};
+  note_response(origins_.front(), said.body);
   held_answers& out =
       said.confirms_change ? commits_->after_consumers() : commits_->after_messages();
   if (!request.reply.empty())
     out.add(answer_kind::only_if_committed, request.reply, said.headers, said.body, request.call);
   return {};
+}
+
+bool request_server::park(const consumer_answer& said) {
+  constexpr std::chrono::seconds catalog_timeout{4};
+  const api_request_ptr& call = origins_.front();
+  std::string name = progress_.changed;
+  if (name.empty()) name = parse_api_subject(call->subject).consumer;
+  if (call->reply.empty() || keeper_->is_kept(name, keeper_->last_change())) return false;
+  waiting_bytes_ += said.body.size();
+  parked_.push_back({call, std::move(name), said.headers, said.body, keeper_->last_change(),
+                     turns_.home().now() + catalog_timeout});
+  return true;
+}
+
+nanos request_server::release_parked() {
+  while (!parked_.empty()) {
+    const parked_response& one = parked_.front();
+    const bool is_kept = keeper_->is_kept(one.consumer, one.change);
+    if (!is_kept && turns_.home().now() < one.deadline) return one.deadline;
+    unpark(is_kept);
+  }
+  return nanos::max();
+}
+
+void request_server::unpark(bool is_kept) {
+  parked_response& one = parked_.front();
+  const api_call call = parse_api_subject(one.call->subject).call;
+  waiting_bytes_ -= one.body.size();
+  if (!is_kept)
+    one.body = error_response(
+        call, explained_error(api_errc::cluster_not_avail,
+                              "the meta leader has not confirmed this change; repeat it"));
+  note_response(one.call, one.body);
+  commits_->after_consumers().add(answer_kind::only_if_committed, one.call->reply, one.headers,
+                                  one.body, call);
+  parked_.pop_front();
 }
 
 std::string request_server::step_down(const stream_request& request,
@@ -239,7 +276,7 @@ void request_server::answer(std::string_view headers, std::string_view body,
   stream_request& request = serving_->requests.front();
   is_spoiled_ = setup_.group && !store_->index().suspects.empty();
   if (is_spoiled_) return;
-  if (serving_ == &calls_) note_response(body);
+  if (serving_ == &calls_) note_response(origins_.front(), body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);
   if (request.reply.empty()) return;
   // A leader confirms each call with its group; its bus holds the answers to other gets.
@@ -251,8 +288,7 @@ void request_server::answer(std::string_view headers, std::string_view body,
   else bus_.answer(request.reply, headers, body);
 }
 
-void request_server::note_response(std::string_view body) {
-  const api_request_ptr& call = origins_.front();
+void request_server::note_response(const api_request_ptr& call, std::string_view body) {
   if (commits_->holds_output() && !call->reply.empty()) held_calls_.push_back(call);
   else setup_.manager->answered(call, body);
 }
@@ -291,6 +327,8 @@ void request_server::refuse_call(const api_error& why) {
 }
 
 void request_server::give_back_all() {
+  while (!parked_.empty())
+    unpark(false);
   while (!setup_.group && !gets_.requests.empty())
     pop(gets_);
   for (; !calls_.requests.empty(); pop(calls_))

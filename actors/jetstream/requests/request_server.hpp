@@ -5,6 +5,7 @@
 #pragma once
 
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -12,6 +13,7 @@
 
 #include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/consumer/consumer_api.hpp"
+#include "actors/jetstream/consumer/consumer_keeper.hpp"
 #include "actors/jetstream/requests/request_queue.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
@@ -39,6 +41,13 @@ public:
   /// Publishes the waiting gets again, for another replica.
   void pass_gets_on();
 
+  /// Responses about a consumer wait while the catalog lacks its change. nullptr ends that.
+  void wait_for(const consumer_keeper* keeper) { keeper_ = keeper; }
+  bool awaits_catalog() const { return !parked_.empty(); }
+  /// Stages those that the catalog has confirmed, and refuses the overdue ones. Returns when the
+  /// next one is overdue.
+  nanos release_parked();
+
   /// The stream cannot work.
   void refuse_all(const api_error& why);
   /// The stream ends: the manager answers instead. A replica keeps its gets.
@@ -57,10 +66,21 @@ private:
     std::optional<stream_seq> missing; // the first request waits until this read has been ordered
   };
 
+  struct parked_response {
+    api_request_ptr call;
+    std::string consumer, headers, body;
+    std::uint64_t change = 0; // the keeper's last one
+    nanos deadline{};
+  };
+
+  /// The response to the first one of calls_. False: it need not wait for the catalog.
+  bool park(const consumer_answer& said);
+  /// Stages the first response, or 10008 in its place.
+  void unpark(bool is_kept);
   /// Nothing if there is no room.
   stream_request* add(lane& to, std::size_t bytes);
-  /// Counts the response to the first one of calls_, now or when it leaves.
-  void note_response(std::string_view body);
+  /// Counts the response, now or when it leaves.
+  void note_response(const api_request_ptr& call, std::string_view body);
   /// The first one of calls_.
   void refuse_call(const api_error& why);
   /// False if requests are left.
@@ -83,6 +103,8 @@ private:
   std::deque<std::uint64_t> removals_;  // the numbers of its purges and deletions
   consumer_progress progress_;          // of its first one
   std::deque<api_request_ptr> held_calls_;
+  const consumer_keeper* keeper_ = nullptr;
+  std::list<parked_response> parked_; // their bodies count in `waiting_bytes_`
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   std::shared_ptr<call_slices> slices_;

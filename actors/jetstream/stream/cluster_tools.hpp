@@ -23,6 +23,7 @@ class store_lineage;
 namespace troupe::jetstream {
 
 class cluster_board;
+class consumer_board;
 
 class cluster_tools {
 public:
@@ -33,6 +34,7 @@ public:
   std::shared_ptr<raft::store_lineage> lineage;
   std::shared_ptr<raft::raft_network> network;
   std::shared_ptr<cluster_board> board;
+  std::shared_ptr<consumer_board> consumers;
   std::shared_ptr<const std::atomic<bool>> is_lame_duck; // may be null
   /// A write has found no space.
   std::function<bool()> is_disk_full = [] { return false; };

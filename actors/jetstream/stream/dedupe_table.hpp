@@ -21,7 +21,7 @@ public:
   explicit dedupe_table(std::chrono::nanoseconds window) : window_(window) {}
 
   void set_window(std::chrono::nanoseconds window) { window_ = window; }
-  /// Which message had this id within the window.
+  /// Which message had this id within the window. It finds a `storage::hashed_id` by its text.
   std::optional<stream_seq> find(std::string_view id, std::int64_t now) const;
   /// Does nothing if the id is known for this message or a later one.
   void add(std::string_view id, stream_seq seq, std::int64_t now);
@@ -46,6 +46,8 @@ public:
   /// When forget_old() is worth a call.
   std::int64_t next_due() const;
   std::size_t size() const { return by_time_.size(); }
+  /// The highest sequence whose id has become too old.
+  stream_seq expired() const { return expired_; }
 
 private:
   struct entry {
@@ -54,10 +56,13 @@ private:
     std::int64_t time;
   };
 
+  std::optional<stream_seq> find_exactly(std::string_view id, std::int64_t now) const;
   /// False: the id has an entry that is as new.
   bool index(const entry& added);
 
   std::chrono::nanoseconds window_;
+  stream_seq expired_{};
+  std::int64_t newest_hashed_ = INT64_MIN; // a time
   std::deque<entry> by_time_;
   std::uint64_t front_ = UINT64_MAX / 2; // the position of the first entry; it moves both ways
   std::unordered_map<std::string_view, const entry*> by_id_; // the newest entry of each id

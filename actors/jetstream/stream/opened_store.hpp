@@ -13,7 +13,7 @@
 
 namespace troupe::jetstream {
 
-/// The id of a message that was stored lately.
+/// The id of a message that was stored lately, or its `storage::hashed_id`.
 struct known_id {
   std::string id;
   stream_seq seq{};

@@ -154,7 +154,11 @@ struct publish_checks {
 
   objection last_id() const {
     if (said.expected_last_msg_id.empty() || said.expected_last_msg_id == stream.last_id) return {};
-    return publish_result::refusal(api_errc::stream_wrong_last_msg_id, stream.last_id);
+    if (!storage::is_hashed_id(stream.last_id))
+      return publish_result::refusal(api_errc::stream_wrong_last_msg_id, stream.last_id);
+    if (storage::hash_of_id(said.expected_last_msg_id) == storage::hash_of_id(stream.last_id))
+      return {};
+    return publish_result::refusal(api_errc::stream_wrong_last_msg_id, "");
   }
 
   objection schedule() const { return check_schedule(config, m, stream.zones, now); }

@@ -29,7 +29,7 @@ void single_role::on_failure(bool) {
 void single_role::replace_store(opened_store next, storage::hole_kind) {
   carried_ = s_.service.consumers()->stored();
   s_.service.unload();
-  s_.core.replace(std::move(next), false);
+  s_.core.replace(std::move(next), true);
 }
 
 void single_role::begin_turn() {

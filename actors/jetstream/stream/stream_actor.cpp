@@ -120,7 +120,7 @@ void stream_actor::bequeath(stream_legacy& out) {
   if (consumers == nullptr || !life_.is_sound()) return;
   out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
   out.batches = service_.take_atomic_batches();
-  service_.add_sources_to(out.consumers.emplace(consumers->stored()));
+  service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
   consumers->end_requests(pull_statuses::leadership_change);
 }
 

@@ -24,6 +24,7 @@ stream_core::stream_core(stream_config config, opened_store store,
 }
 
 void stream_core::replace(opened_store store, bool keeps_ids) {
+  if (keeps_ids) store.store->ids().inherit(store_->ids(), store.store->totals().last);
   store_ = std::move(store.store);
   ++generation_;
   if (keeps_ids) {
@@ -71,22 +72,43 @@ void stream_core::on_followed(const storage::message_view& m) {
   last_id_.clear();
   if (m.headers.empty()) return;
   const std::string_view id = read_publish_headers(m.headers).msg_id;
-  if (!id.empty()) add_id(id, m.sequence, m.time);
+  last_id_ = id;
+  if (!id.empty()) note_id(id, m.sequence, m.time, true);
 }
 
 void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time) {
-  if (seq >= store_->totals().last) last_id_ = id;
-  ids_.add(id, seq, clock_.steady(time));
+  const stream_seq last = store_->totals().last;
+  if (seq > last) return;
+  if (seq == last && (!storage::is_hashed_id(id) || !store_->contains(seq))) last_id_ = id;
+  note_id(id, seq, time, false);
+}
+
+void stream_core::note_id(std::string_view id, stream_seq seq, std::int64_t time,
+                          bool has_message) {
+  if (config_.duplicate_window.count() <= 0) return;
+  storage::stream_ids& stored = store_->ids();
+  const bool is_new = has_message ? stored.note(id, seq, time) : stored.keep(id, seq, time);
+  if (is_new || !storage::is_hashed_id(id)) ids_.add(id, seq, clock_.steady(time));
+  forget_stored_ids();
+}
+
+void stream_core::forget_stored_ids() {
+  storage::stream_ids& stored = store_->ids();
+  stored.forget_through(ids_.expired());
+  // The table has never had the ids that were too old at the opening.
+  if (ids_.size() == 0) stored.forget_through(stored.last_saved());
 }
 
 void stream_core::add_older_id(const known_id& one) {
   if (one.seq == store_->totals().last) last_id_ = one.id;
+  if (one.seq <= store_->totals().last) store_->ids().keep(one.id, one.seq, one.time);
   ids_.add_older(one.id, one.seq, clock_.steady(one.time));
 }
 
 std::int64_t stream_core::tidy(std::int64_t now) {
   const std::int64_t steady = clock_.steady(now);
   ids_.forget_old(steady, items_per_step);
+  forget_stored_ids();
   if (settle_due_ <= steady)
     settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
   return clock_.wall(std::min(settle_due_, ids_.next_due()));
@@ -165,7 +187,7 @@ publish_result stream_core::append(const incoming_message& m, std::int64_t now, 
   last_id_.clear();
   if (!m.said.msg_id.empty()) {
     last_id_ = m.said.msg_id;
-    ids_.add(last_id_, seq, clock_.steady(now));
+    note_id(last_id_, seq, now, m.is_wanted);
     if (!m.is_wanted && on_skipped_id_) on_skipped_id_(last_id_, seq, now);
   }
   if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge) roll_up(m, seq);

@@ -75,6 +75,7 @@ public:
   /// The configuration for deduplication and compression; limits are not applied.
   void follow(stream_config config);
   void on_followed(const storage::message_view& m);
+  /// An id that comes without its message.
   void add_id(std::string_view id, stream_seq seq, std::int64_t time);
   /// Of a committed message; a leader may take it too.
   void add_older_id(const known_id& one);
@@ -130,6 +131,8 @@ private:
   }
   void update_usage() { usage_->set(static_cast<std::int64_t>(store_->totals().bytes)); }
   stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
+  void note_id(std::string_view id, stream_seq seq, std::int64_t time, bool has_message);
+  void forget_stored_ids();
   void note_next_time(std::int64_t time);
   objection note_refusal(objection found);
   /// One step. False: the message has to wait for more.

@@ -69,6 +69,10 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
     if (one.name == source_set::checkpoint_name) sources_->load(one);
     else if (!storage::is_pseudo_consumer(one.name)) consumers_->load(one);
   }
+  if (setup_.tools->cluster && setup_.store.kind == storage::medium::memory)
+    keeper_ = std::make_unique<consumer_keeper>(
+        keeper_parts{setup_, turns_, alarm_, *consumers_, commits, log}, stored);
+  requests_.wait_for(keeper_.get());
   consumers_->fit_to_stream();
   for (const auto& [name, one] : consumers_->offline())
     log::error("{}: consumer '{}' is offline: {}", label_of(setup_), name, one.reason);
@@ -83,6 +87,8 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
 void stream_service::unload() {
   close_tenant();
   tenant_.reset();
+  requests_.wait_for(nullptr);
+  keeper_.reset();
   consumers_.reset();
 }
 
@@ -201,7 +207,7 @@ void stream_service::take_copy(const routing::message& m) {
 // A handover.
 
 bool stream_service::is_in_mid_work() const {
-  bool is_busy = intake_->has_atomic_batches();
+  bool is_busy = intake_->has_atomic_batches() || requests_.awaits_catalog();
   supervisor_.for_each([&](const consumer_actor& one) { is_busy |= one.has_waiting_acks(); });
   return is_busy;
 }
@@ -238,6 +244,7 @@ bool stream_service::work() {
   const std::int64_t now = worked_at_ = read_time();
   consumers_->set_time(now);
   advance_intake(now);
+  if (keeper_) keeper_->begin_turn();
   // A small request may have a large answer, which a leader has to hold.
   if (!blocked_.requests && commits_->takes_deliveries())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
@@ -251,6 +258,10 @@ bool stream_service::work() {
   if (commits_->holds_output()) on_committed(0, 0); // answers leave before their turn's deliveries
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
+  if (keeper_) {
+    keeper_->end_turn();
+    alarm_.not_after(requests_.release_parked());
+  }
   const bool has_checkpoint = sources_->checkpoint(now);
   if (has_checkpoint) commits_->tie_log();
   for (const std::string& text : core_->take_warnings(now))
@@ -321,6 +332,8 @@ void stream_service::send(const held_answers& answers) {
   answers.for_each(
       [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
         if (is_broken && kind == answer_kind::only_if_committed) return;
+        if (kind == answer_kind::keeper_signal) [[unlikely]]
+          return keeper_ ? keeper_->on_committed() : void();
         bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
   if (is_broken) refuse_calls(answers, failure());

@@ -68,8 +68,9 @@ public:
   void end_requests(bool is_deleted);
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
   void save_progress();
-  void add_sources_to(std::vector<storage::stored_consumer>& out) {
+  void add_pseudo_consumers_to(std::vector<storage::stored_consumer>& out) {
     sources_->add_checkpoint_to(out);
+    if (keeper_) out.push_back(keeper_->marker());
   }
 
   /// Throws what a message has thrown in the middle of a match.
@@ -148,6 +149,7 @@ private:
   commit_log* commits_ = nullptr;
   std::optional<stream_intake> intake_;
   std::optional<consumer_set> consumers_;
+  std::unique_ptr<consumer_keeper> keeper_; // of a memory stream on a node of a cluster
   std::optional<source_set> sources_;
   std::unique_ptr<stream_tenant> tenant_; // of few streams
 

@@ -25,6 +25,7 @@ struct stream_history {
     std::string subject;
     moment began = 0;
     std::optional<uint64_t> expected{}; // a compare-and-set, which is sent once
+    bool has_id = false;
     bool was_answered = false;
     bool has_failed_compare = false;
   };

@@ -21,9 +21,8 @@ public:
       const auto write = h_.writes.find(seen->body);
       if (write == h_.writes.end()) continue;
       check_order(*seen, write->second);
-      // A start rebuilds the table of ids from the messages that are there.
       const uint64_t copy = std::exchange(earlier_copy[seen->body], sequence);
-      require(copy == 0 || may_be_removed(copy, seen->at), "a message was stored twice", sequence);
+      require(copy == 0, "a message was stored twice", sequence);
     }
     for (const stream_history::last_read& read : h_.last_reads)
       check_last_read(read);

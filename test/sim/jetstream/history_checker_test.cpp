@@ -50,6 +50,9 @@ TEST_CASE("history checker: a sequence has one message, and a message one", "[je
   CHECK(verdict_on(h) == "a client saw a message that nobody had published");
   h.sightings.back() = {3, "a", "two", 30};
   CHECK(verdict_on(h) == "a message was stored twice");
+  h.removals.push_back({2, 2, {25, 26}});
+  h.remaining.erase(2);
+  CHECK(verdict_on(h) == "a message was stored twice");
 }
 
 TEST_CASE("history checker: writes follow real time and their expectations", "[jetstream]") {

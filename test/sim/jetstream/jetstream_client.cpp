@@ -152,11 +152,20 @@ bool jetstream_client::publish(stream_history& stream, const std::string& subjec
                                size_t attempts) {
   const std::string body = add_write(stream, subject);
   const std::string header = "Nats-Msg-Id: " + body.substr(0, body.find('-'));
+  stream.writes.at(body).has_id = true;
   while (!send_write(stream, body, header).is_ok()) {
     if (--attempts == 0) return false;
     connection.sleep(publish_again_after);
   }
   return true;
+}
+
+void jetstream_client::repeat_publish(stream_history& stream) {
+  if (stream.sightings.empty()) return;
+  const std::string body = stream.sightings[world_.below(stream.sightings.size())].body;
+  if (const auto write = stream.writes.find(body);
+      write != stream.writes.end() && write->second.has_id)
+    send_write(stream, body, "Nats-Msg-Id: " + body.substr(0, body.find('-')));
 }
 
 void jetstream_client::compare_and_set(stream_history& stream, const std::string& subject,

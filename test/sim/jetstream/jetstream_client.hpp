@@ -42,6 +42,8 @@ public:
 
   /// A new message with a Nats-Msg-Id, repeated until it is acknowledged.
   bool publish(stream_history& stream, const std::string& subject, size_t attempts);
+  /// Sends a message of `publish` again that any client has seen, however long ago.
+  void repeat_publish(stream_history& stream);
   void compare_and_set(stream_history& stream, const std::string& subject, uint64_t expected);
 
   /// The sequence; 0 if the subject has no message.

@@ -178,6 +178,16 @@ void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
   world.run_until(world.time + 300ms + 2 * world.distance); // for the files
 }
 
+/// The messages of memory streams end here, so the histories are judged before.
+void play_loss_of_all_memory(cluster_simulation& world, workload& clients) {
+  for (size_t node = 0; node < world.servers.size(); ++node)
+    world.cut_power(node);
+  for (size_t node = 0; node < world.servers.size(); ++node)
+    world.start(node);
+  clients.find_consumers();
+  await_clients(world, clients, world.time + 2 * recovery_time);
+}
+
 } // namespace
 
 void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape) {
@@ -226,6 +236,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
     if (world.fault.empty()) world.fail(check_history(stream));
   if (world.fault.empty() && shape.has_options) world.fail(check_jobs(clients.jobs, world.paths));
   count_paths(world, clients);
+  if (world.fault.empty() && shape.is_in_memory) play_loss_of_all_memory(world, clients);
 
   clients.give_up();
   world.run_until([&] { return clients.is_idle(); }, nanos::max());

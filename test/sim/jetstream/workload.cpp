@@ -169,6 +169,7 @@ void workload::operate(jetstream_client& client, size_t role) {
   } else if (role == log_writer || role == other_log_writer || role == producer) {
     stream_history& stream = role == producer ? queue_ : log_;
     client.publish(stream, subject_in(stream), publish_attempts);
+    if (world_.below(4) == 0) client.repeat_publish(stream);
   } else if (role == key_writer || role == other_key_writer) {
     const std::string key = subject_in(keys_);
     const auto last =
@@ -250,10 +251,22 @@ void workload::probe() {
   }
 }
 
+void workload::find_consumers() {
+  jetstream_client& client = clients_[janitor];
+  client.connection.start([this, &client] {
+    for (const stream_history& stream : streams)
+      if (stream.has_consumer)
+        insist(client, "the consumer of " + stream.name,
+               [&] { return client.is_consumed(stream); });
+  });
+}
+
 void workload::read_back() {
   jetstream_client& client = clients_[janitor];
   client.connection.start([this, &client] {
     for (stream_history& stream : streams) {
+      for (int left = 10; left > 0; --left)
+        client.repeat_publish(stream);
       if (stream.has_consumer)
         insist(client, "the last ack in " + stream.name, [&] {
           if (shape_.has_leaf_region) client.connection.reconnect(); // pulls stay on their side

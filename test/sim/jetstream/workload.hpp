@@ -27,6 +27,8 @@ public:
   void probe();
   /// Consumes all that is pending, and reads all that is left.
   void read_back();
+  /// Each consumer has to exist, with nothing pending.
+  void find_consumers();
   bool is_idle() const;
   /// Clients stop repeating their requests, and so become idle.
   void give_up() { gives_up_ = true; }

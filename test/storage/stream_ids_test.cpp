@@ -1,0 +1,160 @@
+// Message ids outlive their messages: over crashes, on a full disk, and with damage noticed.
+#include <string>
+
+#include "storage/stream_store.hpp"
+#include "test/catch.hpp"
+#include "test/storage/faulty_file_system.hpp"
+
+using namespace troupe;
+using namespace troupe::storage;
+
+namespace {
+
+/// The headers of a message are its id, and its time is its sequence.
+struct store_with_ids {
+  explicit store_with_ids(uint64_t seed = 0) : disk(seed) {
+    REQUIRE(disk.make_directory("/s"));
+    if (seed % 2 == 1) add_key();
+    open();
+  }
+
+  static std::string id_of(uint64_t n) { return "order-" + std::to_string(n) + "."; }
+  void add_key() { key = std::make_shared<data_key>("secret", cipher_kind::chacha); }
+  void open(int64_t since = 0) {
+    store_options options;
+    options.directory = "/s";
+    options.segment_bytes = 2048;
+    options.key = key;
+    std::vector<uint64_t> seen;
+    auto opened = stream_store::open(
+        disk, options, {since, [&](const message_view& m) { seen.push_back(value(m.sequence)); }});
+    REQUIRE(opened);
+    store = std::move(*opened);
+    for (const uint64_t n : seen)
+      store->ids().note(id_of(n), stream_seq{n}, static_cast<int64_t>(n));
+  }
+  /// Every third one is skipped.
+  bool publish(int count) {
+    for (; count > 0; --count) {
+      const stream_seq next = store->totals().last + 1;
+      const auto time = static_cast<int64_t>(value(next));
+      const std::string id = id_of(value(next));
+      if (time % 3 == 0) store->skip(1, time);
+      else store->ids().note(id, store->append("a", id, std::string(100, 'x'), time), time);
+      store->ids().keep(id, next, time);
+    }
+    return commit();
+  }
+  bool commit() { return static_cast<bool>(store->commit_here()); }
+  bool purge() {
+    store->remove_before(store->totals().last + 1);
+    store->shrink();
+    return commit();
+  }
+  bool compact() {
+    for (uint64_t n = 2; n < 40; ++n)
+      (void)store->remove(stream_seq{n}, "a");
+    if (!commit()) return false;
+    const auto copy = store->plan_compaction();
+    REQUIRE(copy);
+    (void)copy->run();
+    store->compacted(*copy);
+    return commit();
+  }
+  size_t known() const {
+    const auto all = store->ids().ledger().between({}, format::max_sequence);
+    return static_cast<size_t>(std::ranges::count_if(
+        all, [](const stored_id& id) { return id.hash == hash_of_id(id_of(value(id.sequence))); }));
+  }
+  bool shows_hash(uint64_t n) const {
+    return disk.contains(hashed_id(hash_of_id(id_of(n))).substr(2));
+  }
+
+  storage::test::faulty_file_system disk;
+  data_key_ptr key;
+  std::unique_ptr<stream_store> store;
+};
+
+} // namespace
+
+TEST_CASE("ids: each stored sequence keeps its id, after a crash in any call") {
+  for (uint64_t seed = 0;; ++seed) {
+    CAPTURE(seed);
+    store_with_ids f(seed);
+    f.disk.stop_after = f.disk.calls() + seed / 4;
+    const bool is_done = f.publish(60) && f.store->remove(stream_seq{58}, "a", true) && f.commit()
+                         && f.compact() && f.purge() && f.publish(20) && f.purge();
+    for (int crash = 0; crash < 2; ++crash) {
+      f.disk.crash();
+      f.open();
+      REQUIRE(f.known() == value(f.store->totals().last));
+      REQUIRE(f.store->recovery().notes.empty());
+    }
+    if (is_done) break;
+  }
+}
+
+TEST_CASE("ids: a publish has one sync, an erasure leaves no text, and a key hides the hashes") {
+  store_with_ids f;
+  REQUIRE((f.publish(30) && f.purge()));
+  const uint64_t syncs = f.disk.syncs;
+  REQUIRE(f.publish(3));
+  CHECK(f.disk.syncs == syncs + 1);
+  REQUIRE((f.store->remove(stream_seq{31}, "a", true) && f.commit()));
+  CHECK_FALSE(f.disk.contains(store_with_ids::id_of(31)));
+  CHECK((f.shows_hash(1) && f.shows_hash(31)));
+  f.add_key();
+  f.open();
+  REQUIRE(f.commit());
+  CHECK_FALSE((f.shows_hash(1) || f.shows_hash(31)));
+  f.open();
+  CHECK(f.known() == 33);
+}
+
+TEST_CASE("ids: files go with their window, and any loss of one is noticed") {
+  store_with_ids f;
+  REQUIRE((f.publish(2100) && f.purge() && f.publish(30) && f.purge()));
+  SECTION("the window") {
+    f.open(5000);
+    REQUIRE((f.known() == 0 && f.commit()));
+    f.open();
+    CHECK(f.known() == 2130);
+    f.store->ids().forget_through(stream_seq{2130});
+    REQUIRE(f.commit());
+    CHECK(f.disk.used() < 1024);
+  }
+  SECTION("a loss") {
+    const int fault = GENERATE(1, 2, 3, 4, 8);
+    if ((fault & 1) != 0) REQUIRE(f.disk.remove("/s/ids"));
+    if ((fault & 2) != 0) REQUIRE(f.disk.remove("/s/1.ids"));
+    if (fault >= 4) REQUIRE(f.disk.flip(fault == 4 ? "/s/ids" : "/s/1.ids", 999));
+    f.open();
+    CHECK((f.store->ids().has_losses() && !f.store->recovery().notes.empty()));
+    REQUIRE(f.commit());
+    f.open();
+    CHECK(f.known() == ((fault & 5) != 0 ? 0U : 30U) + ((fault & 10) != 0 ? 0U : 2100U));
+  }
+  f.open();
+  CHECK_FALSE(f.store->ids().has_losses());
+}
+
+TEST_CASE("ids: a purge frees a disk that has no room for them") {
+  store_with_ids f;
+  REQUIRE(f.publish(300));
+  const uint64_t full = f.disk.used();
+  f.store->remove_before(stream_seq{301});
+  const auto job = f.store->take_job();
+  REQUIRE((job->write() && job->sync()));
+  const bool stays_full = GENERATE(false, true);
+  f.disk.space = stays_full ? 0 : f.disk.used();
+  REQUIRE(job->finish());
+  CHECK(f.disk.used() + 20'000 < full);
+  f.disk.crash();
+  const auto earlier = std::move(f.store);
+  f.open();
+  CHECK(f.store->ids().has_losses() == stays_full);
+  f.store->ids().inherit(earlier->ids(), stream_seq{300});
+  REQUIRE(f.commit());
+  f.open();
+  CHECK((f.known() == 300 && !f.store->ids().has_losses()));
+}
