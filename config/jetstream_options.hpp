@@ -31,6 +31,7 @@ struct jetstream_options {
   /// How long a message that was acknowledged may be nowhere but in the system's memory. Zero: it
   /// is on the disk before it is acknowledged.
   std::chrono::nanoseconds sync_interval{};
+  std::chrono::nanoseconds leader_spread_delay = std::chrono::seconds(30); // zero: never
   std::chrono::nanoseconds scrub_interval = std::chrono::hours(7 * 24); // zero: never
   bool strict = true;                 // requests with unknown fields are refused
   std::int64_t max_buffered_msgs = 0; // waiting for the disk, per stream; 0: the default

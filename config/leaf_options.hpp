@@ -41,6 +41,8 @@ struct leaf_remote_options {
   bool request_isolation = false; // this server hears nothing of the remote's
   bool disabled = false;
   bool ignore_discovered_servers = false;
+  bool migrates_leaders = false; // jetstream_cluster_migrate
+  nanoseconds leader_migrate_delay{};
   bool operator==(const leaf_remote_options&) const = default;
 };
 

@@ -63,7 +63,9 @@ leaf_remote_options read_leaf_remote(load_context& ctx, const block_view& block)
     check_leaf_credentials(ctx, *field, o.credentials);
   o.ignore_discovered_servers = block.flag("ignore_discovered_servers");
   if (const value* field = block.at("jetstream_cluster_migrate"))
-    ctx.notice(*field, *find_option("remote_leaf", "jetstream_cluster_migrate"));
+    o.migrates_leaders = field->get<map>() != nullptr || block.flag("jetstream_cluster_migrate");
+  o.leader_migrate_delay =
+      block.block("jetstream_cluster_migrate", "migrate").duration("leader_migrate_delay");
   return o;
 }
 

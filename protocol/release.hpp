@@ -46,9 +46,10 @@ inline constexpr level_feature copied_ids{
     2, "transfers and repairs bring the ids of removed messages"};
 inline constexpr level_feature kept_consumers{
     2, "the catalog keeps the durable consumers of memory streams"};
-inline constexpr std::array built_features{reserved_restores,    pieced_transfers,
-                                           shrinking_evacuation, unique_terms,
-                                           copied_ids,           kept_consumers};
+inline constexpr level_feature spreading_leaders{2, "leaders spread out again after restarts"};
+inline constexpr std::array built_features{
+    reserved_restores, pieced_transfers, shrinking_evacuation, unique_terms,
+    copied_ids,        kept_consumers,   spreading_leaders};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

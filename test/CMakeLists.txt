@@ -133,6 +133,10 @@ endfunction()
 add_library(disk_faults MODULE wire/delays/disk_faults.cpp)
 set_target_properties(disk_faults PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
 
+# For wire.replicas_clocks, likewise.
+add_library(wrong_clock MODULE wire/delays/wrong_clock.cpp)
+set_target_properties(wrong_clock PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
+
 # For wire.levels: the server with the release of next_release.hpp.
 add_executable(troupe_next next_release.cpp)
 target_link_libraries(troupe_next PRIVATE troupe_main troupe_http)

@@ -175,6 +175,7 @@ void leaf_actor::on_welcomed(const leaf_welcomed& welcome) {
   link->is_websocket = welcome.is_websocket;
   registry_.join(*link, link->remote->local_account);
   if (link->is_open()) remotes_.on_admitted(*link);
+  arm();
 }
 
 bool leaf_actor::kick(link_id id) {
@@ -313,6 +314,7 @@ caf::result<actor_report_ptr> leaf_actor::describe() {
 // -- time and end ---------------------------------------------------------------------------------
 
 void leaf_actor::arm() {
+  parts_.node->roster.cut_off.set(remotes_.cut_off());
   if (stopping_) {
     if (links_.is_idle()) end_with(caf::exit_reason::user_shutdown);
     return timer_.cancel();

@@ -62,6 +62,16 @@ nanos leaf_remotes::deadline() const {
   return is_stopped_ ? nanos::max() : next;
 }
 
+cut_off_accounts::schedule leaf_remotes::cut_off() const {
+  cut_off_accounts::schedule out;
+  for (const auto& [identity, one] : remotes_) {
+    const config::leaf_remote_options& o = one.rules->options;
+    if (const auto since = one.dials.down_since(); since && o.migrates_leaders)
+      out.emplace(o.account, *since + std::min(o.leader_migrate_delay, nanos::max() - *since));
+  }
+  return out;
+}
+
 void leaf_remotes::on_deadline(const caf::actor& supervisor, nanos now) {
   for (auto& [identity, one] : remotes_)
     if (!is_stopped_ && one.dials.deadline() <= now) dial(supervisor, identity, one);

@@ -12,6 +12,7 @@
 #include "actors/leaf/leaf_member.hpp"
 #include "actors/leaf/remote_core.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
+#include "actors/session/cut_off_accounts.hpp"
 
 namespace troupe::leaf {
 
@@ -45,6 +46,7 @@ public:
   /// No remote is dialed any more.
   void stop() { is_stopped_ = true; }
   nanos deadline() const;
+  cut_off_accounts::schedule cut_off() const;
   /// `supervisor` gets a `remote_dial_ptr` for each dial.
   void on_deadline(const caf::actor& supervisor, nanos now);
   /// The remote whose `link` the caller is to start on the socket; nullptr: none.

@@ -26,11 +26,15 @@ const leaf_url& remote_core::begin_dial() {
   return current_;
 }
 
-void remote_core::on_admitted() { attempts_ = 0; }
+void remote_core::on_admitted() {
+  attempts_ = 0;
+  down_since_.reset();
+}
 
 void remote_core::on_ended(nanos interval, nanos penalty, nanos now) {
   constexpr int64_t rounds_per_step = 8, most_steps = 2;
   if (attempts_ == 0) ++losses_;
+  else if (!down_since_) down_since_ = now;
   const int64_t rounds = attempts_ / static_cast<int64_t>(urls_.size());
   const int64_t factor = int64_t{1} << std::min(rounds / rounds_per_step, most_steps);
   const nanos jitter{std::uniform_int_distribution<int64_t>(0, interval.count())(chance_)};

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -39,6 +40,8 @@ public:
   /// Dials since the last admission.
   int64_t attempts() const { return attempts_; }
   uint64_t losses() const { return losses_; }
+  /// The end of the first dial that has failed since the last admission.
+  std::optional<nanos> down_since() const { return down_since_; }
 
 private:
   std::vector<leaf_url> urls_; // the configured ones first
@@ -47,6 +50,7 @@ private:
   bool shuffles_;
   std::minstd_rand chance_;
   nanos due_{};
+  std::optional<nanos> down_since_;
   int64_t attempts_ = 0;
   uint64_t losses_ = 0;
 };

@@ -6,6 +6,7 @@
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
@@ -156,7 +157,7 @@ bool channel_actor::has_retained_memory() {
   return has_memory_;
 }
 
-int64_t channel_actor::unix_us() const { return observe::wall_nanoseconds() / 1000; }
+int64_t channel_actor::unix_us() const { return cluster_time() / 1000; }
 
 void channel_actor::log_info(std::string_view text) {
   log::info("MQTT in account {}: {}", go_quote(account()->name()), text);

@@ -8,6 +8,7 @@
 
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/log_interval.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -246,11 +247,7 @@ void mqtt_connection::before_flush() {
   if (core_.owes_acks() && !is_held()) core_.send_owed_acks();
 }
 
-int64_t mqtt_connection::unix_ms() const {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(
-             observe::wall_now().time_since_epoch())
-      .count();
-}
+int64_t mqtt_connection::unix_ms() const { return cluster_time() / 1'000'000; }
 
 void mqtt_connection::note_loss(loss what, std::string_view subject) {
   static std::array<observe::log_interval, 7> intervals;

@@ -8,6 +8,7 @@
 #include "actors/mqtt/account_agent.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
 #include "actors/mqtt/retained/keeper_core.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 
 namespace troupe::mqtt {
@@ -34,8 +35,8 @@ private:
       return nanos::max();
     }
     const nanos due =
-        core_.work({home().now(), observe::wall_nanoseconds() / 1'000'000,
-                    policy->options->max_payload, service_->has_links(*policy->options)});
+        core_.work({home().now(), cluster_time() / 1'000'000, policy->options->max_payload,
+                    service_->has_links(*policy->options)});
     observe::mqtt_account row;
     row.name = account()->name();
     row.retained_in_memory = core_.memory().size();

@@ -122,6 +122,7 @@ make_cluster_tools(const jetstream_service::environment& env,
   if (identity.domain != 0) tools->level.set(identity.level);
   node.roster.set_members(storage.members);
   tools->is_lame_duck = {env.context, &node.lame_duck};
+  tools->cut_off = {env.context, &node.roster.cut_off};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
@@ -131,6 +132,7 @@ make_cluster_tools(const jetstream_service::environment& env,
   network.facts.domain = raft::domain_id{identity.domain};
   network.facts.domain_level = identity.level;
   network.level = tools->level;
+  network.voters = storage.members.voters;
   network.facts.has_streams = !storage.directory->streams().empty();
   network.check_log = [log = storage.log] { return log->health(); };
   tools->is_disk_full = [weak = std::weak_ptr(opened)] {
@@ -142,6 +144,9 @@ make_cluster_tools(const jetstream_service::environment& env,
     return (*is_lame_duck ? 1U : 0U) | (log->health().is_full ? 2U : 0U)
            | (is_disk_full() || usage->disk.is_exceeded() ? 4U : 0U)
            | (usage->memory.is_exceeded() ? 8U : 0U);
+  };
+  network.check_reluctance = [own = std::move(network.check_reluctance), cut_off = tools->cut_off] {
+    return own() | cut_off->advance(steady_now()) << 16U;
   };
   network.on_failure = env.on_failure;
   tools->network = std::make_shared<raft::raft_network>(std::move(network));

@@ -1,6 +1,7 @@
 // A node's state in its JetStream cluster, for monitoring.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -26,6 +27,9 @@ struct meta_snapshot {
   std::string failure;     // of its member of the meta group
   restart_record restarted;
   bool is_offline = false; // that member has failed too often
+
+  std::chrono::nanoseconds clock_error{}; // by which the system's clock is ahead, if it is wrong
+  bool is_clock_unverified = false;
 
   cluster_info group;    // of the meta group: name, leader and replicas
   std::string leader_id; // empty: it knows of no leader

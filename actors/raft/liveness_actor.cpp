@@ -7,7 +7,9 @@
 
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
 #include "actors/raft/store_lineage.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::raft {
@@ -83,7 +85,9 @@ liveness_actor::liveness_actor(caf::actor_config& cfg, std::shared_ptr<network_s
                                         auto& liveness = *static_cast<liveness_actor*>(self);
                                         liveness.bus_.contained([&] { liveness.on_tick(); });
                                       },
-                                      this) {}
+                                      this) {
+  cluster_clock::of_process().set(clocks_.trust()); // before any stream opens
+}
 
 liveness_actor::behavior_type liveness_actor::make_behavior() {
   for (const spawned_port& port : ports_)
@@ -112,6 +116,7 @@ void liveness_actor::open() {
 
 void liveness_actor::close() {
   timer_.cancel();
+  cluster_clock::of_process().set(clock_trust::system);
   if (is_open_) {
     beat last = core_.own();
     last.is_leaving = true;
@@ -141,7 +146,12 @@ void liveness_actor::on_payload(std::string_view payload) {
   // Before the ports take messages of that peer.
   if (const auto& lineage = network_->setup.lineage) lineage->on_beat(*from, core_.own());
   if (!core_.on_beat(*from, has_route_to(from->sender), home().now()))
-    bus_.refuse("the beat of a node beyond the first " + std::to_string(most_peers));
+    return bus_.refuse("the beat of a node beyond the first " + std::to_string(most_peers));
+  const auto known = core_.peers().find(from->sender);
+  if (known == core_.peers().end() || known->second.state.start != from->start) return;
+  clocks_.on_beat(*from, steady_now());
+  // Before the ports hear of this peer, so that a new leader has its time.
+  if (clocks_.trust() < clock_trust::agreed) check_clock();
 }
 
 void liveness_actor::on_turn_end() {
@@ -149,8 +159,10 @@ void liveness_actor::on_turn_end() {
     for (const auto& [node, known] : core_.peers())
       core_.on_route(node, has_route_to(node));
   apply_effects(false);
-  if (std::exchange(is_beat_due_, false) && is_open_)
-    bus_.publish(beat_subject_, write_beat(with_marks(core_.next_beat())));
+  if (!std::exchange(is_beat_due_, false) || !is_open_) return;
+  beat next = with_marks(core_.next_beat());
+  clocks_.stamp(next, steady_now());
+  bus_.publish(beat_subject_, write_beat(next));
 }
 
 void liveness_actor::on_tick() {
@@ -160,9 +172,32 @@ void liveness_actor::on_tick() {
     if (gauges->is_heard.exchange(false, std::memory_order_relaxed))
       core_.on_message(node, home().now());
   core_.on_tick();
+  clocks_.on_tick();
+  check_clock();
   check_fitness();
   if (const auto& check = network_->setup.check_reluctance) core_.set_reluctance(check());
   apply_effects(true);
+}
+
+void liveness_actor::check_clock() {
+  cluster_clock& clock = cluster_clock::of_process();
+  const bool was_unverified = clocks_.trust() == clock_trust::unverified;
+  clocks_.decide(read_system_epoch(clocks_.system_epoch()));
+  const bool is_unverified = clocks_.trust() == clock_trust::unverified;
+  const nanos error = clocks_.error();
+  if (is_unverified && !was_unverified)
+    log::warn("JetStream cluster: no majority has confirmed this server's clock. Until one does, "
+              "no message expires here and no schedule fires");
+  else if (was_unverified && !is_unverified)
+    log::info("JetStream cluster: messages expire and schedules fire here again");
+  if (error != nanos{} && clock.error() == nanos{})
+    log::warn("JetStream cluster: this server's clock is {} {} the cluster's time, which JetStream "
+              "goes by. Synchronize the clock",
+              observe::format_span(std::chrono::abs(error)),
+              error > nanos{} ? "ahead of" : "behind");
+  else if (error == nanos{} && clock.error() != nanos{})
+    log::info("JetStream cluster: this server's clock agrees with the cluster's time again");
+  clock.set(clocks_.trust(), clocks_.epoch(), error);
 }
 
 void liveness_actor::check_fitness() {

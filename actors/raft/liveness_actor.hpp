@@ -1,5 +1,5 @@
 // Carries `liveness_core`: publishes and reads beats, watches the routes to peers and this node's
-// fitness, and tells the ports.
+// fitness, and tells the ports. Also carries `clock_core`, and sets the `cluster_clock`.
 //
 // It begins when all ports have subscribed, so a peer that hears this node can reach each lane. The
 // ports learn of a peer before the beat leaves that tells the peer so.
@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/raft/clock_core.hpp"
 #include "actors/raft/liveness_core.hpp"
 #include "actors/raft/port_actor.hpp"
 
@@ -36,6 +37,7 @@ public:
     bus_.contained([] { throw injected_failure(); });
   }
   void set_facts(node_facts facts);
+  void set_voters(std::vector<node_id> voters) { clocks_.set_voters(std::move(voters)); }
 
 protected:
   behavior_type make_behavior() override;
@@ -48,6 +50,7 @@ private:
   void on_turn_end() override;
   void on_tick();
   void check_fitness();
+  void check_clock();
   std::string reason_for_unfitness() const;
   bool is_stalled(std::size_t port) const;
   beat with_marks(const beat& own) const;
@@ -60,6 +63,7 @@ private:
   const std::string beat_subject_;
   raft_bus bus_;
   liveness_core core_;
+  clock_core clocks_{network_->setup.self, network_->start, network_->setup.voters};
   std::map<node_id, std::shared_ptr<peer_gauges>> gauges_;
   std::vector<std::uint64_t> sent_ticks_; // by port
   timer timer_;

@@ -38,6 +38,11 @@ void raft_network::set_facts(node_facts facts) {
       ->set_facts(std::move(facts));
 }
 
+void raft_network::set_voters(std::vector<node_id> voters) {
+  static_cast<liveness_actor*>(caf::actor_cast<caf::abstract_actor*>(parts_->liveness))
+      ->set_voters(std::move(voters));
+}
+
 void raft_network::stop() {
   if (parts_->state->is_stopped.exchange(true)) return;
   caf::anon_send(parts_->liveness, stop_network{});

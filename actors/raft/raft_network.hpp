@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/raft_port.hpp"
@@ -25,6 +26,7 @@ struct network_setup {
   std::string jetstream_domain; // the option `domain`: with another one, only members meet
   node_facts facts;
   shared_level level;
+  std::vector<node_id> voters; // of the meta group, as stored
   /// Called with each regular beat, on reactor 0.
   std::function<log_health()> check_log;
   /// Likewise. When its result changes, all groups are woken: those that rest do not look.
@@ -45,6 +47,8 @@ public:
   raft_port& port(reactor_index r) const;
   /// On reactor 0. A change is announced at once.
   void set_facts(node_facts facts);
+  /// On reactor 0.
+  void set_voters(std::vector<node_id> voters);
   /// Says goodbye to the peers and ends the actors, before the accounts' shards end. Does not wait:
   /// a call of `check_log` or of a receiver that has begun on another thread goes on.
   void stop();

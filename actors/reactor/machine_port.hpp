@@ -14,6 +14,7 @@
 
 namespace troupe {
 
+class cluster_clock;
 class socket_set;
 
 /// Stands for a thread that works in steps. No step runs after the destructor.
@@ -35,6 +36,8 @@ public:
 
   /// For `steady_now`.
   virtual std::chrono::nanoseconds now() = 0;
+  /// Of the process that runs.
+  virtual cluster_clock& process_clock() = 0;
   virtual uint64_t seed() = 0;
   /// As epoll_ctl. `fd` is that of a `transport` which this machine has made.
   virtual void control(const socket_set& set, int op, int fd, const epoll_event* event) = 0;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "actors/session/cut_off_accounts.hpp"
 #include "actors/session/link_census.hpp"
 #include "actors/session/migration_border.hpp"
 
@@ -32,6 +33,8 @@ public:
   /// `notify` is called after a border has changed, on the thread of the change. Set it before
   /// other threads use the roster.
   void watch_borders(std::function<void()> notify) { on_borders_ = std::move(notify); }
+
+  cut_off_accounts cut_off;
 
 private:
   void recount(std::unique_lock<std::mutex> lock);

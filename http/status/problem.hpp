@@ -36,6 +36,7 @@ enum class problem_kind : uint8_t {
   connection_limit,
   reload_failed,
   foreign_jetstream,
+  wrong_clock,
   jetstream_peer_down,
   replica_damaged,
   replica_repaired,

@@ -74,6 +74,20 @@ void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& 
           .link = peer.name;
 }
 
+void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& found) {
+  if (meta.is_clock_unverified)
+    add_cluster_finding(found, problem_kind::wrong_clock,
+                        "No majority has confirmed this server's clock",
+                        "the other servers are out of reach or have other times; no message "
+                        "expires here, and no schedule fires",
+                        election_patience);
+  else if (meta.clock_error.count() != 0)
+    add_cluster_finding(found, problem_kind::wrong_clock, "This server's clock is wrong",
+                        fmt::format("it is {} {} the cluster's time, which JetStream goes by",
+                                    observe::format_span(std::chrono::abs(meta.clock_error)),
+                                    meta.clock_error.count() > 0 ? "ahead of" : "behind"));
+}
+
 void check_replica(const observe::jetstream_account_snapshot& account,
                    const observe::stream_status& s, std::vector<finding>& found) {
   const auto add = [&](problem_kind kind, const char* title, std::string reason,
@@ -159,6 +173,7 @@ void find_replica_problems(const survey& node, std::vector<finding>& found) {
                         "the server was removed from its JetStream cluster");
   if (!node.jetstream || !node.jetstream->is_clustered()) return;
   check_meta_group(*node.jetstream->meta, found);
+  check_own_clock(*node.jetstream->meta, found);
   for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts) {
     for (const observe::stream_status& stream : account.statuses)
       check_replica(account, stream, found);

@@ -23,7 +23,24 @@ struct beat_document {
   level_number domain_level = first_level;
   std::uint64_t run = 0, frames = 0;
   std::vector<std::uint64_t> peer_stores{}; // node, run and frames of each
+  std::int64_t steady = -1, system_epoch = 0, agreed_epoch = 0;
+  std::vector<std::int64_t> leads{};
 };
+
+std::optional<raft::clock_reading> clock_of(const beat_document& in) {
+  using raft::longest_uptime;
+  const auto is_span = [](std::int64_t x) { return x >= -longest_uptime && x <= longest_uptime; };
+  const auto is_epoch = [](std::int64_t x) {
+    return x >= -longest_uptime && x <= raft::latest_epoch;
+  };
+  if (in.steady < 0 || !is_span(in.steady) || !is_epoch(in.system_epoch)
+      || !is_epoch(in.agreed_epoch) || in.leads.size() != in.hears.size()
+      || !std::ranges::all_of(in.leads, is_span))
+    return std::nullopt;
+  raft::clock_reading out{in.steady, in.system_epoch, {}, in.leads};
+  if (in.agreed_epoch != 0) out.agreed_epoch = in.agreed_epoch;
+  return out;
+}
 
 bool is_version_text(std::string_view text) {
   constexpr std::size_t longest = 64;
@@ -77,6 +94,10 @@ struct json_record<beat_document> {
       field_if<&beat_document::peer_stores>("peer_stores"),
       field<&beat_document::release>("release"),
       field<&beat_document::domain_level>("domain_level"),
+      field<&beat_document::steady>("steady"),
+      field_if<&beat_document::system_epoch>("system_epoch"),
+      field_if<&beat_document::agreed_epoch>("agreed_epoch"),
+      field_if<&beat_document::leads>("leads"),
   });
 };
 
@@ -105,6 +126,12 @@ std::string write_beat(const beat& from) {
   for (const incarnation peer : from.hears)
     out.hears.push_back(value(peer));
   write_store_marks(from, out);
+  if (from.clock) {
+    out.steady = from.clock->steady;
+    out.system_epoch = from.clock->system_epoch;
+    out.agreed_epoch = from.clock->agreed_epoch.value_or(0);
+    out.leads = from.clock->leads;
+  }
   return to_json(out);
 }
 
@@ -135,6 +162,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   if (!read_store_marks(in, out)) return std::nullopt;
   out.facts.is_memory_full = in.is_memory_full;
   out.facts.is_disk_full = in.is_disk_full;
+  out.clock = clock_of(in);
   return out;
 }
 

@@ -43,6 +43,19 @@ struct peer_mark {
   bool operator==(const peer_mark&) const = default;
 };
 
+/// Bounds of a `clock_reading`, so that no sum overflows: 18 years, and the year 2189.
+inline constexpr std::int64_t longest_uptime = std::int64_t{1} << 59;
+inline constexpr std::int64_t latest_epoch = 12 * longest_uptime;
+
+/// The sender's clocks, in nanoseconds. An epoch is a time since 1970 less the steady time.
+struct clock_reading {
+  std::int64_t steady = 0, system_epoch = 0;
+  std::optional<std::int64_t> agreed_epoch{}; // of the time that a majority has confirmed
+  /// For each of `hears`: that peer's steady clock is at least so far ahead.
+  std::vector<std::int64_t> leads{};
+  bool operator==(const clock_reading&) const = default;
+};
+
 struct beat {
   level_number level = own_release().level; // the highest that the sender speaks
   node_id sender{};
@@ -55,6 +68,7 @@ struct beat {
   std::string release{own_release().version};
   store_mark store{};
   std::vector<peer_mark> peer_stores{}; // as it has heard them last, also before its start
+  std::optional<clock_reading> clock{}; // nothing: it has none, or one beyond the bounds
 
   bool operator==(const beat&) const = default;
 };

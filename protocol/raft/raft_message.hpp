@@ -70,7 +70,7 @@ struct append_refusal {
 /// Why a member would rather not lead. The worse, the higher.
 enum class reluctance : std::uint8_t {
   none = 0,
-  slow_disk = 1,
+  slow_disk = 1, // or a leaf remote with `jetstream_cluster_migrate` is down
   leaving = 2,
   full_disk = 3,
   hole = 4,     // from here on it cannot serve

@@ -78,6 +78,7 @@ TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]"
                         level_2);
   r.check<replica_note>("note_piece.2",
                         note_piece{.note = 2, .total = 3, .offset = 4, .bytes = "bytes"}, level_2);
+  r.check<replica_note>("step_down_note.2", step_down_note{.term = term_number{2}}, level_2);
   note("head_note",
        head_note{.transfer = 2,
                  .at = {.index = log_index{3}, .term = term_number{4}},

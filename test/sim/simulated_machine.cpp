@@ -98,6 +98,10 @@ nanos simulated_machine::wall_clock() {
   return wall_clock_at_start + time + (running != nullptr ? running->host.wall_offset : 0ns);
 }
 
+cluster_clock& simulated_machine::process_clock() {
+  return running != nullptr ? running->clock : clock_;
+}
+
 // -- connections ----------------------------------------------------------------------------------
 
 simulated_end& simulated_machine::connect(simulated_server& from, simulated_server& to,

@@ -12,6 +12,7 @@
 
 #include "actors/links/link_messages.hpp"
 #include "actors/observe/process_port.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "test/sim/event_queue.hpp"
 
@@ -107,6 +108,7 @@ private:
   void run_on_thread(std::function<void()> body) override;
   void wait_until(const std::function<bool()>& is_ready) override;
   nanos wall_clock() override;
+  cluster_clock& process_clock() override;
 
   io_result read(simulated_end& end, const iovec* pieces, int count);
   io_result write(simulated_end& end, const iovec* pieces, int count);
@@ -116,6 +118,7 @@ private:
   void split_lines(simulated_end& from, std::string_view bytes);
 
   std::map<const socket_set*, std::vector<simulated_end*>> watched_;
+  cluster_clock clock_; // outside of processes
 };
 
 } // namespace troupe::test

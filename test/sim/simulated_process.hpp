@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/jetstream/manager/storage_setup.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "test/running_release.hpp"
 #include "test/sim/fiber.hpp"
 #include "test/sim/simulated_disk.hpp"
@@ -70,6 +71,7 @@ public:
   simulated_machine& machine;
   simulated_host& host;
   const release_info& release = *host.release;
+  cluster_clock clock;
   bool is_dead = false; // it runs on only to end its actors, and nothing of that is seen
   std::function<void()> on_event_end = [] {};
 

@@ -79,6 +79,10 @@ class StreamReload(ReloadOptionCase, AccountCase):
             t.reload("jetstream { migrate: true }\n")  # test_migrate.py switches it in a cluster
             Asker(self, t.server).create("S")
 
+    def spreads(self) -> None:
+        with self.running(ON, "-sd", self.folder()) as t:
+            t.reload('jetstream { leader_spread_delay: "0s" }\n')  # test_replicas_leaders.py switches it in a cluster
+
     def default_domain(self) -> None:
         with self.running(IN_A + accounts(A="")) as t:
             c = self.listener(t.server, "A", "$JS.>")
@@ -100,6 +104,7 @@ CASES: dict[str, dict[str, tuple[Any, ...]]] = {
     "account": {"jetstream": (R.switch, ON + IN_A + accounts(A=ON), ON + IN_A + accounts(A=""))},
     "jetstream": {"enabled": (R.switch, "jetstream { enabled: true }\n", "jetstream { enabled: false }\n"),
                   "store_dir": (R.moves_only_while_off, 'jetstream { store_dir: "%s" }\n'), "limits": WINDOW, "migrate": (R.migrates,),
+                  "leader_spread_delay": (R.spreads,),
                   "max_memory_store": (R.grows, "max_mem", "memory"), "max_file_store": (R.grows, "max_file", "file"),
                   **{option: (R.needs_a_restart, f"{option}: {value}") for option, value in FIXED.items()}},
     "jetstream_limits": {"duplicate_window": WINDOW, "batch": (R.needs_a_restart, "limits { batch { max_msgs: 9 } }"),

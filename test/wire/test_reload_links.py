@@ -115,7 +115,7 @@ class RemoteLeaf(Case):
     changes = ('account: "$G"', TLS, "hub: true", "deny_imports: x", "deny_exports: x", "no_randomize: true",
                "ws_compression: true", "ws_no_masking: true", "isolate_leafnode_interest: true", "request_isolation: true",
                "compression: off", 'first_info_timeout: "9s"', 'dial_timeout: "9s"', "disabled: false",
-               "ignore_discovered_servers: true")
+               "ignore_discovered_servers: true", "jetstream_cluster_migrate: true")
 
     def check(self, change: str) -> None:
         hub = self.hub(TLS if change == TLS else "")
@@ -130,6 +130,16 @@ class RemoteLeaf(Case):
             t.reload(f"leafnodes {{ remotes: [{remote(second)}] }}")
             self.carries(t.server, second)
             self.linked(first, 0)
+
+
+class RemoteMigrate(Case):
+    """test_replicas_leaders.py changes it in a cluster."""
+
+    block = "migrate"
+    changes = ('leader_migrate_delay: "9s"',)
+
+    def check(self, change: str) -> None:
+        RemoteLeaf.check(self, f"jetstream_cluster_migrate {{ {change} }}")
 
 
 class RemoteCase(Case):

@@ -11,6 +11,7 @@
 #include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/headers.hpp"
@@ -435,8 +436,7 @@ void api_gate::record(const api_request_ptr& request, std::string_view response)
 
 void api_gate::publish(routing::account& in, const api_advisory& advisory) {
   const std::string id = ids_.next();
-  const advisory_head head{advisory.type, id, observe::wall_nanoseconds(),
-                           front_.identity().domain};
+  const advisory_head head{advisory.type, id, cluster_time(), front_.identity().domain};
   const std::string body = write_advisory(head, [&](json_writer& w) {
     advisory.members(w);
     if (!advisory.client) return;

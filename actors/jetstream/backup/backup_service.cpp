@@ -7,6 +7,7 @@
 #include "actors/jetstream/backup/snapshot_sender.hpp"
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::jetstream {
@@ -57,8 +58,7 @@ backup_service::backup_service(const manager_parts& parts, stream_supervisor& su
 
 transfer backup_service::make_transfer(const api_request_ptr& request,
                                        std::string_view stream) const {
-  return {parts_.front, request, std::string(stream), observe::wall_nanoseconds(),
-          &threads_.stopping()};
+  return {parts_.front, request, std::string(stream), cluster_time(), &threads_.stopping()};
 }
 
 std::shared_ptr<void> backup_service::admit(const account_entry& of) {
@@ -119,9 +119,8 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   if (migrates && !parts_.migration->is_on())
     return make_api_error(api_errc::stream_restore,
                           "the server that is to copy it lacks `migrate: true`");
-  const auto created =
-      migrates ? static_cast<std::int64_t>(request->route.version)
-               : std::clamp<std::int64_t>(asked.created, 0, observe::wall_nanoseconds());
+  const auto created = migrates ? static_cast<std::int64_t>(request->route.version)
+                                : std::clamp<std::int64_t>(asked.created, 0, cluster_time());
   const std::shared_ptr<void> admission = admit(of);
   if (!admission) return make_api_error(api_errc::stream_restore, too_many_transfers);
   auto job = std::make_shared<restore_job>();

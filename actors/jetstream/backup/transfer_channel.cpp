@@ -6,6 +6,7 @@
 #include <mutex>
 #include <utility>
 
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/jetstream/advisory.hpp"
 
 namespace troupe::jetstream {
@@ -42,7 +43,7 @@ void transfer::advise_end(std::string_view event, std::string_view type,
                           std::function<void(json_writer&)> members) const {
   advise(event, type, [from = start, members = std::move(members)](json_writer& w) {
     w.member("start", to_text(api_time::at(from)));
-    w.member("end", to_text(api_time::at(observe::wall_nanoseconds())));
+    w.member("end", to_text(api_time::at(cluster_time())));
     members(w);
   });
 }

@@ -9,6 +9,7 @@
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/imported/held_copies.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 
 namespace troupe::jetstream {
@@ -130,7 +131,7 @@ void stream_supervisor::create(account_entry& of, const stream_config& config, b
   order.meta.account = of.it->name();
   order.meta.name = config.name;
   order.meta.config = to_json(config);
-  order.meta.created = created != 0 ? created : observe::wall_nanoseconds();
+  order.meta.created = created != 0 ? created : cluster_time();
   order.is_restore = is_restore;
   reserve(of, config, std::move(order), std::move(then));
 }

@@ -9,6 +9,7 @@
 
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/advisory.hpp"
 
@@ -71,6 +72,19 @@ void domain_report::exchange_figures() {
     port_.send(peer, raft::lane_number{}, figures_group, {&part, 1});
   }
   apply_usage();
+  spread_leaders(up);
+}
+
+void domain_report::spread_leaders(const std::map<raft::node_id, raft::incarnation>& up) {
+  std::unique_lock lock(setup_.local->mutex);
+  const nanos delay = setup_.local->options.leader_spread_delay, now = port_.home().now();
+  lock.unlock();
+  // Below that level a leader does not know whether an operator has chosen it.
+  if (!spread_.is_due(up, delay, now) || port_.level() < spreading_leaders.since) return;
+  cluster_board& board = *setup_.tools->board;
+  const auto all = board.with_directory([](const auto& streams) { return streams.entries(); });
+  for (const auto& [stream, to] : spread_.plan(all, board.leads.streams(), now))
+    board.leads.hand_over(stream, to);
 }
 
 bool domain_report::on_message(raft::node_id from, std::string_view body) {
@@ -95,7 +109,7 @@ void domain_report::on_meta_group(const raft::group_member& member, observe::met
   if (!member.is_leader()) {
     leader_since_.reset();
   } else if (what == leader_watch::event::new_leader) {
-    leader_since_ = api_time::at(observe::wall_nanoseconds());
+    leader_since_ = api_time::at(cluster_time());
     // nats-server names the leader by its peer id here.
     const auto members = [leader = raft::to_text(member.self()), replicas = all_replicas(group),
                           cluster = out.group.name](json_writer& w) {

@@ -1,5 +1,6 @@
 // Reports of the node as a whole: its member of the meta group, and the figures of its streams,
-// which it exchanges with the other nodes so that an account's limits hold for the cluster.
+// which it exchanges with the other nodes so that an account's limits hold for the cluster. It
+// spreads leaders by them.
 //
 // Part of the meta actor.
 #pragma once
@@ -7,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "actors/jetstream/handover/spread_core.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/jetstream/report/figure_outbox.hpp"
 #include "actors/jetstream/report/group_report.hpp"
@@ -29,10 +31,12 @@ private:
   bool on_message(raft::node_id from, std::string_view body) override;
   void on_peers() override {}
   void apply_usage() const;
+  void spread_leaders(const std::map<raft::node_id, raft::incarnation>& up);
 
   const meta_setup& setup_;
   raft::raft_port& port_;
   figure_outbox outbox_;
+  spread_core spread_{port_.self()};
   leader_watch watch_;
   election_grace grace_{false};
   std::optional<api_time> leader_since_;

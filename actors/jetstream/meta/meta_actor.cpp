@@ -25,6 +25,7 @@
 #include "actors/jetstream/stream/stream_turns.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 
@@ -314,6 +315,7 @@ void meta_actor::survey() {
   context_.tools.log->tick();
   if (meta_) meta_->set_view(view_of());
   if (meta_) setup_.set_members(meta_->member().members());
+  if (meta_) context_.tools.network->set_voters(meta_->member().members().voters);
   upgrade_->on_view();
   requests_->restores().survey();
   if (dismissal_) dismissal_->call_removed();
@@ -374,7 +376,7 @@ domain_view meta_actor::view_of() {
   domain_view view;
   view.now = home().now();
   view.level = own_.domain_level;
-  view.wall = observe::wall_nanoseconds();
+  view.wall = cluster_time();
   const auto add = [&](raft::node_id id, const raft::node_facts& facts, bool is_up,
                        level_number level, std::string_view release) {
     view.nodes.push_back({id, facts.name, facts.cluster, facts.tags, is_up, facts.memory_room,
@@ -471,6 +473,8 @@ void meta_actor::report() {
   out.has_domain = domain_ != raft::domain_id{};
   out.awaited = standing_.awaited;
   out.conflict = standing_.conflict;
+  out.clock_error = cluster_clock::of_process().error();
+  out.is_clock_unverified = cluster_clock::of_process().read().trust == clock_trust::unverified;
   out.failure = standing_.later_level != 0 ? later_level_text(standing_.later_level) : failure_;
   out.restarted = {restarts_.total(), last_failure_};
   out.is_offline = open_at_ == nanos::max();

@@ -8,7 +8,7 @@
 #include "actors/jetstream/replica/group_info.hpp"
 #include "actors/jetstream/replica/missing_peers.hpp"
 #include "actors/observe/logger.hpp"
-#include "actors/observe/snapshots.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
@@ -268,7 +268,7 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
       return out;
     }
     const raft::log_index before = member_.last().index;
-    out = leader_->change(*change, observe::wall_nanoseconds(), random_seed());
+    out = leader_->change(*change, cluster_time(), random_seed());
     out.has_changed = member_.last().index > before;
   } else if (auto* offer = std::get_if<offer_call>(&call)) {
     leader_->on_offer(from, std::move(*offer));

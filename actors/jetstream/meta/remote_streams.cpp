@@ -6,6 +6,7 @@
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -76,7 +77,7 @@ std::string offline_stream_info(const meta_catalog& catalog, const stream_assign
   stream_info info;
   info.config = *catalog.account(stream.account).registry.find(stream.name);
   info.created = api_time::at(stream.created);
-  info.ts = api_time::at(observe::wall_nanoseconds());
+  info.ts = api_time::at(cluster_time());
   cluster_info& group = info.cluster.emplace();
   group.is_in_catalog = true;
   for (const raft::node_id peer : stream.peers) {

@@ -9,6 +9,7 @@
 #include "actors/jetstream/migrate/position_core.hpp"
 #include "actors/jetstream/migrate/stream_copy.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
@@ -139,8 +140,7 @@ private:
     if (kept && *start > 1 && kept->size() < summary.pending) // the servers' clocks differ
       kept = copy_->matching(config->filters(), {1, end});
     if (!kept) return kept.error();
-    found_position found =
-        find_position(of, config->ack, std::move(*kept), observe::wall_nanoseconds());
+    found_position found = find_position(of, config->ack, std::move(*kept), cluster_time());
     // A work queue has removed what was acknowledged.
     if (found.surplus > 0 && job_.config.retention != retention_policy::workqueue)
       report_.repeats.push_back({of.name, found.surplus});

@@ -14,6 +14,7 @@ void fields(auto& io, store_digest& x) { io(x.first, x.last, x.messages, x.bytes
 namespace troupe::jetstream {
 
 void fields(auto& io, known_id& x) { io(x.id, x.seq, x.time); }
+void fields(auto& io, step_down_note& x) { io(x.term); }
 void fields(auto& io, pulls_note& x) { io(x.is_complete, x.replies); }
 void fields(auto& io, head_request& x) {
   io(x.transfer);

@@ -27,6 +27,11 @@ struct pulls_note {
   std::vector<std::string> replies;
 };
 
+/// The leader of this term steps down on request: `lead_origin`. From level 2 on.
+struct step_down_note {
+  raft::term_number term{};
+};
+
 // A follower asks for the head of a transfer, then for slice after slice. `transfer` is its choice.
 
 struct head_request {
@@ -118,7 +123,7 @@ struct commit_note {
 
 using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note,
                                   ids_request, ids_note, patch_request, patch_note, relay_note,
-                                  commit_request, commit_note, note_piece>;
+                                  commit_request, commit_note, note_piece, step_down_note>;
 
 std::string encode_note(const replica_note& note, level_number level);
 std::optional<replica_note> decode_note(std::string_view bytes);

@@ -19,7 +19,8 @@ namespace {
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
 
-std::string_view reason_for(raft::reluctance own) {
+std::string_view reason_for(raft::reluctance own, bool is_cut_off) {
+  if (own == raft::reluctance::slow_disk && is_cut_off) return "its leaf remote is down";
   if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";
   if (own == raft::reluctance::leaving) return "its server is about to stop";
   return own == raft::reluctance::full_disk ? "its disk is full, or its server at its limit"
@@ -89,6 +90,12 @@ void stream_replica::use_files(const role_files& files) {
 void stream_replica::on_failure(bool lacks_space) {
   failure_ = lacks_space ? raft::reluctance::full_disk : raft::reluctance::no_files;
   drop_files();
+}
+
+bool stream_replica::give_up_files() {
+  recall_ = id_recall(s_.core.store().totals().last);
+  drop_files();
+  return true;
 }
 
 void stream_replica::on_reopened(const error* failure) {
@@ -239,6 +246,8 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
   } else if (std::holds_alternative<head_request>(note)
              || std::holds_alternative<slice_request>(note)) {
     if (member_.is_leader()) sender_.on_request(from, std::move(note));
+  } else if (const auto* ordered = std::get_if<step_down_note>(&note)) {
+    offer_.on_step_down_of_peer(ordered->term);
   } else if (const auto* wanted = std::get_if<patch_request>(&note)) {
     patches_.on_request(from, *wanted);
   } else if (auto* patch = std::get_if<patch_note>(&note)) {
@@ -401,6 +410,7 @@ std::optional<api_error> stream_replica::step_down(const stream_placement& wante
   raft::node_id to{};
   if (auto why = choose_successor({member_, port_, tools_}, wanted, to)) return why;
   log::info("{}: this replica hands the lead over on request", label_of(s_.setup));
+  offer_.step_down();
   handover_.request(to);
   return std::nullopt;
 }
@@ -413,10 +423,11 @@ raft::reluctance stream_replica::reluctance() const {
   if (failure_ != none) return failure_;
   if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
   if (is_finishing_ || tools_.is_leaving()) return leaving;
-  return pace_.is_slow(now()) ? slow_disk : none;
+  return pace_.is_slow(now()) || is_cut_off() ? slow_disk : none;
 }
 
 void stream_replica::consider_handover() {
+  offer_.advance(leader_ && !leader_->is_draining());
   const std::vector<raft::peer_status> peers =
       member_.is_leader() ? member_.peers() : std::vector<raft::peer_status>{};
   if (is_finishing_ && !leader_ && !may_be_succeeded()) relay_.give_up();
@@ -427,7 +438,7 @@ void stream_replica::consider_handover() {
     own = raft::reluctance::none;
   if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
-              tools_.name_of(*handover_.successor()), reason_for(own));
+              tools_.name_of(*handover_.successor()), reason_for(own, is_cut_off()));
   if (leader_ && (handover_.successor() || is_finishing_)) begin_drain();
   else if (handover_.successor()) hand_over(*handover_.end());
 }

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "actors/jetstream/handover/handover_core.hpp"
+#include "actors/jetstream/handover/lead_offer.hpp"
 #include "actors/jetstream/handover/message_relay.hpp"
 #include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
@@ -39,6 +40,7 @@ public:
   bool has_files() const override { return files_.has_value(); }
   /// Another replica is to lead until `use_files`.
   void on_failure(bool lacks_space) override;
+  bool give_up_files() override;
   /// A replica that waited behind long compactions would be missed at the next election.
   reopening plan_reopening() const override { return {s_.setup.tools->readers, repair_.order()}; }
   void on_reopened(const error* failure) override;
@@ -75,6 +77,7 @@ private:
   void answer_patches();
   void read_for_peer(std::optional<stream_seq> missing);
   raft::reluctance reluctance() const;
+  bool is_cut_off() const { return tools_.cut_off->contains(s_.setup.account->name()); }
   void consider_handover();
   /// Its handover has not failed yet, and another voter runs.
   bool may_be_succeeded() const;
@@ -115,6 +118,7 @@ private:
   replica_repair repair_;
   wish_follower wish_{s_.setup, member_, port_, repair_};
   handover_core handover_{value(s_.setup.group->id)};
+  lead_offer offer_{s_, member_, handover_};
   bool is_finishing_ = false, is_log_full_ = false;
   bool has_been_current_ = false;                     // with these files
   raft::reluctance failure_ = raft::reluctance::none; // of a write

@@ -12,6 +12,7 @@
 #include <mutex>
 #include <vector>
 
+#include "actors/jetstream/handover/movable_leads.hpp"
 #include "actors/jetstream/report/stream_directory.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/observe/replication_snapshot.hpp"
@@ -63,6 +64,8 @@ public:
 
   std::shared_ptr<const observe::replication_snapshot>
   snapshot(const cluster_tools& tools, bool with_streams, bool with_overlaps = false);
+
+  movable_leads leads;
 
 private:
   std::vector<observe::stream_overlap> overlaps();

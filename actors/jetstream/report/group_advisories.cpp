@@ -5,6 +5,7 @@
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/group_report.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/jetstream/advisory.hpp"
 #include "protocol/nuid.hpp"
 
@@ -49,7 +50,7 @@ void group_advisories::send(const replica_parts& stream, const group_view& group
                            + (is_elected ? "LEADER_ELECTED" : "QUORUM_LOST"),
                        setup.config.name, consumer);
   std::string id;
-  const std::int64_t time = observe::wall_nanoseconds();
+  const std::int64_t time = cluster_time();
   for (const routing::account_ptr& in : {setup.account, group.tools.board->system_account()}) {
     if (!in) continue;
     stream_bus bus(*in, stream.turns, stream.bus.id()); // the stream's own may hold its output

@@ -8,6 +8,7 @@
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/report/group_report.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 #include "storage/consumer/consumer_replay.hpp"
 
@@ -60,7 +61,7 @@ void replica_report::on_turn(standing now) {
 }
 
 void replica_report::on_lead() {
-  leader_since_ = api_time::at(observe::wall_nanoseconds());
+  leader_since_ = api_time::at(cluster_time());
   log::info("JetStream cluster new stream leader for '{} > {}'", s_.setup.account->name(),
             s_.setup.config.name);
   advisories_.begin(group_event::leader_elected);
@@ -143,7 +144,7 @@ std::shared_ptr<const observe::group_snapshot> replica_report::snapshot() const 
 std::vector<consumer_info> replica_report::stored_consumers() const {
   std::vector<consumer_info> out;
   if (!files_) return out;
-  const api_time asked = api_time::at(observe::wall_nanoseconds());
+  const api_time asked = api_time::at(cluster_time());
   const std::vector<storage::stored_consumer> stored = files_->consumers();
   const activity_log activities(nullptr, stored);
   for (const storage::stored_consumer& one : stored) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/session/cut_off_accounts.hpp"
 #include "protocol/raft/names.hpp"
 #include "protocol/release.hpp"
 
@@ -38,6 +39,7 @@ public:
   std::shared_ptr<const std::atomic<bool>> is_lame_duck; // may be null
   /// A write has found no space.
   std::function<bool()> is_disk_full = [] { return false; };
+  std::shared_ptr<cut_off_accounts> cut_off = std::make_shared<cut_off_accounts>();
   std::atomic<bool> is_stopping{false};
 
   bool is_leaving() const { return is_stopping || (is_lame_duck && *is_lame_duck); }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/reactor/clock_trust.hpp"
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
 #include "storage/stream_store.hpp"
@@ -30,6 +31,7 @@ struct opened_store {
   std::unique_ptr<storage::stream_store> store;
   std::vector<known_id> ids; // in the order of the messages
   std::string last_id;       // of the last message, however old
+  clock_trust trust = clock_trust::system; // in the time by which `ids` were chosen
 };
 
 /// Opens or begins it. Waits for the disk. `window`: of how long ids count, before `now`.

@@ -4,15 +4,16 @@
 #include <cstdint>
 
 #include "actors/jetstream/stream/stream_clock.hpp"
-#include "actors/observe/snapshots.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe::jetstream {
 
-/// The wall time; `clock` knows of all steps before it. Reads a second clock only after a step or
-/// late in a long turn.
+/// The cluster's time; `clock` knows of all steps before it. Reads a second clock only after a step
+/// or late in a long turn.
 inline std::int64_t read_clock(stream_clock& clock, const reactor& home) {
-  const std::int64_t wall = observe::wall_nanoseconds();
+  const auto [trust, wall] = cluster_clock::of_process().read();
+  clock.set_trust(trust);
   if (!clock.agrees(wall, home.now())) clock.observe(wall, steady_now());
   return wall;
 }

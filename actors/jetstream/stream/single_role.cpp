@@ -26,6 +26,18 @@ void single_role::on_failure(bool) {
   send_answers(commits_->give_up());
 }
 
+bool single_role::give_up_files() {
+  if (!std::exchange(has_flushed_, true)) {
+    commits_->flush();
+    s_.turns.next_turn();
+    return false;
+  }
+  if (!commits_->is_idle()) return false;
+  s_.service.consumers()->end_requests(pull_statuses::leadership_change);
+  on_failure(false);
+  return true;
+}
+
 void single_role::replace_store(opened_store next, storage::hole_kind) {
   carried_ = s_.service.consumers()->stored();
   s_.service.unload();
@@ -34,7 +46,7 @@ void single_role::replace_store(opened_store next, storage::hole_kind) {
 
 void single_role::begin_turn() {
   has_staged_checkpoint_ = s_.life.is_sound() && s_.service.work();
-  if (s_.life.is_sound()) return;
+  if (s_.life.is_sound() || s_.core.clock().has_misread_files()) return;
   s_.service.refuse_requests();
   send_answers(commits_->give_up());
 }

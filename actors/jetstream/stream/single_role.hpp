@@ -18,6 +18,7 @@ public:
   bool logs_consumers() const override { return s_.setup.store.kind == storage::medium::disk; }
   void use_files(const role_files& files) override;
   void on_failure(bool lacks_space) override;
+  bool give_up_files() override;
   reopening plan_reopening() const override { return {s_.setup.tools->compactors}; }
   void on_reopened(const error*) override { send_answers(commits_->give_up()); }
   void replace_store(opened_store next, storage::hole_kind hole) override;
@@ -43,6 +44,7 @@ private:
   std::vector<storage::stored_consumer> carried_; // from `replace_store` to `use_files`
   std::uint64_t checkpoint_unit_ = 0;             // the last unit with a checkpoint of the sources
   bool has_staged_checkpoint_ = false;            // in this turn
+  bool has_flushed_ = false;                      // for `give_up_files`
 };
 
 } // namespace troupe::jetstream

@@ -86,6 +86,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
 
 void stream_actor::open() {
   invariant(!role_);
+  read_clock(core_->clock(), home());
   role_ = setup_.make_role({setup_, bus_, turns_, alarm_, service_, *core_, life_, *this});
   start_parts();
   alarm_.not_after(home().now());
@@ -230,6 +231,7 @@ void stream_actor::work() {
   if (life_.is_ending() || !commits_) return;
   try {
     service_.check();
+    check_clock();
     role_->begin_turn();
     check_role_files();
     if (may_write()) {
@@ -237,6 +239,7 @@ void stream_actor::work() {
       write();
     }
     role_->end_turn();
+    if (!core_->clock().is_trusted() && core_->clock().trust() != watched_trust_) turns_.soon();
     check_role_files();
     if (finishing_ && role_->has_finished()) finish_files(false);
     if (life_.is_ending()) return;
@@ -269,6 +272,17 @@ void stream_actor::fail(const std::exception_ptr& why) {
 
 std::string stream_actor::fault_label() const {
   return role_ && !finishing_ ? setup_.account->name() + " > " + setup_.config.name : "";
+}
+
+void stream_actor::check_clock() {
+  stream_clock& clock = core_->clock();
+  if (!clock.is_trusted()) read_clock(clock, home());
+  const clock_trust trust = clock.trust();
+  if (std::exchange(watched_trust_, trust) != trust && trust < clock_trust::system)
+    cluster_clock::of_process().on_change(trust, [back = turns_.courier()] { back([] {}); });
+  if (!clock.has_misread_files() || !life_.is_sound() || !role_->give_up_files()) return;
+  life_.on_deposed(home().now());
+  upkeep_->on_failure();
 }
 
 void stream_actor::check_role_files() {
@@ -380,6 +394,7 @@ void stream_actor::report_disk() {
 void stream_actor::on_failure(const error& why) {
   log::error("{}: writing failed: {}", label_of(setup_), why.context);
   life_.on_failure(why.code, home().now());
+  core_->clock().set_trust_of_files(clock_trust::system); // clients get errors, and do not wait
   if (life_.lacks_space()) setup_.manager->set_disk_full();
   else setup_.manager->set_write_error(why.context);
   upkeep_->on_failure();
@@ -414,6 +429,8 @@ void stream_actor::reopen_if_due() {
 void stream_actor::take(files_reopened& what) {
   result<stream_files>& files = what.files;
   if (!files) log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
+  if (!files) core_->clock().set_trust_of_files(clock_trust::system);
+  read_clock(core_->clock(), home());
   role_->on_reopened(files ? nullptr : &files.error());
   if (!life_.on_reopened(static_cast<bool>(files), home().now())) return;
   noted_hole_ = files->hole;

@@ -81,6 +81,7 @@ private:
   void submit(commit_unit unit) override;
   void take(const unit_written& what);
   void on_written(const commit_unit& unit, const result<void>& how);
+  void check_clock();
   void advance_upkeep();
   void compact();
   void take(const compaction_ended& what);
@@ -114,6 +115,7 @@ private:
   std::optional<stream_upkeep> upkeep_;
   std::shared_ptr<write_lane> lane_;
   std::uint64_t units_under_way_ = 0; // at the commit thread
+  clock_trust watched_trust_ = clock_trust::system; // a turn follows its end
 
   std::vector<caf::typed_response_promise<stream_info_ptr>> awaiting_info_;
   std::optional<std::uint64_t> info_after_; // the unit that the infos wait for

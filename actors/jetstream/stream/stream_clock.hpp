@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "actors/jetstream/stream/wall_time.hpp"
+#include "actors/reactor/clock_trust.hpp"
 
 namespace troupe::jetstream {
 
@@ -45,7 +46,21 @@ public:
     return steady == never ? never : later_by(steady, steps_);
   }
 
+  void set_trust(clock_trust trust) { trust_ = trust; }
+  clock_trust trust() const { return trust_; }
+  /// The trust in the time by which ids and ack waits were read from the files.
+  void set_trust_of_files(clock_trust trust) { of_files_ = trust; }
+  /// That time has turned out wrong: the files have to be opened again.
+  bool has_misread_files() const {
+    return of_files_ < clock_trust::system && trust_ == clock_trust::corrected;
+  }
+  /// Publishes, requests and deliveries wait.
+  bool is_awaited() const { return trust_ == clock_trust::awaited || has_misread_files(); }
+  /// Messages may expire, and schedules fire.
+  bool is_trusted() const { return trust_ >= clock_trust::system && !has_misread_files(); }
+
 private:
+  clock_trust trust_ = clock_trust::system, of_files_ = clock_trust::system;
   std::optional<nanos> distance_; // of the wall clock from the monotonic one
   nanos steps_{};
 };

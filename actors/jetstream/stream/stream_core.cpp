@@ -27,13 +27,14 @@ void stream_core::replace(opened_store store, bool keeps_ids) {
   if (keeps_ids) store.store->ids().inherit(store_->ids(), store.store->totals().last);
   store_ = std::move(store.store);
   ++generation_;
-  if (keeps_ids) {
+  if (keeps_ids && !clock_.has_misread_files()) {
     ids_.forget_after(store_->totals().last);
   } else {
     ids_ = dedupe_table(config_.duplicate_window);
     for (const known_id& one : store.ids)
       ids_.add(one.id, one.seq, clock_.steady(one.time));
   }
+  clock_.set_trust_of_files(store.trust);
   rollup_.reset();
   last_id_ = std::move(store.last_id);
   begin_scan();
@@ -93,6 +94,7 @@ void stream_core::note_id(std::string_view id, stream_seq seq, std::int64_t time
 }
 
 void stream_core::forget_stored_ids() {
+  if (!clock_.is_trusted()) return;
   storage::stream_ids& stored = store_->ids();
   stored.forget_through(ids_.expired());
   // The table has never had the ids that were too old at the opening.
@@ -337,10 +339,15 @@ void stream_core::trim() {
 std::int64_t stream_core::next_due() const {
   if (scan_ || exceeds_totals_ || subject_trim_) return 0;
   return std::min(
-      {clock_.wall(std::min(settle_due_, ids_.next_due())), expiry_due(), schedules_.next_due()});
+      {clock_.wall(std::min(settle_due_, ids_.next_due())), expiry_due(), schedules_due()});
+}
+
+std::int64_t stream_core::schedules_due() const {
+  return clock_.is_trusted() ? schedules_.next_due() : never;
 }
 
 std::int64_t stream_core::expiry_due() const {
+  if (!clock_.is_trusted()) return never;
   return std::max(expiry_.next_due(), clock_.wall(expiry_paused_until_));
 }
 
@@ -355,7 +362,7 @@ std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& o
     note_removals();
   }
   // The rest of a scan may find that a schedule was stopped.
-  if (!missing && !scan_ && schedules_.next_due() <= now)
+  if (!missing && !scan_ && schedules_due() <= now)
     missing = schedules_.fire(*store_, zones_, now,
                               [&](incoming_message& m) { return !accept(m, now, out).why; });
   tidy(now);

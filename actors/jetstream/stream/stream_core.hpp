@@ -144,6 +144,7 @@ private:
   void begin_trimming();
   void trim();
   std::int64_t expiry_due() const;
+  std::int64_t schedules_due() const;
   void begin_scan();
   std::optional<stream_seq> scan();
   void remove_expired(const storage::message_view& m, std::int64_t now, held_answers& out);

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
-#include "actors/observe/snapshots.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 
@@ -15,9 +15,10 @@ result<stream_files> open_stream_files(storage::file_system& files,
                                        bool is_replica) {
   storage::store_options of_store = options;
   if (is_replica) of_store.on_lost = nullptr; // a peer may have them
-  auto messages =
-      open_store(files, std::move(of_store), config.duplicate_window, observe::wall_nanoseconds());
+  const auto [trust, now] = cluster_clock::of_process().read();
+  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now);
   if (!messages) return messages.error();
+  if (options.kind == storage::medium::disk) messages->trust = trust;
   if (const auto why = check_stream_lines(config))
     log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "
                "edit`",

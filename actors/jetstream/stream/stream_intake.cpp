@@ -12,7 +12,7 @@ stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
       fast_(core, replies_, *limits_, limits_->of(account)) {}
 
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
-  if (backlog_.empty() && !take(m, now, out)) return;
+  if (backlog_.empty() && !core_.clock().is_awaited() && !take(m, now, out)) return;
   if (backlog_bytes_ > max_backlog_bytes)
     return refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
   backlog_.push_back(

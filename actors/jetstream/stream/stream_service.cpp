@@ -180,7 +180,8 @@ void stream_service::take(void (stream_service::*how)(const routing::message&),
 void stream_service::take_message(const routing::message& m) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
-  if (!life_.is_sound()) return intake_->refuse(m.reply, failure(), out);
+  if (!life_.is_sound() && !core_->clock().has_misread_files())
+    return intake_->refuse(m.reply, failure(), out);
   if (tenant_ && !tenant_->shares_stream()) [[unlikely]]
     return intake_->refuse(m.reply, make_api_error(api_errc::stream_sealed), out);
   const stream_backlog waiting = backlog();
@@ -242,6 +243,7 @@ void stream_service::check() const {
 
 bool stream_service::work() {
   const std::int64_t now = worked_at_ = read_time();
+  if (core_->clock().is_awaited()) return false;
   consumers_->set_time(now);
   advance_intake(now);
   if (keeper_) keeper_->begin_turn();
@@ -270,6 +272,7 @@ bool stream_service::work() {
 }
 
 void stream_service::set_alarm() {
+  if (core_->clock().is_awaited()) return;
   if (!blocked_.intake) alarm_.not_after(intake_->next_due(), worked_at_);
   if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), worked_at_);
   if (tenant_) alarm_.not_after(tenant_->next_due(), worked_at_);

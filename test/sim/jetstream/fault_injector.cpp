@@ -31,6 +31,9 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
       config.insert(config.find("store_dir"), "scrub_interval: 2s, ");
   }
   if (shape.replicas >= 3) all.push_back(node_at_limit);
+  if (shape.replicas >= 3 && world.below(3) == 0)
+    for (std::string& config : world.configs)
+      config.insert(config.find("store_dir"), "leader_spread_delay: 1s, ");
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
   if (!shape.faults.empty()) kinds_ = shape.faults;

@@ -1,0 +1,53 @@
+"""Leaders spread out after restarts, and leave a server whose leaf remote is down."""
+
+from harness.leaf_case import remote
+from harness.replica_case import ON, ReplicaCase
+from harness.server import Server, free_port, wait_until
+
+SPREAD = 'jetstream { leader_spread_delay: "%s" }\n'
+
+
+class Leaders(ReplicaCase):
+    def test_they_spread_out_but_for_those_chosen_by_hand(self) -> None:
+        nodes = first, second, last = self.form(SPREAD % "0s")
+        names = [f"S{n}" for n in range(9)]
+        for name in names:
+            self.stream(name)
+        for name in names[:3]:
+            self.lead(last, name)
+            self.lead(first, name)
+        for name in names[3:]:
+            self.lead(last, name)
+        for node in (last, second, last):
+            node.stop()
+            self.cluster.start(node)
+        self.assertNotIn(last, map(self.leader, names))
+        for node in nodes:
+            node.reload(SPREAD % "1s")
+        wait_until(lambda: sorted(self.leader(name).name for name in names) == sorted(3 * [n.name for n in nodes]), "even leaders")
+        self.assertEqual([self.leader(name) for name in names[:3]], 3 * [first])
+
+    def test_they_leave_a_server_without_its_hub(self) -> None:
+        port = free_port()
+
+        def start_hub() -> Server:
+            hub = Server(config=f'leafnodes {{ listen: "127.0.0.1:{port}" }}\n')
+            self.addCleanup(hub.kill)
+            return hub
+
+        def config(migrate: str) -> str:
+            return ON + f'leafnodes {{ reconnect: "100ms", remotes: [{remote(port, "jetstream_cluster_migrate: " + migrate)}] }}\n'
+
+        hub = start_hub()
+        hasty, patient, third = self.plan([config("true"), config('{ leader_migrate_delay: "1h" }'), config("true")])
+        self.cluster.start()
+        self.stream()
+        self.lead(hasty)
+        hub.kill()
+        wait_until(lambda: self.leader() is patient, "the only server that does not count as cut off")
+        hasty.server.wait_log("since its leaf remote is down")
+        patient.reload(config("true"))
+        self.assertEqual(self.at(third).store("s.a"), 1)
+        start_hub()
+        patient.reload(config("true").replace(str(port), str(free_port())))
+        wait_until(lambda: self.leader() is not patient, "a server that is connected again")
