@@ -36,6 +36,7 @@ struct jetstream_options {
   bool strict = true;                 // requests with unknown fields are refused
   std::int64_t max_buffered_msgs = 0; // waiting for the disk, per stream; 0: the default
   std::int64_t max_buffered_size = 0;
+  std::int64_t max_outstanding_catchup = 0;    // 0: the default
   std::int64_t max_ha_assets = 0;              // 0: no limit
   std::int64_t max_request_batch = 0;          // 0: no limit
   std::int64_t max_ack_pending = 0;            // 0: no limit

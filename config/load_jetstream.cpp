@@ -85,6 +85,7 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
     o.sync_interval = block.duration("sync_interval");
   if (block.has("strict")) o.strict = block.flag("strict");
   o.max_buffered_msgs = block.integer("max_buffered_msgs");
+  o.max_outstanding_catchup = bytes_in(block, "max_outstanding_catchup", 0);
   o.max_buffered_size = bytes_in(block, "max_buffered_size", 0);
   o.max_ha_assets = limits.integer("max_ha_assets");
   o.max_request_batch = limits.integer("max_request_batch");

@@ -38,6 +38,9 @@ struct release_info {
 inline constexpr level_feature reserved_restores{
     2, "restores, migrations and imports reserve their subjects and limits"};
 inline constexpr level_feature unique_terms{2, "two histories of a group never share a term"};
+inline constexpr level_feature interleaved_pieces{
+    2, "a large message of one stream does not delay the others"};
+inline constexpr level_feature resumed_pulls{2, "waiting pulls go on at the next leader"};
 inline constexpr level_feature pieced_transfers{
     2, "the catalog and the consumers of a stream are copied in pieces"};
 inline constexpr level_feature shrinking_evacuation{
@@ -48,8 +51,8 @@ inline constexpr level_feature kept_consumers{
     2, "the catalog keeps the durable consumers of memory streams"};
 inline constexpr level_feature spreading_leaders{2, "leaders spread out again after restarts"};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers, shrinking_evacuation, unique_terms,
-    copied_ids,        kept_consumers,   spreading_leaders};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms, copied_ids,
+    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

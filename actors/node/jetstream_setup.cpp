@@ -124,6 +124,8 @@ make_cluster_tools(const jetstream_service::environment& env,
   tools->is_lame_duck = {env.context, &node.lame_duck};
   tools->cut_off = {env.context, &node.roster.cut_off};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
+  if (const std::int64_t most = policy->options->js.max_outstanding_catchup; most > 0)
+    network.memory = std::make_shared<raft::memory_budget>(static_cast<std::uint64_t>(most));
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
   network.self = tools->self;

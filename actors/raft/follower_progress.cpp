@@ -91,6 +91,9 @@ void follower_progress::on_answer(const member_context& context, const append_an
   const log_tail& tail = context.log.tail();
   round_ = std::max(round_, answer.round);
   take_ack(answer.acked);
+  matched_ = answer.matched;
+  for (auto sent = unacked_.begin(); sent != unacked_.end() && sent->last <= matched_; ++sent)
+    sent->ticket.reset();
   reluctant_ = answer.reluctant;
   is_receiving_ = answer.is_receiving;
   if (std::exchange(is_resting_, false)) beat_at_ = std::min(beat_at_, now + group_beat);
@@ -164,7 +167,7 @@ bool follower_progress::send_entries(member_context& context, const leader_facts
   for (log_index index = next_;
        index <= context.log.last().index && entries.size() < most_entries_in_message;
        index = index + 1) {
-    const log_entry* entry = cursor_.fetch(context, node_, index);
+    const log_entry* entry = cursor_.find(context, index);
     if (entry == nullptr) break;
     const std::uint64_t with = weight + body_size(*entry) + group_limits::entry_overhead;
     if ((weight != 0 && with > limits.message)
@@ -173,7 +176,7 @@ bool follower_progress::send_entries(member_context& context, const leader_facts
     weight = with;
     entries.push_back(*entry);
   }
-  if (entries.empty()) return false;
+  if (entries.empty() || !context.budgets.admits(node_, weight)) return false;
   append_request append = next_append(context, facts);
   if (weight >= bytes_per_beat) {
     append_request warning = append;
@@ -181,12 +184,45 @@ bool follower_progress::send_entries(member_context& context, const leader_facts
     send(context, std::move(warning));
   }
   next_ = next_ + entries.size();
-  cursor_.pass(next_ - 1);
-  unacked_.push_back({next_ - 1, weight});
+  unacked_.push_back({next_ - 1, weight, read_ticket_});
+  pass_read(next_ - 1);
   unacked_weight_ += weight;
   append.entries = std::move(entries);
   send(context, std::move(append));
   return true;
+}
+
+void follower_progress::on_read(std::vector<log_entry> entries) {
+  std::uint64_t weight = 0;
+  for (const log_entry& entry : entries)
+    weight += body_size(entry) + group_limits::entry_overhead;
+  if (read_ticket_) read_ticket_->resize(weight);
+  cursor_.on_read(std::move(entries));
+}
+
+void follower_progress::pass_read(log_index through) {
+  cursor_.pass(through);
+  if (cursor_.is_idle()) read_ticket_.reset();
+}
+
+// A follower that takes no entries must hold no ticket, since other groups wait for them.
+void follower_progress::read_on(member_context& context) {
+  constexpr unsigned most_beats_without_ack = 3;
+  const log_index last = context.log.last().index;
+  ticket_ptr ticket = std::exchange(next_ticket_, nullptr);
+  const bool withholds_acks = !unacked_.empty() && matched_ + 1 >= next_ && fruitless_beats_ > most_beats_without_ack;
+  if (is_probing_ || withholds_acks || !is_active(context)) {
+    for (sent_append& sent : unacked_)
+      sent.ticket.reset();
+    return pass_read(last);
+  }
+  if (cursor_.find(context, next_) != nullptr) return pass_read(next_ - 1);
+  pass_read(last);
+  if (next_ > last || cursor_.is_reading() || !context.budgets.admits(node_, context.limits.message)) return;
+  if (!ticket) ticket = context.budgets.ask(node_, context.limits.message);
+  const bool is_granted = ticket->is_granted();
+  (is_granted ? read_ticket_ : next_ticket_) = std::move(ticket);
+  if (is_granted) cursor_.fetch(context, node_, next_);
 }
 
 void follower_progress::flush(member_context& context, const leader_facts& facts, core_time now) {
@@ -194,8 +230,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   if (!context.is_up(node_)) {
     was_down_ = true;
     beat_at_ = commit_at_ = never;
-    cursor_.pass(log.last().index);
-    return;
+    return read_on(context);
   }
   if (std::exchange(was_down_, false)) {
     silent_beats_ = 0;
@@ -205,6 +240,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   bool has_sent = false;
   while (send_entries(context, facts))
     has_sent = true;
+  read_on(context);
   if (has_sent) {
     beat_at_ = now + first_repeat_delay;
   } else if (now >= beat_at_ || facts.round > sent_round_) {

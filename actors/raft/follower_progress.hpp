@@ -50,7 +50,7 @@ public:
   void beat_now() { beat_at_ = {}; }
   /// The append of the entries behind `previous` did not leave this node.
   void on_unsent(log_index previous, core_time now);
-  void on_read(std::vector<log_entry> entries) { cursor_.on_read(std::move(entries)); }
+  void on_read(std::vector<log_entry> entries);
   void on_beat() { silent_beats_ += is_resting_ ? 0 : 1; }
   void flush(member_context& context, const leader_facts& facts, core_time now);
 
@@ -58,12 +58,15 @@ private:
   struct sent_append {
     log_index last{};
     std::uint64_t weight = 0;
+    ticket_ptr ticket; // of entries from the disk, until they have arrived
   };
 
   void probe_from(log_index next);
   void on_refusal(const log_tail& tail, const append_refusal& refusal);
   void take_ack(log_index acked);
   append_request next_append(const member_context& context, const leader_facts& facts) const;
+  void pass_read(log_index through);
+  void read_on(member_context& context);
   bool send_entries(member_context& context, const leader_facts& facts);
   void send(member_context& context, append_request append);
   void send_beat(member_context& context, const leader_facts& facts, core_time now);
@@ -71,11 +74,12 @@ private:
 
   node_id node_;
   incarnation start_{}; // none until it is heard
-  log_index next_, acked_{}, sent_commit_{}, doubt_ends_at_{};
+  log_index next_, matched_{}, acked_{}, sent_commit_{}, doubt_ends_at_{};
   std::uint64_t round_ = 0, sent_round_ = 0, silent_beats_ = 0;
   std::vector<sent_append> unacked_;
   std::uint64_t unacked_weight_ = 0;
   entry_cursor cursor_;
+  ticket_ptr read_ticket_, next_ticket_; // of the cursor's entries, and of the next read
   core_time beat_at_{}, commit_at_ = never;
   unsigned fruitless_beats_ = 0;
   reluctance reluctant_ = reluctance::none;

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "actors/raft/member_context.hpp"
 
@@ -38,6 +39,11 @@ public:
   core_time patient_until() const { return patient_until_; }
 
   void on_append(append_request append, core_time now);
+  /// The leader's beats wait behind a large message. True: it answers as if one had come.
+  bool on_piece() {
+    owes_answer_ |= silent_beats_ > 0;
+    return std::exchange(silent_beats_, 0) > 0;
+  }
   void on_beat(core_time now) { silent_beats_ += now >= patient_until_ ? 1 : 0; }
   /// A leader that rests may be gone: it is asked, and has the usual time to answer.
   void end_patience(core_time now);

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t most_waiting_notes = 4096, most_waiting_note_bytes = 64 << 20;
 
-core_setup core_setup_of(member_setup& setup) {
+core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   core_setup core;
   core.group = setup.group;
   core.self = setup.port->self();
@@ -27,6 +27,11 @@ core_setup core_setup_of(member_setup& setup) {
   core.is_up = [port = setup.port](node_id node) {
     return node == port->self() ? port->is_fit() : port->is_up(node);
   };
+  core.budgets.memory = setup.port->memory();
+  core.budgets.admits = [port = setup.port, group = setup.group](node_id to, std::uint64_t bytes) {
+    return port->admits(to, group, bytes);
+  };
+  core.budgets.wake = std::move(wake);
   return core;
 }
 
@@ -41,7 +46,7 @@ group_member::group_member(member_setup setup, member_calls calls)
     : group_(setup.group), lane_(setup.lane), label_(std::move(setup.label)), port_(*setup.port),
       log_(setup.log), lineage_(setup.lineage), wake_(std::move(calls.wake)),
       return_path_(std::make_shared<return_path>(return_path{std::move(calls.courier), this})),
-      core_(core_setup_of(setup), now()),
+      core_(core_setup_of(setup, wake_from_any_thread()), now()),
       timer_([](void* self, nanos) { static_cast<group_member*>(self)->wake_(); }, this) {
   port_.attach(group_, *this);
   wake_soon();
@@ -52,6 +57,14 @@ group_member::~group_member() {
   port_.detach(group_);
   for (const addressed_message& last : core_.stop())
     send(last);
+}
+
+std::function<void()> group_member::wake_from_any_thread() const {
+  return [path = return_path_] {
+    path->courier([path] {
+      if (path->member != nullptr) path->member->wake_();
+    });
+  };
 }
 
 void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }

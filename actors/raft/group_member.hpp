@@ -71,6 +71,12 @@ public:
   /// None while it knows of no leader that is up.
   node_id leader() const { return core_.leader(); }
   term_number term() const { return core_.log().term(); }
+  /// Of the last entry before the present term; the present one if the log has forgotten that.
+  term_number previous_term() const {
+    return core_.log().tail().last_within({last().index, term_number{value(term()) - 1}}).term;
+  }
+  bool has_log() const { return log_ != nullptr; }
+  const budget_access& budgets() const { return core_.budgets(); }
   node_id voted_for() const { return core_.log().vote().candidate; }
   log_index first_index() const { return core_.log().tail().before().index + 1; }
   log_position last() const { return core_.log().last(); }
@@ -204,6 +210,11 @@ private:
   void on_peers() override;
   void check_lineage();
   void on_contradiction(node_id from, bool is_established);
+  void on_piece(node_id from) override {
+    if (core_.on_piece(from)) wake_();
+  }
+  void on_admitted() override { wake_(); }
+  std::function<void()> wake_from_any_thread() const;
   void keep_note(node_id from, std::string_view body);
   bool send(const addressed_message& what);
   void write(storage::log_write what);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/raft/member_log.hpp"
+#include "actors/raft/memory_budget.hpp"
 #include "actors/raft/raft_rules.hpp"
 #include "protocol/raft/raft_message.hpp"
 
@@ -33,6 +34,7 @@ struct core_setup {
   std::function<bool(node_id)> is_up;
   safety_rules rules;
   group_limits limits;
+  budget_access budgets;
 };
 
 struct addressed_message {
@@ -60,6 +62,7 @@ struct member_context {
   explicit member_context(core_setup& setup)
       : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
         rules(setup.rules), limits(setup.limits), is_up(std::move(setup.is_up)),
+budgets(std::move(setup.budgets)),
         log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
   member_context& operator=(const member_context&) = delete;
@@ -87,6 +90,7 @@ struct member_context {
   const safety_rules rules;
   const group_limits limits;
   const std::function<bool(node_id)> is_up;
+  const budget_access budgets;
   member_log log;
   core_effects effects;
   std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`

@@ -10,7 +10,7 @@ namespace troupe::raft {
 
 port_actor::peer_flow::peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home)
     : id(node), gauges(std::move(shared)),
-      window(gauges->under_way, home.pool().size(), gauges->reactors), queue(home.buffers()) {}
+      window(gauges->route, home.pool().size(), gauges->reactors), queue(home.buffers(), home.pool().size()) {}
 
 const std::string& port_actor::peer_flow::subject(lane_number lane) {
   subjects.resize(window.channels());
@@ -81,6 +81,8 @@ void port_actor::on_turn_end() {
   const bool is_tick = std::exchange(is_tick_due_, false);
   for (auto& [node, flow] : flows_) {
     if (std::exchange(flow.is_back, false)) send_probes(flow, flow.window.on_peer_back());
+    for (const group_id group : flow.queue.take_admitted())
+      if (const auto at = receivers_.find(group); at != receivers_.end()) at->second->on_admitted();
     if (!is_tick) continue;
     if (flow.is_up) send_probes(flow, flow.window.on_tick());
     flow.queue.release_buffers();
@@ -112,7 +114,13 @@ bool port_actor::send(node_id to, lane_number lane, group_id group,
   if (!flow.is_up
       && !(flow.window.has_room() && bus_.shard().core().has_interest(flow.subject(lane))))
     return false;
-  return flow.queue.push(lane, group, parts) && send_waiting(flow);
+  const piece_queue::cutting how{flow.gauges->route.piece_bytes(), level() >= interleaved_pieces.since};
+  return flow.queue.push(lane, group, parts, how) && send_waiting(flow);
+}
+
+bool port_actor::admits(node_id to, group_id group, std::uint64_t bytes) {
+  const auto at = flows_.find(to);
+  return at == flows_.end() || at->second.queue.admits(group, bytes);
 }
 
 /// False: the queue was dropped.
@@ -131,7 +139,8 @@ bool port_actor::send_waiting(peer_flow& to) {
       to.queue.clear();
       return false;
     }
-    to.window.on_sent(channel, next.bytes.size());
+    if (to.window.on_sent(channel, next.bytes.size(), home().now()))
+ send_control(to, envelope_kind::probe, channel, head.position);
   }
   if (to.queue.empty()) return true;
   send_probes(to, to.window.on_blocked());
@@ -186,7 +195,7 @@ void port_actor::on_payload(std::string_view payload) {
     channel_of(from, *head).on_probe(head->position);
     return acknowledge(from, head->reactor, channel_of(from, *head));
   case envelope_kind::ack:
-    if (from.window.on_ack(head->reactor, head->position)) send_waiting(from);
+    if (from.window.on_ack(head->reactor, head->position, home().now())) send_waiting(from);
     else bus_.refuse("an ack of node " + to_text(from.id) + " for bytes that were never sent");
   }
 }
@@ -200,13 +209,16 @@ void port_actor::take_piece(peer_flow& from, const envelope& head, std::string_v
   reassembly& channel = channel_of(from, head);
   const reassembly::outcome outcome = channel.on_piece(head, piece);
   acknowledge(from, head.reactor, channel);
-  if (outcome == reassembly::outcome::nothing) return;
+  const auto to = receivers_.find(head.group);
+  if (outcome == reassembly::outcome::nothing) {
+    if (to != receivers_.end()) to->second->on_piece(head.sender);
+    return;
+  }
   if (outcome == reassembly::outcome::too_much)
     return bus_.refuse("a large message of node " + to_text(from.id)
                        + ", since 1 GiB of others is under way");
   const bool is_whole = outcome == reassembly::outcome::whole;
   const std::string joined = is_whole ? std::string() : channel.take_message();
-  const auto to = receivers_.find(head.group);
   if (to != receivers_.end() && !to->second->on_message(head.sender, is_whole ? piece : joined))
     bus_.refuse("a malformed message of node " + to_text(head.sender) + " for group "
                 + std::to_string(value(head.group)));

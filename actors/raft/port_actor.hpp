@@ -1,7 +1,7 @@
 // The `raft_port` of one reactor: sends its groups' messages in pieces within each peer's window,
 // and hands arriving ones to their receivers.
 //
-// Messages from one port on one lane keep their order. Only a peer that is up has messages wait for
+// The messages of one group keep their order. Only a peer that is up has messages wait for
 // its window; they are dropped when it goes down.
 //
 // Thread: its reactor; `taken_ticks` on any.
@@ -47,6 +47,8 @@ public:
   void detach(group_id group) override { receivers_.erase(group); }
   bool send(node_id to, lane_number lane, group_id group,
             std::span<const std::string_view> parts) override;
+  bool admits(node_id to, group_id group, std::uint64_t bytes) override;
+  std::shared_ptr<memory_budget> memory() const override { return network_->setup.memory; }
   std::span<const peer_state> peers() const override { return view_->peers; }
   const peer_state* peer(node_id node) const override;
   bool is_fit() const override { return view_->is_fit; }

@@ -39,6 +39,8 @@ public:
 
   /// Of a message that the codec accepts. False: no member sends it, and it has changed nothing.
   bool on_message(node_id from, raft_message message, core_time now);
+  /// A part of a message has come. True: `flush` has work.
+  bool on_piece(node_id from) { return follower_ && leader() == from && follower_->on_piece(); }
   /// The oldest write is durable.
   void on_written() { context_.log.on_written(); }
   /// Without entries if the read has failed. False: the log has lost what the member needs.
@@ -62,6 +64,7 @@ public:
 
   node_id self() const { return context_.self; }
   const member_log& log() const { return context_.log; }
+  const budget_access& budgets() const { return context_.budgets; }
   bool is_leader() const { return leader_ != nullptr; }
   node_id leader() const;
   bool is_current() const;
@@ -154,6 +157,7 @@ private:
   bool may_apply() const;
 
   member_context context_;
+  budget_share kept_{context_.budgets.memory};
   election election_;
   std::optional<follower_role> follower_;
   std::unique_ptr<leader_role> leader_;

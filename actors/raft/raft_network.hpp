@@ -21,6 +21,7 @@ struct network_setup {
   driver_pool* drivers = nullptr;
   routing::account_ptr system_account;
   client_id id{};
+  std::shared_ptr<memory_budget> memory = std::make_shared<memory_budget>();
   node_id self{};
   std::shared_ptr<store_lineage> lineage; // may be null
   std::string jetstream_domain; // the option `domain`: with another one, only members meet

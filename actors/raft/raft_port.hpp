@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/raft/memory_budget.hpp"
 #include "actors/raft/peer_state.hpp"
 #include "actors/reactor/reactor.hpp"
 #include "protocol/raft/ids.hpp"
@@ -26,6 +27,10 @@ public:
   virtual bool on_message(node_id from, std::string_view body) = 0;
   /// A peer has gone up or down, or has another incarnation or other facts; or this node has.
   virtual void on_peers() = 0;
+  /// A piece of a large message has come.
+  virtual void on_piece(node_id /*from*/) {}
+  /// See `raft_port::admits`.
+  virtual void on_admitted() {}
 
 protected:
   ~port_receiver() = default;
@@ -42,6 +47,11 @@ public:
   /// dropped, since there is no route to the node, or too much is under way to it.
   virtual bool send(node_id to, lane_number lane, group_id group,
                     std::span<const std::string_view> parts) = 0;
+  /// Whether the route has room for so many bytes that could also wait with their group. If not,
+  /// `on_admitted` or `on_peers` follows.
+  virtual bool admits(node_id /*to*/, group_id /*group*/, std::uint64_t /*bytes*/) { return true; }
+  /// Of the node.
+  virtual std::shared_ptr<memory_budget> memory() const { return std::make_shared<memory_budget>(); }
   /// All other nodes that were heard since the start, of any domain, sorted by id. Like the result
   /// of `peer` they are valid during the current handler or call of a receiver.
   virtual std::span<const peer_state> peers() const = 0;

@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::size_t applied_bytes_per_turn = 2 << 20, applied_bytes_of_entry = 4096;
 constexpr std::size_t most_unwritten_bytes = 32 << 20;
+/// Without a log the entries behind a checkpoint stay in memory, and a checkpoint costs no sync.
+constexpr std::size_t checkpoint_in_memory_after_bytes = 2 << 20;
 /// The node's log copies the entries that no checkpoint covers when it retires their part.
 /// They take their space twice meanwhile.
 std::size_t checkpoint_after_bytes(const storage_meter& node) {
@@ -90,7 +92,9 @@ void replica_follower::on_entry(std::size_t bytes) {
   p_.commits.touch_log(p_.turns.home().now());
   has_erasure_ = p_.files.take_erasure() || has_erasure_;
   unsynced_bytes_ += bytes;
-  if (unsynced_bytes_ > checkpoint_after_bytes(p_.core.usage().server())) p_.commits.sync();
+  const std::size_t most = p_.member.has_log() ? checkpoint_after_bytes(p_.core.usage().server())
+                                               : checkpoint_in_memory_after_bytes;
+  if (unsynced_bytes_ > most) p_.commits.sync();
 }
 
 // Transfers.

@@ -168,6 +168,7 @@ void stream_replica::begin_turn() {
   check_files();
   check_leader();
   read_notes();
+  admit_slices();
   if (files_ && !is_finishing_) follow();
   relay_.advance(!leader_ ? role::other : leader_->is_draining() ? role::draining : role::serving);
   if (leader_) leader_->work();
@@ -243,8 +244,9 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
   } else if (const auto* commit = std::get_if<commit_note>(&note)) {
     member_.note_committed(commit->committed);
     reads_.on_note(*commit);
-  } else if (std::holds_alternative<head_request>(note)
-             || std::holds_alternative<slice_request>(note)) {
+  } else if (const auto* slice = std::get_if<slice_request>(&note)) {
+    slices_.on_request(from, *slice);
+  } else if (std::holds_alternative<head_request>(note)) {
     if (member_.is_leader()) sender_.on_request(from, std::move(note));
   } else if (const auto* ordered = std::get_if<step_down_note>(&note)) {
     offer_.on_step_down_of_peer(ordered->term);
@@ -308,6 +310,16 @@ void stream_replica::recall_ids() {
               "replica may store such a message again",
               label_of(s_.setup), tools_.name_of(peer));
   s_.alarm.not_after(recall_.next_due());
+}
+
+void stream_replica::admit_slices() {
+  if (!member_.is_leader()) slices_.clear();
+  if (slices_.empty()) return;
+  for (const raft::peer_status& peer : member_.peers())
+    if (peer.is_following) slices_.on_following(peer.node);
+  for (const auto& [follower, asked] : slices_.take_admitted(now()))
+    sender_.on_request(follower, asked);
+  s_.alarm.not_after(now() + raft::group_beat); // a group that rests has no other turn
 }
 
 void stream_replica::answer_transfers() {

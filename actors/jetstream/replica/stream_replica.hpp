@@ -20,6 +20,7 @@
 #include "actors/jetstream/replica/read_gate.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/replica_room.hpp"
+#include "actors/jetstream/replica/slice_gate.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "actors/jetstream/replica/wish_follower.hpp"
 #include "actors/jetstream/report/replica_report.hpp"
@@ -91,6 +92,7 @@ private:
   void follow_wish();
   void stop_leading();
   void drop_files();
+  void admit_slices();
   void answer_transfers();
   std::optional<api_error> step_down(const stream_placement& wanted);
   nanos now() const { return s_.turns.home().now(); }
@@ -100,6 +102,7 @@ private:
   raft::raft_port& port_;
   raft::group_member member_;
   waiting_pulls pulls_;
+  slice_gate slices_{member_.budgets()};
   transfer_sender sender_;
   patch_server patches_;
   id_recall recall_{stream_seq{}};
