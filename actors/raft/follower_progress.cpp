@@ -91,8 +91,7 @@ void follower_progress::on_answer(const member_context& context, const append_an
   const log_tail& tail = context.log.tail();
   round_ = std::max(round_, answer.round);
   take_ack(answer.acked);
-  matched_ = answer.matched;
-  for (auto sent = unacked_.begin(); sent != unacked_.end() && sent->last <= matched_; ++sent)
+  for (auto sent = unacked_.begin(); sent != unacked_.end() && sent->last <= answer.matched; ++sent)
     sent->ticket.reset();
   reluctant_ = answer.reluctant;
   is_receiving_ = answer.is_receiving;
@@ -207,10 +206,11 @@ void follower_progress::pass_read(log_index through) {
 
 // A follower that takes no entries must hold no ticket, since other groups wait for them.
 void follower_progress::read_on(member_context& context) {
-  constexpr unsigned most_beats_without_ack = 3;
+  constexpr unsigned most_beats_without_ack = 5;
   const log_index last = context.log.last().index;
   ticket_ptr ticket = std::exchange(next_ticket_, nullptr);
-  const bool withholds_acks = !unacked_.empty() && matched_ + 1 >= next_ && fruitless_beats_ > most_beats_without_ack;
+  const bool withholds_acks = !unacked_.empty() && fruitless_beats_ > most_beats_without_ack
+                              && context.budgets.admits(node_, 0); // they have left the port
   if (is_probing_ || withholds_acks || !is_active(context)) {
     for (sent_append& sent : unacked_)
       sent.ticket.reset();
@@ -218,7 +218,9 @@ void follower_progress::read_on(member_context& context) {
   }
   if (cursor_.find(context, next_) != nullptr) return pass_read(next_ - 1);
   pass_read(last);
-  if (next_ > last || cursor_.is_reading() || !context.budgets.admits(node_, context.limits.message)) return;
+  if (next_ > last || cursor_.is_reading()
+      || !context.budgets.admits(node_, context.limits.message))
+    return;
   if (!ticket) ticket = context.budgets.ask(node_, context.limits.message);
   const bool is_granted = ticket->is_granted();
   (is_granted ? read_ticket_ : next_ticket_) = std::move(ticket);

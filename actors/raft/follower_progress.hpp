@@ -74,7 +74,7 @@ private:
 
   node_id node_;
   incarnation start_{}; // none until it is heard
-  log_index next_, matched_{}, acked_{}, sent_commit_{}, doubt_ends_at_{};
+  log_index next_, acked_{}, sent_commit_{}, doubt_ends_at_{};
   std::uint64_t round_ = 0, sent_round_ = 0, silent_beats_ = 0;
   std::vector<sent_append> unacked_;
   std::uint64_t unacked_weight_ = 0;

@@ -62,8 +62,7 @@ struct member_context {
   explicit member_context(core_setup& setup)
       : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
         rules(setup.rules), limits(setup.limits), is_up(std::move(setup.is_up)),
-budgets(std::move(setup.budgets)),
-        log(setup.stored, std::move(setup.first), rules) {}
+        budgets(std::move(setup.budgets)), log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
   member_context& operator=(const member_context&) = delete;
 

@@ -31,7 +31,8 @@ void memory_budget::grant(std::unique_lock<std::mutex>& lock, const catchup_tick
     wake();
 }
 
-catchup_ticket::catchup_ticket(std::shared_ptr<memory_budget> budget, node_id follower, std::uint64_t bytes, std::function<void()> wake)
+catchup_ticket::catchup_ticket(std::shared_ptr<memory_budget> budget, node_id follower,
+                               std::uint64_t bytes, std::function<void()> wake)
     : budget_(std::move(budget)), follower_(follower), bytes_(bytes), wake_(std::move(wake)) {
   std::unique_lock lock(budget_->mutex_);
   std::list<catchup_ticket*>& waiting = budget_->followers_[follower_].waiting;
@@ -66,7 +67,8 @@ std::uint64_t budget_share::keep(std::uint64_t wanted) {
   const std::uint64_t most = budget_->most_kept_, others = budget_->kept_.load(relaxed) - kept_;
   const auto free_of = [others](std::uint64_t bound) { return bound - std::min(bound, others); };
   const std::uint64_t equal_share = most / budget_->keepers_.load(relaxed);
-  const std::uint64_t allowed = std::min({wanted, std::max(free_of(most), equal_share), free_of(most + most / 2)});
+  const std::uint64_t allowed =
+      std::min({wanted, std::max(free_of(most), equal_share), free_of(most + most / 2)});
   if (allowed != kept_) budget_->kept_.fetch_add(allowed - kept_, relaxed);
   if (allowed == 0) budget_->keepers_.fetch_sub(1, relaxed);
   return kept_ = allowed;

@@ -53,7 +53,8 @@ private:
 class catchup_ticket {
 public:
   /// `wake` is called on any thread if the ticket is granted later.
-  catchup_ticket(std::shared_ptr<memory_budget> budget, node_id follower, std::uint64_t bytes, std::function<void()> wake);
+  catchup_ticket(std::shared_ptr<memory_budget> budget, node_id follower, std::uint64_t bytes,
+                 std::function<void()> wake);
   ~catchup_ticket();
   catchup_ticket(const catchup_ticket&) = delete;
   catchup_ticket& operator=(const catchup_ticket&) = delete;

@@ -5,18 +5,20 @@
 
 namespace troupe::raft {
 
-bool piece_queue::push(lane_number lane, group_id group, std::span<const std::string_view> parts, cutting how) {
+bool piece_queue::push(lane_number lane, group_id group, std::span<const std::string_view> parts,
+                       cutting how) {
   std::size_t total = 0;
   for (const std::string_view part : parts)
     total += part.size();
   const std::size_t own = bytes_of(group);
   const bool is_small = own + total <= small_bytes;
-  const bool is_beyond_bound = bytes_ + envelope_bytes + total > most_bytes + (is_small ? room_for_small : 0);
+  const bool is_beyond_bound =
+      bytes_ + envelope_bytes + total > most_bytes + (is_small ? room_for_small : 0);
   if (total > most_message_bytes
       || (is_beyond_bound && (total <= most_piece_bytes || bytes_beyond_bound_ != 0)))
     return false;
-  const bool goes_first = how.interleaves && is_small && !empty() && bytes_put_first_ < 2 * small_bytes
-      && groups_[group].last_tag == 0;
+  const bool goes_first = how.interleaves && is_small && !empty()
+                          && bytes_put_first_ < 2 * small_bytes && groups_[group].last_tag == 0;
   if (goes_first) bytes_put_first_ += envelope_bytes + total;
   group_backlog& backlog = groups_[group];
   const std::uint64_t start = std::max(clock_, backlog.last_tag) + envelope_bytes;
@@ -34,9 +36,10 @@ bool piece_queue::push(lane_number lane, group_id group, std::span<const std::st
     }
     if (!goes_first) backlog.last_tag = start + (how.interleaves ? offset + size : total);
     backlog.bytes += room.size();
-    pieces_.emplace(backlog.last_tag, piece{buffer_ref::share(open_.get()), room, group,
-                       static_cast<std::uint32_t>(total), static_cast<std::uint32_t>(offset), lane,
-                       is_beyond_bound});
+    pieces_.emplace(backlog.last_tag,
+                    piece{buffer_ref::share(open_.get()), room, group,
+                          static_cast<std::uint32_t>(total), static_cast<std::uint32_t>(offset),
+                          lane, is_beyond_bound});
     (is_beyond_bound ? bytes_beyond_bound_ : bytes_) += room.size();
     offset += size;
   } while (offset < total);
@@ -70,7 +73,9 @@ bool piece_queue::admits(group_id group, std::size_t bytes) {
 std::vector<group_id> piece_queue::take_admitted() {
   std::vector<group_id> admitted;
   // More would find no room, and lose their places. No ack may follow once the queue is empty.
-  const auto has_room = [&] { return empty() || bytes_ + admitted.size() * most_piece_bytes < most_backlog_; };
+  const auto has_room = [&] {
+    return empty() || bytes_ + admitted.size() * most_piece_bytes < most_backlog_;
+  };
   for (auto at = refused_.begin(); at != refused_.end() && has_room();) {
     if (bytes_of(*at) > small_bytes) {
       ++at;

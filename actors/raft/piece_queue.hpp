@@ -46,10 +46,12 @@ public:
     bool is_beyond_bound = false;
   };
 
-  explicit piece_queue(buffer_pool& pool, std::size_t ports = 1) : pool_(pool), most_backlog_(backlog_bytes / ports) {}
+  explicit piece_queue(buffer_pool& pool, std::size_t ports = 1)
+      : pool_(pool), most_backlog_(backlog_bytes / ports) {}
 
   /// False: the message is too large, or too much waits.
-  bool push(lane_number lane, group_id group, std::span<const std::string_view> parts, cutting how = {most_piece_bytes, false});
+  bool push(lane_number lane, group_id group, std::span<const std::string_view> parts,
+            cutting how = {most_piece_bytes, false});
   /// Whether a group that can wait should send so much now. If not, `take_admitted` will name it.
   bool admits(group_id group, std::size_t bytes);
   /// The groups that should ask again, in the order of their refusals.
@@ -75,7 +77,7 @@ private:
   /// By tag: `clock_` plus the group's bytes up to the piece's end; 0 goes first.
   std::multimap<std::uint64_t, piece> pieces_;
   std::map<group_id, group_backlog> groups_;
-  std::uint64_t clock_ = 0;       // the highest tag that has left
+  std::uint64_t clock_ = 0;         // the highest tag that has left
   std::size_t bytes_put_first_ = 0; // since a piece with a tag has left
   std::deque<group_id> refused_;
   std::set<group_id> is_refused_;

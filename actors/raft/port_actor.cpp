@@ -10,7 +10,8 @@ namespace troupe::raft {
 
 port_actor::peer_flow::peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home)
     : id(node), gauges(std::move(shared)),
-      window(gauges->route, home.pool().size(), gauges->reactors), queue(home.buffers(), home.pool().size()) {}
+      window(gauges->route, home.pool().size(), gauges->reactors),
+      queue(home.buffers(), home.pool().size()) {}
 
 const std::string& port_actor::peer_flow::subject(lane_number lane) {
   subjects.resize(window.channels());
@@ -114,7 +115,8 @@ bool port_actor::send(node_id to, lane_number lane, group_id group,
   if (!flow.is_up
       && !(flow.window.has_room() && bus_.shard().core().has_interest(flow.subject(lane))))
     return false;
-  const piece_queue::cutting how{flow.gauges->route.piece_bytes(), level() >= interleaved_pieces.since};
+  const piece_queue::cutting how{flow.gauges->route.piece_bytes(),
+                                 level() >= interleaved_pieces.since};
   return flow.queue.push(lane, group, parts, how) && send_waiting(flow);
 }
 
@@ -140,7 +142,7 @@ bool port_actor::send_waiting(peer_flow& to) {
       return false;
     }
     if (to.window.on_sent(channel, next.bytes.size(), home().now()))
- send_control(to, envelope_kind::probe, channel, head.position);
+      send_control(to, envelope_kind::probe, channel, head.position);
   }
   if (to.queue.empty()) return true;
   send_probes(to, to.window.on_blocked());

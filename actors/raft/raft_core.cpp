@@ -250,7 +250,9 @@ void raft_core::release_entries() {
   if (leader_) unwanted = leader_->held_by_all();
   else if (follower_ && !has_log) unwanted = follower_->held_by_all();
   log_index through = std::max(tail.released(), std::min(done, unwanted));
-  const std::uint64_t allowed = kept_.keep(std::min(tail.weight(through, done), has_log ? context_.limits.kept : context_.limits.kept_without_log));
+  const std::uint64_t allowed =
+      kept_.keep(std::min(tail.weight(through, done),
+                          has_log ? context_.limits.kept : context_.limits.kept_without_log));
   while (tail.weight(through, done) > allowed)
     through = through + 1;
   if (has_log) context_.log.release_through(through);

@@ -51,7 +51,9 @@ public:
   /// `on_admitted` or `on_peers` follows.
   virtual bool admits(node_id /*to*/, group_id /*group*/, std::uint64_t /*bytes*/) { return true; }
   /// Of the node.
-  virtual std::shared_ptr<memory_budget> memory() const { return std::make_shared<memory_budget>(); }
+  virtual std::shared_ptr<memory_budget> memory() const {
+    return std::make_shared<memory_budget>();
+  }
   /// All other nodes that were heard since the start, of any domain, sorted by id. Like the result
   /// of `peer` they are valid during the current handler or call of a receiver.
   virtual std::span<const peer_state> peers() const = 0;

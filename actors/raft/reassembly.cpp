@@ -6,7 +6,8 @@
 namespace troupe::raft {
 
 reassembly::outcome reassembly::on_piece(const envelope& head, std::string_view piece) {
-  if (std::exchange(position_, head.position) + envelope_bytes + piece.size() != head.position) drop_all();
+  if (std::exchange(position_, head.position) + envelope_bytes + piece.size() != head.position)
+    drop_all();
   quiet_ticks_ = 0;
   if (const auto at = messages_.find(head.group); at != messages_.end()) {
     unfinished& message = at->second;

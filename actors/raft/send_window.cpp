@@ -13,7 +13,8 @@ bool send_window::on_sent(std::size_t channel, std::size_t bytes, nanos now) {
   under_way_ += bytes;
   untimed_bytes_ += bytes;
   route_.add(bytes);
-  const bool is_due = now >= next_sample_at_ || untimed_bytes_ >= std::min(route_.limit() / 4, most_untimed_bytes);
+  const bool is_due =
+      now >= next_sample_at_ || untimed_bytes_ >= std::min(route_.limit() / 4, most_untimed_bytes);
   if (!is_due || one.timed.size() >= most_timed_probes) return false;
   untimed_bytes_ = 0;
   next_sample_at_ = now + sample_interval;

@@ -2,7 +2,8 @@
 //
 // A link holds its publishers from a backlog of 48 MiB on, and a port cannot be held. So all ports
 // together keep at most 32 MiB and a piece each under way: the `route_budget`, which any of them
-// may take, and a third of that in equal shares. A port without room therefore always awaits an ack of its own.
+// may take, and a third of that in equal shares. A port without room therefore always awaits an ack
+// of its own.
 //
 // Acks name a position and a channel keeps its order, so the ack of a probe also frees what was
 // lost.
@@ -29,7 +30,8 @@ public:
   std::size_t channels() const { return channels_.size(); }
   bool has_room() const {
     const std::uint64_t limit = route_.limit();
-    return route_.under_way() < limit || under_way_ < std::max(limit / 3 / ports_, route_budget::least_piece_bytes);
+    return route_.under_way() < limit
+           || under_way_ < std::max(limit / 3 / ports_, route_budget::least_piece_bytes);
   }
   std::uint64_t position(std::size_t channel) const { return channels_[channel].sent; }
 

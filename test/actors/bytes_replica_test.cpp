@@ -120,6 +120,23 @@ TEST_CASE("bytes: the notes about pulls, ids, relays and commits are as recorded
   recording r("leader_notes.txt");
   const auto note = [&r](const std::string& name, const replica_note& x) { r.check(name, x); };
   note("pulls_note", pulls_note{.is_complete = true, .replies = {"a", "b"}});
+  const pull_request left{
+      .expires = std::chrono::nanoseconds{6},
+      .batch = 7,
+      .max_bytes = 8,
+      .no_wait = true,
+      .idle_heartbeat = std::chrono::nanoseconds{9},
+      .priority = {
+          .group = "g", .min_pending = 10, .min_ack_pending = 11, .id = "i", .priority = 12}};
+  const pull_inbox inbox{.consumer = "C",
+                         .mark = {.created = 3, .resets = 4, .deliveries = 5},
+                         .pulls = {pull_rest{.left = left, .was_served = false}},
+                         .batch = 13,
+                         .max_bytes = 14};
+  r.check<replica_note>(
+      "pulls_note.2",
+      pulls_note{.replies = {"a"}, .term = term_number{2}, .inboxes = {inbox}, .is_last = true},
+      troupe::test::recorded::codec_of_level_2<replica_note, encode_note>{});
   const ids_request request{.term = term_number{2}, .last = stream_seq{3}, .before = UINT64_MAX};
   note("ids_request", request);
   note("ids_note",

@@ -118,32 +118,71 @@ TEST_CASE("raft pieces: a queue holds its bound and one large message", "[raft]"
   CHECK(push_bytes(queue, 2 * piece_queue::most_bytes));
 }
 
+TEST_CASE("raft pieces: groups take turns, and each keeps its order", "[raft]") {
+  buffer_pool pool;
+  const std::string large(900'000, 'l'), middle(100'000, 'm');
+  for (const bool interleaves : {true, false}) {
+    piece_queue queue(pool);
+    const auto push = [&](std::uint64_t group, std::string_view body) {
+      CHECK(queue.push({}, group_id{group}, std::array{body}, {16384, interleaves}));
+    };
+    push(1, large);
+    push(1, "behind");
+    push(2, middle);
+    push(3, "beat");
+    CHECK((piece_channel().carry(queue)
+           == std::vector<std::string>{"beat", middle, large, "behind"}));
+    push(1, large);
+    queue.pop();
+    push(3, "beat");
+    CHECK(queue.front().group == group_id{interleaves ? 3U : 1U});
+  }
+}
+
+TEST_CASE("raft pieces: groups wait for a backlog in their order, but small messages pass",
+          "[raft]") {
+  buffer_pool pool;
+  piece_queue queue(pool);
+  CHECK(queue.admits(meta_group, most_message_bytes));
+  push_bytes(queue, piece_queue::backlog_bytes);
+  CHECK(!queue.admits(meta_group, 100));
+  CHECK(!queue.admits(group_id{9}, 100'000));
+  CHECK(!queue.admits(group_id{8}, 100'000));
+  CHECK(queue.admits(group_id{7}, 100));
+  CHECK(queue.take_admitted().empty());
+  queue.pop();
+  CHECK(queue.take_admitted() == std::vector{group_id{9}});
+  queue.clear();
+  CHECK(queue.take_admitted() == std::vector{meta_group, group_id{8}});
+}
+
 TEST_CASE("raft window: the ports share it, and each keeps a part", "[raft]") {
-  std::atomic<std::uint64_t> total{0};
+  route_budget total;
   send_window busy(total, 2, 2), other(total, 2, 2);
   for (send_window* window : {&busy, &other})
     while (window->has_room())
-      window->on_sent(1, 1024);
-  CHECK(busy.position(1) == send_window::common_bytes);
-  CHECK(other.position(1) == send_window::reserved_bytes / 2);
-  CHECK(!busy.on_ack(0, 1));
-  CHECK(!busy.on_ack(2, 0));
-  CHECK(busy.on_ack(1, busy.position(1)));
-  CHECK(busy.on_ack(1, 1024));
-  CHECK(total == other.position(1));
+      window->on_sent(1, 1024, {});
+  CHECK(busy.position(1) == route_budget::first_bytes);
+  CHECK(other.position(1) == (route_budget::first_bytes / 3 / 2 / 1024 + 1) * 1024);
+  CHECK(!busy.on_ack(0, 1, {}));
+  CHECK(!busy.on_ack(2, 0, {}));
+  CHECK(busy.on_ack(1, busy.position(1), {}));
+  CHECK(busy.on_ack(1, 1024, {}));
+  CHECK(total.under_way() == other.position(1));
   CHECK(other.has_room());
 }
 
 TEST_CASE("raft window: probes ask for the acks that do not come", "[raft]") {
-  std::atomic<std::uint64_t> total{0};
+  route_budget total;
   send_window window(total, 1, 3);
-  window.on_sent(2, 100);
+  CHECK(window.on_sent(2, 50, {}));
+  CHECK(!window.on_sent(2, 50, {}));
   CHECK(window.on_tick().empty());
   CHECK(window.on_blocked() == channel_list{2});
   CHECK(window.on_blocked().empty());
   CHECK(window.on_tick() == channel_list{2});
   CHECK(window.on_peer_back() == channel_list{2});
-  window.on_ack(2, 100);
+  window.on_ack(2, 100, {});
   CHECK(window.on_tick().empty());
   CHECK(window.on_peer_back().empty());
 }

@@ -1,10 +1,9 @@
-// What a leader holds until its group has confirmed it, and what its successor has to know.
+// What a leader holds until its group has confirmed it.
 #include <string>
 #include <vector>
 
 #include "actors/jetstream/replica/held_units.hpp"
 #include "actors/jetstream/replica/replicated_log.hpp"
-#include "actors/jetstream/replica/waiting_pulls.hpp"
 #include "test/catch.hpp"
 
 using namespace std::chrono_literals;
@@ -14,7 +13,6 @@ using namespace troupe::jetstream;
 namespace {
 
 using raft::log_index;
-using subject_list = std::vector<std::string>;
 constexpr auto not_due = std::chrono::nanoseconds::max();
 
 struct idle_files final : commit_log {
@@ -67,8 +65,6 @@ commit_unit unit_numbered(std::uint64_t number) {
   unit.number = number;
   return unit;
 }
-
-std::vector<std::string_view> nothing_waits() { return {}; }
 
 } // namespace
 
@@ -197,69 +193,4 @@ TEST_CASE("held units: only the end of its own unit makes a state durable") {
   CHECK_FALSE(units.on_written(1));
   CHECK(units.on_written(2).value_or(durable_state{}).at.index == log_index{5});
   CHECK_FALSE(units.on_written(2));
-}
-
-TEST_CASE("waiting pulls: a follower knows each new pull, and forgets the finished ones") {
-  waiting_pulls leader, follower;
-  const auto tell = [&](std::chrono::nanoseconds now, std::vector<std::string_view> waiting) {
-    const auto note = leader.take_note(now, [&] { return waiting; });
-    if (note) follower.on_note(*note);
-    return note.value_or(pulls_note{false, {"nothing"}}).replies;
-  };
-  const auto known = [&] {
-    const auto all = waiting_pulls(follower).take_all();
-    return subject_list(all.begin(), all.end());
-  };
-  leader.on_pull("a");
-  CHECK(tell(0s, {"a"}) == subject_list{"a"});
-  leader.on_pull("a");
-  CHECK(tell(1ms, {"a"}) == subject_list{"nothing"});
-  leader.on_pull("b");
-  CHECK(tell(2ms, {"b"}) == subject_list{"b"});
-  CHECK(known() == subject_list{"a", "b"});
-
-  leader.on_pull("c"); // served at once, but its delivery is not committed
-  CHECK(leader.next_due() == 1s);
-  tell(1s, {"b"});
-  CHECK(known() == subject_list{"b", "c"});
-  tell(2s, {});
-  CHECK(known().empty());
-  CHECK(leader.next_due() == not_due);
-}
-
-TEST_CASE("waiting pulls: a new leader takes the subjects once, and clears them on the others") {
-  waiting_pulls pulls;
-  pulls.on_note({false, {"a"}});
-  CHECK(pulls.take_all().contains("a"));
-  const pulls_note first = pulls.take_note(0s, nothing_waits).value_or(pulls_note{});
-  CHECK(first.is_complete);
-  CHECK(first.replies.empty());
-}
-
-TEST_CASE("waiting pulls: a client that was away at the takeover is told later, unless it pulls") {
-  waiting_pulls pulls;
-  pulls.on_absent("a", 5s);
-  pulls.on_absent("b", 5s);
-  CHECK(pulls.next_due() == 6s);
-  CHECK(pulls.take_absent(5999ms).empty());
-  pulls.on_pull("a");
-  CHECK(pulls.take_absent(6s) == waiting_pulls::reply_set{"b"});
-  CHECK(pulls.next_due() == not_due);
-}
-
-TEST_CASE("waiting pulls: neither clients nor a leader make the list grow without bound") {
-  waiting_pulls pulls;
-  pulls_note flood{false, {"", std::string(257, 'x')}};
-  pulls.on_note(flood);
-  CHECK(pulls.take_all().empty());
-  for (int i = 0; i < 66'000; ++i)
-    flood.replies.push_back(std::to_string(i));
-  pulls.on_note(flood);
-  CHECK(pulls.take_all().size() == 65'536);
-
-  waiting_pulls leader;
-  for (int i = 0; i < 4096; ++i)
-    leader.on_pull(std::to_string(i));
-  CHECK_FALSE(leader.take_note(0s, nothing_waits).value_or(pulls_note{true, {}}).is_complete);
-  CHECK(leader.take_note(0s, nothing_waits).value_or(pulls_note{}).is_complete);
 }

@@ -93,8 +93,8 @@ class Missing(unittest.TestCase):
     """What is not built is named at the start."""
 
     def test_missing_features_only_warn(self):
-        with Server("-sd", "{dir}", config="jetstream { max_outstanding_catchup: 32MB }\n") as server:
-            self.assertIn(f'{server.config_path}:1:12: option "jetstream.max_outstanding_catchup" is not built yet and has no effect', "\n".join(lines(server)))
+        with Server("-sd", "{dir}", config="jetstream { max_concurrent_io: 32 }\n") as server:
+            self.assertIn(f'{server.config_path}:1:12: option "jetstream.max_concurrent_io" is not built yet and has no effect', "\n".join(lines(server)))
             with RawClient(server.port) as c:
                 c.connect()
 

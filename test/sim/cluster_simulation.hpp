@@ -79,6 +79,7 @@ public:
   /// The inboxes that crossed a gateway behind a `_GR_` prefix: in a request, in a reply.
   std::set<std::string, std::less<>> prefixed_requests, prefixed_replies;
   nanos last_dial{};
+  size_t stream_elections = 0;
   path_counts paths;
   std::string fault;
 

@@ -286,7 +286,7 @@ TEST_CASE("raft network: a large message waits for acks and keeps its sender up"
   const nanos began = cluster.world.time;
   while (arrived.size() < 2 && cluster.world.time < began + 1min) {
     const auto pending = cluster.world.servers[0]->routes().routes.at(0).pending_bytes;
-    REQUIRE(static_cast<std::size_t>(pending) < raft::send_window::common_bytes + one_mebibyte);
+    REQUIRE(static_cast<std::size_t>(pending) < raft::route_budget::most_bytes + one_mebibyte);
     REQUIRE(cluster.sees(1, 0));
   }
   CHECK(cluster.world.time > began + 2s); // beats alone would have been too late
@@ -302,7 +302,7 @@ TEST_CASE("raft network: a stopped peer is down, bounded, and served again after
   std::size_t taken = 0;
   while (taken < 100 && cluster.send(0, 1, 0, body))
     ++taken;
-  CHECK(taken <= 24 + 16 + 2);
+  CHECK(taken <= 1 + 32 + 1);
   cluster.run(1200ms);
   CHECK(cluster.sees(0, 1));
   cluster.run(700ms);

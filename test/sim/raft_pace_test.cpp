@@ -252,6 +252,31 @@ TEST_CASE("raft group: a slow follower gets 8 MiB beyond its ack, or one entry",
   CHECK(group[3].sum == group[1].sum);
 }
 
+TEST_CASE("raft group: a catch-up from the log stays within its budget", "[raft]") {
+  toy_group group{{.limits = {.message = 1000, .kept = 0}, .catchup = 3000}};
+  group.start_voters();
+  group.connect_only({1, 2});
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE(group[1].publish(900));
+    group.run(10ms);
+  }
+  std::size_t unanswered = 0;
+  group.passes = [&](unsigned from, unsigned to, const raft_message& message) {
+    const auto* append = std::get_if<append_request>(&message.body);
+    if (append != nullptr && to == 3 && !append->entries.empty()
+        && group[1].log().tail().find(append->previous.index + 1) == nullptr)
+      unanswered += append->entries.size();
+    return from != 3 || unanswered == 0;
+  };
+  group.heal();
+  group.run(1s);
+  CHECK(unanswered > 0);
+  CHECK(unanswered <= 4);
+  group.passes = nullptr;
+  group.run(3s);
+  CHECK(group[3].sum == group[1].sum);
+}
+
 TEST_CASE("raft group: a follower stops acking while its owner is behind", "[raft]") {
   toy_group group{{.voters = 2, .limits = {.unapplied = 1000}}};
   group.start_voters();

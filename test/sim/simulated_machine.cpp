@@ -209,6 +209,9 @@ io_result simulated_machine::write(simulated_end& end, const iovec* pieces, int 
     text.append(static_cast<const char*>(pieces->iov_base),
                 std::min(pieces->iov_len, bytes - text.size()));
   end.unread += bytes;
+  if (const nanos free_at = std::max(end.last_arrival, time); free_at < end.slow_until)
+    end.last_arrival =
+        std::min(end.slow_until, free_at + end.time_per_byte * static_cast<int64_t>(bytes));
   add_to_digest(text);
   in_order(end, [to = end.other, text] {
     if (!to->has_ended) to->input += text;

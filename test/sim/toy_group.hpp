@@ -33,6 +33,7 @@ struct toy_options {
   core_time delay = 1ms, sync = 1ms, noticing = 1ms; // each is drawn up to this
   core_time least_sync{};                            // at most `sync`
   unsigned loss = 0, repeats = 0, stragglers = 0;    // of 1,000 messages
+  std::uint64_t catchup = memory_budget::usual_bytes;
 };
 
 class toy_group;

@@ -37,6 +37,7 @@ void toy_replica::start() {
   setup.is_up = [this](node_id node) { return sees_up.at(value(node)); };
   setup.rules = options.rules;
   setup.limits = options.limits;
+  setup.budgets.memory = std::make_shared<memory_budget>(options.catchup);
   sees_up.fill(true);
   group_.trace("start " + std::to_string(number_));
   core = std::make_unique<raft_core>(std::move(setup), group_.time);

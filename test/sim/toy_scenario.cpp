@@ -67,6 +67,7 @@ private:
     options.uses_codec = dice.below(8) == 0;
     options.limits = {one_of(1U, 300U), one_of(200U, 2000U), one_of(0U, 1000U), one_of(300U, 3000U),
                       one_of(2500U, 9000U)};
+    if (options.limits.kept == 0) options.catchup = 500;
     options.delay = one_of(1ms, 5ms, 30ms);
     options.sync = one_of(1ms, 10ms, 80ms);
     options.noticing = one_of(2ms, 50ms, 1500ms);

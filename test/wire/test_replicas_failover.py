@@ -13,8 +13,15 @@ from harness import hpub, pub, wait_until
 from harness.consumers import LONG, MS, seqs
 from harness.jetstream import header
 from harness.jetstream_accounts import code, next_json
+from harness.jetstream_cluster import Node
 from harness.reload_case import troupe_only
 from harness.replica_case import ReplicaCase
+
+
+def leads(node: Node) -> bool:
+    """By its own monitoring: a request could go to a server that is paused."""
+    accounts = node.server.json("/jsz?accounts=1&streams=1").get("account_details", [])
+    return any(s["cluster"].get("leader") == node.name for account in accounts for s in account.get("stream_detail", []))
 
 
 class LossCase(ReplicaCase):
@@ -40,22 +47,22 @@ class Failover(LossCase):
             self.assertEqual([a.insist("s.a", "once", once)["seq"], a.store("s.b")], [first, first + 1])
             acked, open_one = r.pull(batch=2).take(2)
             self.assertEqual(a.ask(acked.reply, "+ACK"), (b"", b""))
-            r.pull(expires=LONG)
+            waiting = self.reader(via).pull(expires=LONG)
             wait_until(lambda a=a: a.api("CONSUMER.INFO.S.C")["num_waiting"] == 1, "the waiting pull")
             if end == "pause":
                 old.server.signal(signal.SIGSTOP)
             else:
                 getattr(old, end)()
-            self.assertEqual(r.next().status, "409 Leadership Change")
+            wait_until(lambda old=old: any(leads(node) for node in self.others(old)), "another leader")
             if end == "pause":
                 old.server.signal(signal.SIGCONT)
             self.assertIsNot(self.leader(via=via), old)
             self.assertEqual(a.insist("s.a", "again", once), {"stream": "S", "seq": first, "duplicate": True})
             stale, right = (a.insist("s.a", "", header(Nats_Expected_Last_Subject_Sequence=n)) for n in (first - 1, first))
             self.assertEqual((code(stale), right.get("seq")), (10071, first + 2))
+            last = waiting.next()
             info = a.api("CONSUMER.INFO.S.C")
-            self.assertEqual((info["ack_floor"]["stream_seq"], info["num_ack_pending"]), (first, 1))
-            (last,) = r.drain()
+            self.assertEqual((info["ack_floor"]["stream_seq"], info["num_ack_pending"]), (first, 2))
             self.assertEqual((last.seq, last.deliveries), (first + 2, 1))
             self.assertEqual([a.ask(one.reply, "+ACK") for one in (open_one, last)], [(b"", b"")] * 2)
             if end != "pause":

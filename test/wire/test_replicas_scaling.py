@@ -70,8 +70,9 @@ class Scaling(MemberCase):
             reader = self.reader(nodes[0]).pull("S.C")
             wait_until(lambda: self.a.api("CONSUMER.INFO.S.C")["num_waiting"], "a waiting pull")
             self.update(num_replicas=count)
-            self.assertIn("Leadership Change", reader.next().status)
             self.settled(count)
+            seq = self.a.publish("s.a", "")["seq"]
+            self.assertEqual(reader.next().seq, seq)
             self.assertTrue(self.a.publish("s.a", "", header(Nats_Msg_Id="job"))["duplicate"])
 
     def test_an_open_atomic_batch_goes_along(self) -> None:

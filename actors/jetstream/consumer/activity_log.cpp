@@ -7,6 +7,8 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::string_view activity_entry_name = ">active";
+/// No consumer has the number 0. The time of its last ack counts the resets, in seconds.
+constexpr std::int64_t time_of_one_reset = 1'000'000'000;
 
 stream_seq activity_key(storage::consumer_number of, activity what) {
   return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
@@ -21,7 +23,7 @@ activity_log::activity_log(storage::consumer_log* log,
   if (own == stored.end()) return;
   entry_ = own->number;
   // A leader of an older release may have removed, replaced or reset a consumer meanwhile.
-  std::map<std::uint64_t, std::int64_t> created;
+  std::map<std::uint64_t, std::int64_t> created{{0, 0}};
   for (const storage::stored_consumer& one : stored)
     if (one.state.delivered.consumer != storage::consumer_seq{})
       created[value(one.number)] = one.created;
@@ -44,9 +46,18 @@ void activity_log::write(storage::consumer_number of, activity what, std::int64_
 }
 
 void activity_log::forget(storage::consumer_number of) {
+  if (of == storage::consumer_number{}) return;
   for (const activity what : {activity::delivery, activity::ack})
     if (times_.erase(activity_key(of, what)) != 0 && log_ != nullptr)
       log_->acked(entry_, activity_key(of, what));
+}
+
+std::uint64_t activity_log::resets() const {
+  return static_cast<std::uint64_t>(last({}, activity::ack) / time_of_one_reset);
+}
+
+void activity_log::count_reset() {
+  if (log_ != nullptr) write({}, activity::ack, last({}, activity::ack) + time_of_one_reset);
 }
 
 sequence_info shown_position(const storage::consumer_position& at, std::int64_t time) {

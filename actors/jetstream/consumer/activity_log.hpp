@@ -31,6 +31,9 @@ public:
     time = now;
   }
   void forget(storage::consumer_number of);
+  /// Of all consumers. A reset makes the sequences of deliveries ambiguous.
+  std::uint64_t resets() const;
+  void count_reset();
 
 private:
   void write(storage::consumer_number of, activity what, std::int64_t now);

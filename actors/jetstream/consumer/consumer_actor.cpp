@@ -105,9 +105,15 @@ void consumer_actor::add_producer(std::size_t worker) {
   });
 }
 
-worker_ptr consumer_actor::worker_of(const routing::message& request) {
+/// The reply subject stands for the connection, whose id only the earlier server knew.
+void consumer_actor::resume_pull(std::string_view reply, const pull_rest& rest) {
+  core_->resume_pull(reply, rest, read_clock(core_->clock(), home()),
+                     worker_of(std::hash<std::string_view>{}(reply)));
+}
+
+worker_ptr consumer_actor::worker_of(std::uint64_t connection) {
   const std::size_t known = workers_.size();
-  worker_ptr worker = workers_.worker_of(value(request.producer.id), home().now());
+  worker_ptr worker = workers_.worker_of(connection, home().now());
   if (worker->number >= known) add_producer(worker->number);
   return worker;
 }
@@ -143,8 +149,7 @@ void consumer_actor::on_message(const routing::message& m) {
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now, body);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {
-    tools_.bus.on_pull(m.reply);
-    core_->on_pull(m.reply, body, now, worker_of(m));
+    core_->on_pull(m.reply, body, now, worker_of(value(m.producer.id)));
   } else if (!m.reply.empty()) {
     tools_.bus.post({std::string(m.reply), status_headers(pull_statuses::required_api_level)});
   }
@@ -156,7 +161,7 @@ void consumer_actor::on_ack(const routing::message& m, std::string_view body, st
     return stream_seq{parse_ack_subject(m.subject).value_or(ack_subject{}).stream_seq};
   };
   const bool is_behind = !waiting_acks_.empty() && waiting_acks_.has_one_for(about());
-  const worker_ptr worker = body.starts_with("+NXT") ? worker_of(m) : nullptr;
+  const worker_ptr worker = body.starts_with("+NXT") ? worker_of(value(m.producer.id)) : nullptr;
   if (!is_behind && take_ack(m.subject, m.reply, body, path, worker, now)) return;
   const waiting_acks::verdict verdict = waiting_acks_.add(
       {std::string(m.subject), std::string(m.reply), std::string(body), about(), path, worker});

@@ -61,6 +61,7 @@ public:
   void start();
   /// Its subscriptions, and the interest in its deliver subject.
   void follow_config();
+  void resume_pull(std::string_view reply, const pull_rest& rest);
   /// One slice of deliveries, outside of any match.
   delivery_step run(std::int64_t& budget, std::int64_t now);
   /// It delivers nothing until each hold has been released.
@@ -87,7 +88,7 @@ private:
                 ack_path path, const worker_ptr& worker, std::int64_t now);
   void report_dropped(std::uint64_t acks, std::string_view when) const;
   delivery_step deliver_slice(std::int64_t& budget, std::int64_t now);
-  worker_ptr worker_of(const routing::message& request);
+  worker_ptr worker_of(std::uint64_t connection);
   client_id producer_id(std::size_t worker) const;
   void add_producer(std::size_t worker);
   void wake();

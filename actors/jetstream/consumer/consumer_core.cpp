@@ -132,6 +132,7 @@ void consumer_core::on_pull(std::string_view reply, std::string_view body, std::
                             const worker_ptr& worker) {
   if (reply.empty()) return;
   const auto refuse = [&](const status_line& why) {
+    host_.port.on_pull({reply});
     host_.port.post({std::string(reply), status_headers(why)});
   };
   if (config_.is_push()) return refuse(pull_statuses::push_based);
@@ -140,6 +141,8 @@ void consumer_core::on_pull(std::string_view reply, std::string_view body, std::
   if (!wrong) wrong = check_pull_request(request, config_);
   if (wrong) return refuse({wrong->code, wrong->text});
   last_use_ = steady(now);
+  if (config_.priority != priority_policy::prioritized) request.priority.priority = 0;
+  host_.port.on_pull({reply, name_, mark(), &request});
   if (const auto why = refusal_of(request, now)) return refuse(*why);
   const auto is_full = [this] {
     return std::cmp_greater_equal(pulls_.size(), config_.max_waiting);
@@ -151,10 +154,19 @@ void consumer_core::on_pull(std::string_view reply, std::string_view body, std::
   if (is_full()) {
     // A client with heartbeats would ask again at once; it notices their absence instead.
     if (request.idle_heartbeat <= 0ns) refuse(pull_statuses::exceeded_max_waiting);
+    else host_.port.on_pull({reply});
     return;
   }
-  if (config_.priority != priority_policy::prioritized) request.priority.priority = 0;
   pulls_.add(reply, std::move(request), worker, steady(now));
+  wake();
+}
+
+void consumer_core::resume_pull(std::string_view reply, const pull_rest& rest, std::int64_t now,
+                                const worker_ptr& worker) {
+  if (config_.is_push() || std::cmp_greater_equal(pulls_.size(), config_.max_waiting))
+    return host_.port.post({std::string(reply), status_headers(pull_statuses::leadership_change)});
+  host_.port.on_pull({reply, name_, mark(), &rest.left});
+  pulls_.resume(reply, rest, worker, steady(now));
   wake();
 }
 
@@ -327,6 +339,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
 
 void consumer_core::reset(stream_seq from) {
   ledger_.reset(from - 1);
+  host_.activities.count_reset();
   seek(from);
   order_.reset();
   letters_.reset();

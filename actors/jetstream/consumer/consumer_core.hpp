@@ -87,6 +87,9 @@ public:
     return letters_->take_trouble(steady(now));
   }
   const pull_queue& pulls() const { return pulls_; }
+  delivery_mark mark() const {
+    return {created_, host_.activities.resets(), value(ledger_.delivered().consumer)};
+  }
   stream_seq ack_floor() const { return ledger_.floor().stream; }
   bool is_stored() const { return log_ != nullptr; }
   bool is_bound() const { return bound_; }
@@ -105,6 +108,8 @@ public:
   /// The request is passed over while `worker` waits.
   void on_pull(std::string_view reply, std::string_view body, std::int64_t now,
                const worker_ptr& worker = {});
+  void resume_pull(std::string_view reply, const pull_rest& rest, std::int64_t now,
+                   const worker_ptr& worker);
   /// `worker`: for the request in a `+NXT`.
   ack_outcome on_ack(std::string_view subject, std::string_view reply, std::string_view body,
                      std::int64_t now, ack_path path = ack_path::closed,
@@ -122,6 +127,7 @@ public:
   void reset(stream_seq from);
   void unpin(std::string_view reason, std::int64_t now);
   void on_deleted(std::int64_t now);
+  void drop_requests() { pulls_.clear(); }
   void end_requests(const status_line& why) { pulls_.end_all(why); }
 
   // The stream. Calls about one message come for matching subjects only.

@@ -217,6 +217,11 @@ void consumer_set::end_requests(const status_line& why) {
     consumer.end_requests(why);
 }
 
+void consumer_set::drop_requests() {
+  for (auto& [name, consumer] : consumers_)
+    consumer.drop_requests();
+}
+
 bool consumer_set::make_exact(consumer_core& consumer, stream_seq front) {
   if (!consumer.cursor().prepare(items_per_step)) return false;
   const auto is_exact = [&] {

@@ -118,6 +118,8 @@ public:
   void restart(consumer_core& consumer, std::string_view offline_reason);
   /// The stream ends: waiting clients hear why.
   void end_requests(const status_line& why);
+  /// Without a status: they go on elsewhere.
+  void drop_requests();
 
   /// One step towards an exact info; true once the consumer is ready, and counts no message before
   /// `front` that is gone.

@@ -23,6 +23,13 @@ bool ends_without_messages(const waiting_pull& one) {
 
 } // namespace
 
+pull_rest waiting_pull::rest(std::int64_t now) const {
+  pull_rest out{left, was_served};
+  if (expires != never)
+    out.left.expires = std::chrono::nanoseconds(expires > now ? expires - now : 1);
+  return out;
+}
+
 std::uint64_t pull_queue::demand(std::uint64_t at_most) const {
   std::uint64_t sum = 0;
   for (auto it = waiting_.begin(); it != waiting_.end() && sum < at_most; ++it)
@@ -30,8 +37,8 @@ std::uint64_t pull_queue::demand(std::uint64_t at_most) const {
   return std::min(sum, at_most);
 }
 
-void pull_queue::add(std::string_view reply, pull_request request, worker_ptr worker,
-                     std::int64_t now) {
+waiting_pull& pull_queue::add(std::string_view reply, pull_request request, worker_ptr worker,
+                              std::int64_t now) {
   waiting_pull& added = waiting_.emplace_back();
   added.reply = reply;
   added.worker = std::move(worker);
@@ -41,6 +48,14 @@ void pull_queue::add(std::string_view reply, pull_request request, worker_ptr wo
   added.left = std::move(request);
   next_deadline_ = std::min({next_deadline_, added.expires, added.heartbeat});
   move_behind_equals(std::prev(waiting_.end()));
+  return added;
+}
+
+void pull_queue::resume(std::string_view reply, const pull_rest& rest, worker_ptr worker,
+                        std::int64_t now) {
+  waiting_pull& added = add(reply, rest.left, std::move(worker), now);
+  added.was_served = rest.was_served;
+  if (added.heartbeat != never) next_deadline_ = added.heartbeat = now;
 }
 
 void pull_queue::move_behind_equals(place request) {
@@ -54,6 +69,7 @@ void pull_queue::move_behind_equals(place request) {
 
 pull_queue::place pull_queue::end(place request, const status_line& why) {
   const pull_request& left = request->left;
+  port_.on_pull({request->reply});
   port_.post({std::move(request->reply), why.has_counts
                                              ? status_headers(why, left.batch, left.max_bytes)
                                              : status_headers(why)});

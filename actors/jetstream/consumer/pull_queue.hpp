@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "actors/jetstream/consumer/worker_pacing.hpp"
+#include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/jetstream/pull_request.hpp"
@@ -23,6 +24,7 @@ struct waiting_pull {
   bool was_served = false;
   std::uint64_t checked_in = 0; // the slice in which the reply had interest
 
+  pull_rest rest(std::int64_t now) const;
   bool is_held() const { return worker && worker->pacing.waits(); }
 };
 
@@ -45,7 +47,10 @@ public:
   /// Not later than the next timeout or heartbeat.
   std::int64_t next_deadline() const { return empty() ? never : next_deadline_; }
 
-  void add(std::string_view reply, pull_request request, worker_ptr worker, std::int64_t now);
+  waiting_pull& add(std::string_view reply, pull_request request, worker_ptr worker,
+                    std::int64_t now);
+  /// Its first heartbeat is due at once: the client has waited for a part of the interval.
+  void resume(std::string_view reply, const pull_rest& rest, worker_ptr worker, std::int64_t now);
   /// Interest may have changed since the last pick().
   void begin_slice() { ++slice_; }
   /// The request for a message, or nullptr. Ends requests that cannot be served any more.
@@ -62,6 +67,7 @@ public:
   void on_drained() { end_no_wait(true); }
   /// pick() has found no request: the same, except for those that only wait for their worker.
   void on_unwanted() { end_no_wait(false); }
+  void clear() { waiting_.clear(); }
   void end_all(const status_line& why);
 
 private:

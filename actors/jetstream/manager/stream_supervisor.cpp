@@ -228,7 +228,10 @@ void stream_supervisor::publish(slot& s) {
   static_cast<local_stream&>(stream) = std::move(now);
   if (stream.actor_id == 0) ended = std::exchange(stream.actor, nullptr);
   lock.unlock();
-  if (stream.state == slot_state::offline) stream.successor.legacy.batches.clear();
+  if (stream.state == slot_state::offline) {
+    stream.successor.legacy.batches.clear();
+    stream.successor.legacy.pulls.clear();
+  }
   if (!is_enrolled) enroll(s.of, stream);
 }
 

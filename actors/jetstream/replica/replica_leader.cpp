@@ -23,6 +23,8 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
       log_(g_.commits, s_.core.store().totals().last) {
   const std::vector<storage::stored_consumer> stored = g_.files.consumers();
   load_config(stored);
+  const waiting_pulls::inbox_map earlier =
+      g_.pulls.take_over(g_.member.previous_term(), term_, s_.turns.home().now());
   g_.files.lead();
   s_.core.lead([&files = g_.files](std::string_view id, stream_seq seq, std::int64_t time) {
     files.note_id(id, seq, time);
@@ -32,14 +34,26 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
   s_.bus.hold_in(&log_.messages());
   version_after_ = g_.member.applied().index;
   update_config();
-  for (const std::string& reply : g_.pulls.take_all())
-    if (!end_pull(reply)) g_.pulls.on_absent(reply, s_.turns.home().now());
+  for (const auto& [reply, inbox] : earlier)
+    take_pulls(reply, inbox);
 }
 
-bool replica_leader::end_pull(const std::string& reply) {
-  if (!s_.bus.has_interest(reply)) return false;
-  s_.bus.post({reply, status_headers(pull_statuses::leadership_change)});
-  return true;
+void replica_leader::take_pulls(const std::string& reply, const pull_inbox& inbox) {
+  if (!s_.bus.has_interest(reply)) return g_.pulls.on_absent(reply, inbox, s_.turns.home().now());
+  const consumer_core* consumer = s_.service.consumers()->find(inbox.consumer);
+  if (inbox.pulls.empty() || consumer == nullptr || consumer->mark() != inbox.mark)
+    return end_pulls(reply, inbox);
+  for (const pull_rest& one : inbox.pulls)
+    s_.service.resume_pull(inbox.consumer, reply, one);
+  g_.pulls.keep_awaited(reply, inbox);
+}
+
+void replica_leader::end_pulls(const std::string& reply, const pull_inbox& inbox) {
+  const consumer_core* consumer = s_.service.consumers()->find(inbox.consumer);
+  const bool has_limits =
+      consumer != nullptr && (consumer->config().max_batch > 0 || consumer->config().max_bytes > 0);
+  for (std::string& status : statuses_to_end(inbox, has_limits))
+    s_.bus.post({reply, std::move(status)});
 }
 
 replica_leader::~replica_leader() {
@@ -141,6 +155,8 @@ void replica_leader::release() {
     turn->messages.for_each([this](const held_message& m) { s_.bus.release(m, this); });
   }
   s_.bus.hold_in(&log_.messages());
+  if (is_drained() && !std::exchange(has_passed_pulls_, true))
+    tell_voters(g_.pulls.take_list(s_.service.list_pulls(), true, now));
   if (is_draining_) return;
   s_.service.on_committed(0, 0);
   if (!took_deliveries && log_.takes_deliveries()) s_.turns.soon();
@@ -152,28 +168,25 @@ void replica_leader::release() {
 }
 
 void replica_leader::tell_pulls() {
-  for (const std::string& reply : g_.pulls.take_absent(s_.turns.home().now()))
-    end_pull(reply);
-  const auto waiting = [this] {
-    std::vector<std::string_view> replies;
-    for (const auto& [name, consumer] : s_.service.consumers()->all())
-      for (const waiting_pull& one : consumer.pulls().all())
-        replies.emplace_back(one.reply);
-    return replies;
-  };
-  if (auto note = g_.pulls.take_note(s_.turns.home().now(), waiting)) {
-    const std::string bytes = encode_note(std::move(*note), g_.member.level());
-    for (const raft::node_id peer : g_.member.members().voters)
-      if (peer != g_.member.self()) g_.member.send_note(peer, bytes);
-  }
+  const nanos now = s_.turns.home().now();
+  for (const auto& [reply, inbox] : g_.pulls.take_absent(now))
+    if (s_.bus.has_interest(reply)) end_pulls(reply, inbox);
+  if (g_.pulls.wants_list(log_.stalled_since(), now))
+    tell_voters(g_.pulls.take_list(s_.service.list_pulls(), false, now));
+  else if (auto changes = g_.pulls.take_changes(now)) tell_voters(std::move(*changes));
   s_.alarm.not_after(g_.pulls.next_due());
+}
+
+void replica_leader::tell_voters(pulls_note note) {
+  const std::string bytes = encode_note(std::move(note), g_.member.level());
+  for (const raft::node_id peer : g_.member.members().voters)
+    if (peer != g_.member.self()) g_.member.send_note(peer, bytes);
 }
 
 // The end.
 
 void replica_leader::drain() {
   if (std::exchange(is_draining_, true)) return;
-  g_.pulls.list_soon();
   tell_pulls();
   s_.service.save_progress();
   s_.service.close();

@@ -67,8 +67,10 @@ private:
   void seal();
   void count_traffic(std::size_t messages, std::size_t entry_bytes);
   void tell_pulls();
-  /// Of an earlier leader. False: nobody listens there.
-  bool end_pull(const std::string& reply);
+  void tell_voters(pulls_note note);
+  // Of an earlier leader.
+  void take_pulls(const std::string& reply, const pull_inbox& inbox);
+  void end_pulls(const std::string& reply, const pull_inbox& inbox);
 
   routing::requester_text describe_requester(const routing::requester_view&) const override {
     return {};
@@ -84,7 +86,7 @@ private:
   std::uint64_t version_ = 0;                    // of the staged configuration
   std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed
   std::uint64_t full_links_ = 0;                 // by reactor
-  bool is_draining_ = false;
+  bool is_draining_ = false, has_passed_pulls_ = false;
 };
 
 } // namespace troupe::jetstream

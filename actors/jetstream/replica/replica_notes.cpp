@@ -15,7 +15,18 @@ namespace troupe::jetstream {
 
 void fields(auto& io, known_id& x) { io(x.id, x.seq, x.time); }
 void fields(auto& io, step_down_note& x) { io(x.term); }
-void fields(auto& io, pulls_note& x) { io(x.is_complete, x.replies); }
+void fields(auto& io, pull_rest& x) {
+  priority_request& p = x.left.priority;
+  io(x.left.expires, x.left.batch, x.left.max_bytes, x.left.no_wait, x.left.idle_heartbeat);
+  io(p.group, p.min_pending, p.min_ack_pending, p.id, p.priority, x.was_served);
+}
+void fields(auto& io, pull_inbox& x) {
+  io(x.consumer, x.mark.created, x.mark.resets, x.mark.deliveries, x.pulls, x.batch, x.max_bytes);
+}
+void fields(auto& io, pulls_note& x) {
+  io(x.is_complete, x.replies);
+  io.since(resumed_pulls.since, x.term, x.inboxes, x.is_last);
+}
 void fields(auto& io, head_request& x) {
   io(x.transfer);
   io.since(pieced_transfers.since, x.note, x.offset);

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "protocol/raft/ids.hpp"
@@ -21,10 +22,20 @@
 
 namespace troupe::jetstream {
 
+/// The pull requests with one reply subject: `waiting_pulls`.
+struct pull_inbox {
+  std::string consumer;
+  delivery_mark mark;
+  std::vector<pull_rest> pulls;          // all that wait as of `mark`; none if that is not certain
+  std::int64_t batch = 0, max_bytes = 0; // the most that it has awaited with heartbeats
+};
 /// The reply subjects of pull requests that wait at the leader.
 struct pulls_note {
   bool is_complete = false; // otherwise they add to the earlier ones
   std::vector<std::string> replies;
+  raft::term_number term{};
+  std::vector<pull_inbox> inboxes{}; // one for each of `replies`; none at level 1
+  bool is_last = false;              // the leader has stopped serving
 };
 
 /// The leader of this term steps down on request: `lead_origin`. From level 2 on.

@@ -28,7 +28,8 @@ public:
   requests take_admitted(nanos now);
   /// The follower takes entries again, so a slice that was admitted has arrived.
   void on_following(raft::node_id follower) {
-    if (const auto at = followers_.find(follower); at != followers_.end() && at->second.in_port_at) followers_.erase(at);
+    if (const auto at = followers_.find(follower); at != followers_.end() && at->second.in_port_at)
+      followers_.erase(at);
   }
   void clear() { followers_.clear(); }
   bool empty() const { return followers_.empty(); }

@@ -61,7 +61,7 @@ stream_replica::stream_replica(const replica_parts& parts)
   // The founder of a group has inherited all ids, and its peers have no others.
   if (!s_.setup.group->is_sound) begin_recall();
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
-  s_.bus.watch_pulls([this](std::string_view reply) { pulls_.on_pull(reply); });
+  s_.bus.watch_pulls([this](const pull_event& event) { pulls_.on_pull(event, now()); });
 }
 
 stream_replica::~stream_replica() {
@@ -229,10 +229,7 @@ void stream_replica::read_notes() {
 
 void stream_replica::on_note(raft::node_id from, replica_note note) {
   if (auto* pulls = std::get_if<pulls_note>(&note)) {
-    // A leader's last notes may arrive in the turn that ends its term. They only add, since a
-    // newer list may be here already.
-    if (from != member_.leader()) pulls->is_complete = false;
-    pulls_.on_note(*pulls);
+    pulls_.on_note(std::move(*pulls), from == member_.leader(), now());
   } else if (auto* relayed = std::get_if<relay_note>(&note)) {
     relay_.on_note(from, std::move(*relayed));
   } else if (const auto* asked = std::get_if<commit_request>(&note)) {

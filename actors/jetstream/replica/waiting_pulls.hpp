@@ -1,8 +1,9 @@
-// The pull requests that may wait at a stream's leader, known to all replicas. A new leader answers
-// them with `409 Leadership Change`, so their clients ask again instead of waiting for the expiry.
+// The pull requests that may wait at a stream's leader, by reply subject, known to all replicas.
+// A new leader resumes those of which it knows the rest, and ends the others with a status.
+// docs/architecture-replicas.md has the rules.
 //
-// The leader tells each new reply subject at once, and now and then the whole list, which drops the
-// finished ones and repairs lost notes. A status for a finished request is harmless.
+// The leader tells each new subject at once, and each second the whole list, which drops the
+// finished ones and repairs lost notes. A busy subject costs no note between two lists.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -11,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,81 +24,66 @@
 
 namespace troupe::jetstream {
 
+/// The header blocks that make the client of these requests pull again. `has_limits`: its consumer
+/// bounds the size of a request.
+std::vector<std::string> statuses_to_end(const pull_inbox& inbox, bool has_limits);
+
 class waiting_pulls {
 public:
   using nanos = std::chrono::nanoseconds;
-  using reply_set = std::set<std::string, std::less<>>;
+  using inbox_map = std::map<std::string, pull_inbox, std::less<>>;
 
   // On the leader.
 
-  void on_pull(std::string_view reply) {
-    if (add(reply)) untold_.emplace_back(reply);
-    if (const auto back = absent_.find(reply); back != absent_.end()) absent_.erase(back);
-  }
+  /// It serves from now on. Returns the earlier leaders' subjects; with their requests only if no
+  /// other leader has served since, and their own cannot have ended one for its expiry.
+  inbox_map take_over(raft::term_number previous, raft::term_number term, nanos now);
+  /// The client may still await as much as in `inbox`.
+  void keep_awaited(std::string_view reply, const pull_inbox& inbox);
+  void on_pull(const pull_event& event, nanos now);
   /// The subject had no subscriber at the takeover. A client of the failed server may be
   /// reconnecting, and its new request may just have found no responders.
-  void on_absent(std::string reply, nanos now) {
-    absent_.insert(std::move(reply));
-    absent_until_ = now + time_to_reconnect;
-  }
+  void on_absent(std::string reply, pull_inbox inbox, nanos now);
   /// Those of them that have not pulled in that time.
-  reply_set take_absent(nanos now) {
-    return now < absent_until_ ? reply_set{} : std::exchange(absent_, {});
+  inbox_map take_absent(nanos now) {
+    return now < absent_until_ ? inbox_map{} : std::exchange(absent_, {});
   }
-  /// At the end of a turn. `waiting()` lists the reply subjects that wait.
-  template <class F>
-  std::optional<pulls_note> take_note(nanos now, F waiting) {
-    if (now < list_at_ && added_ < most_additions) {
-      if (untold_.empty()) return std::nullopt;
-      added_ += untold_.size();
-      list_at_ = std::min(list_at_, now + list_interval);
-      return pulls_note{false, std::exchange(untold_, {})};
-    }
-    // This turn's requests stay even if they are served: their deliveries are not committed yet.
-    replies_.clear();
-    for (const std::string& reply : std::exchange(untold_, {}))
-      add(reply);
-    for (const std::string_view reply : waiting())
-      add(reply);
-    added_ = 0;
-    list_at_ = replies_.empty() ? nanos::max() : now + list_interval;
-    return pulls_note{true, {replies_.begin(), replies_.end()}};
-  }
-  /// The next note is the whole list.
-  void list_soon() { list_at_ = nanos::min(); }
+
+  // At the end of its turn.
+
+  /// `stalled_since`: of the leader's output. A list vouches for the deliveries before the last
+  /// one.
+  bool wants_list(nanos stalled_since, nanos now);
+  /// `is_last`: all deliveries have left, and none follows.
+  pulls_note take_list(const std::vector<carried_pull>& waiting, bool is_last, nanos now);
+  std::optional<pulls_note> take_changes(nanos now);
   nanos next_due() const { return absent_.empty() ? list_at_ : std::min(list_at_, absent_until_); }
 
   // On a follower.
 
-  void on_note(const pulls_note& note) {
-    if (note.is_complete) replies_.clear();
-    for (const std::string& reply : note.replies)
-      add(reply);
-  }
-  /// It leads now: the subjects to answer.
-  reply_set take_all() {
-    untold_.clear();
-    absent_.clear();
-    list_soon();
-    return std::exchange(replies_, {});
-  }
+  void on_note(pulls_note note, bool is_from_leader, nanos now);
 
 private:
-  static constexpr std::size_t most_replies = 64 * 1024, longest_reply = 256, most_additions = 4096;
-  static constexpr std::chrono::seconds list_interval{1}, time_to_reconnect{1};
+  struct known_inbox {
+    pull_inbox inbox; // with deadlines in `expires`
+    raft::term_number term{};
+    bool is_certain = true; // `inbox.pulls` has all requests
+    bool is_recent = true;  // it has had one since the last list began
+  };
+  using known_map = std::map<std::string, known_inbox, std::less<>>;
 
-  bool add(std::string_view reply) {
-    if (reply.empty() || reply.size() > longest_reply || replies_.size() >= most_replies
-        || replies_.contains(reply))
-      return false;
-    replies_.emplace(reply);
-    return true;
-  }
+  /// nullptr: it is beyond a bound.
+  known_inbox* find_or_add(std::string_view reply, std::string_view consumer, delivery_mark mark);
+  void add_pull(known_inbox& to, pull_rest rest, nanos now);
+  void drop_pulls(known_inbox& of);
 
-  reply_set replies_, absent_;
-  std::vector<std::string> untold_;
-  std::size_t added_ = 0; // since the last list
+  known_map known_;
+  inbox_map absent_;
+  std::set<std::string, std::less<>> untold_;
+  raft::term_number term_{};          // the newest that it has led or heard
+  std::size_t pulls_ = 0, added_ = 0; // `added_`: since the last list
   nanos list_at_ = nanos::max(), absent_until_{};
+  bool has_last_list_ = false; // of a leadership
 };
 
 } // namespace troupe::jetstream

@@ -122,7 +122,8 @@ void stream_actor::bequeath(stream_legacy& out) {
   out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
   out.batches = service_.take_atomic_batches();
   service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
-  consumers->end_requests(pull_statuses::leadership_change);
+  out.pulls = service_.list_pulls();
+  consumers->drop_requests();
 }
 
 void stream_actor::finish(bool is_deleted) {
@@ -260,7 +261,6 @@ void stream_actor::fail(const std::exception_ptr& why) {
   // A group's next leader takes care of the waiting pulls.
   if (consumer_set* consumers = service_.consumers(); consumers != nullptr && !setup_.group) {
     try {
-      consumers->end_requests(pull_statuses::leadership_change);
       bus_.flush_notices();
     } catch (const std::exception& e) {
       log::error("{} cannot end its waiting pulls: {}", label_of(setup_), e.what());

@@ -43,11 +43,10 @@ public:
   void post(notice what) override;
 
   void post_no_responders(std::string_view reply);
-  /// A pull request may wait for its answer here.
-  void on_pull(std::string_view reply) const {
-    if (on_pull_) on_pull_(reply);
+  void on_pull(const pull_event& event) override {
+    if (on_pull_) on_pull_(event);
   }
-  void watch_pulls(std::function<void(std::string_view)> call) { on_pull_ = std::move(call); }
+  void watch_pulls(std::function<void(const pull_event&)> call) { on_pull_ = std::move(call); }
 
   // Outside of matches only.
 
@@ -80,7 +79,7 @@ private:
   std::string queue_, consumer_queue_;
   std::int64_t max_payload_; // -1: no limit
   held_messages* held_ = nullptr;
-  std::function<void(std::string_view)> on_pull_;
+  std::function<void(const pull_event&)> on_pull_;
   std::vector<notice> notices_;
   std::string joined_; // headers and body, unless they lie side by side
   bool sending_ = false;

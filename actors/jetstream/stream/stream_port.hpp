@@ -8,6 +8,8 @@
 
 namespace troupe::jetstream {
 
+struct pull_event;
+
 /// A status, an advisory or a request.
 struct notice {
   std::string to;
@@ -27,6 +29,8 @@ public:
   }
   /// Publishes in this turn, after the slice of deliveries that is under way.
   virtual void post(notice what) = 0;
+  /// For the stream's next leader.
+  virtual void on_pull(const pull_event&) {}
 
 protected:
   ~stream_port() = default;

@@ -80,6 +80,8 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   if (is_whole && !consumers_->all().empty()) consumers_->sweep();
   setup_.manager->set_consumers(consumers_->public_count());
   announced_ = commits.committed();
+  for (const carried_pull& one : std::exchange(setup_.inherited_pulls, {}))
+    resume_pull(one.consumer, one.reply, one.rest);
   if (const tenant_factory& make = setup_.tools->make_tenant)
     tenant_ = make({setup_, core, commits, bus_, turns_});
 }
@@ -128,6 +130,22 @@ void stream_service::change(const stream_config& config) {
   sources_->configure();
   subscribe();
   turns_.soon();
+}
+
+std::vector<carried_pull> stream_service::list_pulls() {
+  const std::int64_t now = core_->clock().steady(read_time());
+  std::vector<carried_pull> all;
+  for (const auto& [name, consumer] : consumers_->all())
+    for (const waiting_pull& one : consumer.pulls().all())
+      all.push_back({consumer.name(), one.reply, consumer.mark(), one.rest(now)});
+  return all;
+}
+
+void stream_service::resume_pull(std::string_view consumer, std::string_view reply,
+                                 const pull_rest& rest) {
+  if (consumer_core* core = consumers_->find(consumer))
+    supervisor_.actor_of(*core).resume_pull(reply, rest);
+  else bus_.post({std::string(reply), status_headers(pull_statuses::leadership_change)});
 }
 
 void stream_service::end_requests(bool is_deleted) {

@@ -66,6 +66,9 @@ public:
   void change(const stream_config& config);
   /// The stream ends: waiting clients hear why.
   void end_requests(bool is_deleted);
+  std::vector<carried_pull> list_pulls();
+  /// Lets a request wait that an earlier leader or actor has taken.
+  void resume_pull(std::string_view consumer, std::string_view reply, const pull_rest& rest);
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
   void save_progress();
   void add_pseudo_consumers_to(std::vector<storage::stored_consumer>& out) {

@@ -12,6 +12,7 @@
 
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
+#include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
@@ -73,6 +74,7 @@ struct stream_legacy {
   std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
   std::vector<known_id> ids; // of removed messages, the newest first
   staged_batches batches{};
+  std::vector<carried_pull> pulls{};
 };
 
 struct stream_setup {
@@ -89,6 +91,7 @@ struct stream_setup {
   std::optional<group_setup> group;
   std::vector<known_id> inherited_ids; // of a `stream_legacy`
   staged_batches inherited_batches{};  // the same
+  std::vector<carried_pull> inherited_pulls{};
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
   std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
 };

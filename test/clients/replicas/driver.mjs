@@ -1,4 +1,4 @@
-// nats.js under the commands of test_failover.py and test_jobs.py.
+// nats.js under the commands of test_failover.py, test_jobs.py and test_waiting_pulls.py.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,8 +8,6 @@ import { Objm } from "@nats-io/obj";
 import { connect, nanos } from "@nats-io/transport-node";
 
 const OBJECT_EVERY = 10;
-// A consume ignores the status "409 Leadership Change", and asks again only when it has missed two heartbeats.
-const WATCHFUL = { idle_heartbeat: 1000 };
 const content = (n) => Buffer.from(String(n).padStart(10).repeat(30_000)); // three chunks
 
 // Repeats a call that may fail while its stream has no leader. The library reports no responders as JetStreamNotEnabled.
@@ -68,6 +66,9 @@ async function work(m, last) {
 
 const commands = {
   flush() {},
+  async consume(name, options) {
+    show(name, await (await insist(() => js.consumers.get("S", name))).consume(JSON.parse(options)));
+  },
   flood(count) {
     for (let n = 0; n < Number(count); n++) nc.publish("flood", "node");
     return nc.flush();
@@ -79,7 +80,7 @@ const commands = {
     await insist(() => manager.consumers.add("jobs_node",
       { durable_name: "work", ack_policy: "explicit", max_deliver: 4, backoff: [nanos(2000), nanos(2000)], metadata }));
     const last = await insist(() => new Kvm(js).open("last", { allow_direct: true }));
-    await (await insist(() => js.consumers.get("jobs_node", "work"))).consume({ ...WATCHFUL, callback: (m) => void work(m, last) });
+    await (await insist(() => js.consumers.get("jobs_node", "work"))).consume({ callback: (m) => void work(m, last) });
   },
   async start(text) {
     const replicas = Number(text);
@@ -90,9 +91,9 @@ const commands = {
     for (const [durable_name, more] of [["consume"], ["fetch"], ["push", { deliver_subject: "pushed" }]]) {
       await insist(() => manager.consumers.add("node", { durable_name, ack_policy: "explicit", ack_wait: nanos(2000), ...more }));
     }
-    show("consume", await (await insist(() => js.consumers.get("node", "consume"))).consume(WATCHFUL));
+    show("consume", await (await insist(() => js.consumers.get("node", "consume"))).consume());
     show("push", await (await insist(() => js.consumers.getPushConsumer("node", "push"))).consume());
-    show("ordered", await (await insist(() => js.consumers.get("node"))).consume(WATCHFUL));
+    show("ordered", await (await insist(() => js.consumers.get("node"))).consume());
     show("watch", await insist(() => keys.watch()));
     fetchForEver(await insist(() => js.consumers.get("node", "fetch")));
     writer = write();

@@ -18,7 +18,8 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
   using enum rare_path;
   std::vector<rare_path> all{kill,          power_cut, crash_in_disk_call, crash_in_disk_call,
                              clean_restart, pause,     clock_step,         slow_disk};
-  if (world.servers.size() > 1) all.insert(all.end(), {partition, partition, one_way_partition});
+  if (world.servers.size() > 1)
+    all.insert(all.end(), {partition, partition, one_way_partition, slow_route});
   if (shape.regions > 1) all.insert(all.end(), {region_cut_off, region_cut_off});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
   if (shape.replicas >= 3 && shape.changes == member_changes::none) all.push_back(old_store);
@@ -127,6 +128,8 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
     calm_from_ =
         std::max(calm_from_, world_.time + duration + 8 * host.disk_delay); // its last step
     return end_after(duration, [&host] { host.disk_delay = simulated_host::usual_disk_delay; });
+  case rare_path::slow_route:
+    return slow_down_routes(server, 2 * duration);
   case rare_path::region_cut_off:
     return cut_off_region(node / jetstream_shape::region_size, 2 * duration);
   default:
@@ -192,6 +195,17 @@ void fault_injector::part(rare_path kind, size_t node, nanos duration) {
     if (is_one_way != coin) world_.stall(other, node);
   }
   end_after(duration, [this] { world_.heal(); });
+}
+
+/// To between 4 KB/s and 1 MB/s, in both directions.
+void fault_injector::slow_down_routes(const simulated_server& server, nanos duration) {
+  const nanos time_per_byte = 1us * (1 << world_.below(9));
+  for (simulated_end* const own : world_.open_ends(server))
+    for (simulated_end* const end : {own, own->other}) {
+      end->time_per_byte = time_per_byte;
+      end->slow_until = world_.time + duration;
+    }
+  end_after(duration, [] {});
 }
 
 void fault_injector::cut_off_region(size_t region, nanos duration) {

@@ -56,6 +56,7 @@ private:
   void crash_in_disk_call(size_t node, nanos duration);
   void stop_cleanly(simulated_server& server);
   void part(rare_path kind, size_t node, nanos duration);
+  void slow_down_routes(const simulated_server& server, nanos duration);
   void cut_off_region(size_t region, nanos duration);
   /// Starts a new process; kills the present one if it is still there then.
   void restart_after(nanos duration, size_t node);

@@ -57,7 +57,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   if (!shape.is_in_memory) paths.push_back(second_segment);
   // Otherwise too few faults hit a disk for a short search.
   if (shape.nodes == 1) paths.push_back(torn_write);
-  if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition});
+  if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition, slow_route});
   if (shape.jetstream_nodes > 1) paths.insert(paths.end(), {meta_step_down, meta_failover});
   if (shape.replicas >= 3)
     paths.insert(paths.end(), {empty_disk, damaged_log, shifting_majority, step_down, failover,

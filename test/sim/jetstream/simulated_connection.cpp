@@ -65,7 +65,7 @@ void simulated_connection::to_server(std::function<void(routing::shard_actor&)> 
 void simulated_connection::send(const std::string& subject, const std::string& body,
                                 const std::string& headers, size_t most_answers) {
   const size_t number = requests_.size();
-  requests_.push_back({subject, most_answers});
+  requests_.push_back({subject, most_answers, world_.stream_elections});
   answers_.clear();
   if (!connect()) return answers_.push_back(std::nullopt);
   if (world_.is_logged)
@@ -106,6 +106,11 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
   // A new leader wakes the pulls that it has heard of, also those that have ended since.
   if (m.headers().find("409 Leadership Change") != std::string_view::npos)
     ++requests_.at(to).answers_left;
+  // A leader that is cut off reports the expiry of a pull that its successor has resumed.
+  request& asked = requests_.at(to);
+  if (m.headers().find("408 Request Timeout") != std::string_view::npos) ++asked.expiries;
+  if (world_.stream_elections != asked.elections_before)
+    asked.answers_left += std::exchange(asked.expiries, 0);
   on_answer(to, received_message{std::string(m.shown_subject()), std::string(m.reply),
                                  std::string(m.payload.substr(m.headers().size())),
                                  parse_header_status(m.headers()).has_value(),

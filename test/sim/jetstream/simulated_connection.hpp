@@ -46,6 +46,7 @@ private:
   struct request {
     std::string subject;
     size_t answers_left = 0;
+    size_t elections_before = 0, expiries = 0;
   };
 
   bool connect();

@@ -1,0 +1,137 @@
+#include "actors/jetstream/replica/waiting_pulls.hpp"
+
+#include "test/catch.hpp"
+
+using namespace std::chrono_literals;
+
+namespace troupe::jetstream {
+namespace {
+
+struct told_pulls {
+  using nanos = std::chrono::nanoseconds;
+
+  told_pulls() {
+    leader.take_over({}, raft::term_number{2}, 0s);
+    request.batch = 10;
+    request.expires = 30s;
+    request.idle_heartbeat = 5s;
+  }
+  /// False: it has cost no note.
+  bool pull(std::string_view reply, bool has_ended = false) {
+    leader.on_pull({reply, "C", mark, has_ended ? nullptr : &request}, 0s);
+    const auto note = leader.take_changes(0s);
+    if (note) follower.on_note(*note, true, 0s);
+    return note.has_value();
+  }
+  void list(bool is_last = false) {
+    follower.on_note(leader.take_list({{"C", "a", mark, {request}}}, is_last, 0s), true, 0s);
+  }
+  waiting_pulls::inbox_map taken(nanos now = 1s, std::uint64_t previous_term = 2) const {
+    return waiting_pulls(follower).take_over(raft::term_number{previous_term}, raft::term_number{9},
+                                             now);
+  }
+
+  waiting_pulls leader, follower;
+  pull_request request;
+  delivery_mark mark{7, 0, 0};
+};
+
+} // namespace
+
+TEST_CASE("waiting pulls: the next leader gets them with the rest of their time") {
+  told_pulls f;
+  f.pull("a");
+  f.pull("a");
+  const pull_inbox inbox = f.taken().at("a");
+  REQUIRE(inbox.pulls.size() == 2);
+  CHECK(inbox.pulls[0].left.expires == 29s);
+  CHECK(inbox.mark == f.mark);
+  CHECK(f.taken(30s).at("a").pulls.empty());
+  CHECK(f.taken(1s, 3).at("a").pulls.empty());
+  f.pull("a", true);
+  CHECK(f.taken().at("a").pulls.empty());
+}
+
+TEST_CASE("waiting pulls: a busy subject costs no notes, and is certain after a quiet interval") {
+  told_pulls f;
+  f.pull("a");
+  f.mark.deliveries = 3;
+  f.request.batch = 3;
+  f.pull("a");
+  CHECK_FALSE(f.pull("a"));
+  f.list();
+  CHECK(f.taken().at("a").pulls.empty());
+  CHECK(f.taken().at("a").batch == 10);
+  CHECK_FALSE(f.leader.wants_list(0s, 1s)); // the deliveries wait for their commit
+  CHECK(f.leader.wants_list(2s, 2s));
+  f.list();
+  CHECK(f.taken().at("a").pulls.size() == 1);
+}
+
+TEST_CASE("waiting pulls: a finished one outlives one list, but not the last") {
+  told_pulls f;
+  f.pull("b");
+  f.list();
+  CHECK(f.taken().at("b").pulls.empty());
+  f.list();
+  CHECK_FALSE(f.taken().contains("b"));
+  f.pull("b");
+  ++f.mark.deliveries;
+  f.list(true);
+  CHECK_FALSE(f.taken().contains("b"));
+  CHECK(f.taken(1min).at("a").pulls.size() == 1);
+  f.leader.take_list({}, true, 0s);
+  CHECK(f.leader.next_due() == told_pulls::nanos::max());
+}
+
+TEST_CASE("waiting pulls: a late list of an earlier leader only adds subjects") {
+  told_pulls f;
+  f.pull("a");
+  const pull_inbox old{"C", f.mark, {{f.request}, {f.request}}};
+  f.follower.on_note({true, {"a", "b"}, raft::term_number{1}, {old, old}}, false, 0s);
+  CHECK(f.taken().at("a").pulls.size() == 1);
+  CHECK(f.taken().at("b").pulls.empty());
+}
+
+TEST_CASE("waiting pulls: a client that was away at the takeover is told later, unless it pulls") {
+  told_pulls f;
+  f.leader.take_list({}, false, 0s);
+  f.leader.on_absent("a", {}, 5s);
+  f.leader.on_absent("b", {}, 5s);
+  CHECK(f.leader.next_due() == 6s);
+  CHECK(f.leader.take_absent(5999ms).empty());
+  f.pull("a");
+  const auto absent = f.leader.take_absent(6s);
+  CHECK((absent.size() == 1 && absent.contains("b")));
+}
+
+TEST_CASE("waiting pulls: a client with heartbeats gets its counts back") {
+  const auto timeout = [](int batch, int bytes) {
+    return status_headers(pull_statuses::request_timeout, batch, bytes);
+  };
+  CHECK(statuses_to_end({}, false)
+        == std::vector{status_headers(pull_statuses::leadership_change)});
+  CHECK(statuses_to_end({"C", {}, {}, 5, 8}, false) == std::vector{timeout(5, 8)});
+  CHECK(statuses_to_end({"C", {}, {}, 5, 8}, true) == std::vector{timeout(2, 4), timeout(3, 4)});
+}
+
+TEST_CASE("waiting pulls: neither clients nor a leader make the list grow without bound") {
+  told_pulls f;
+  pulls_note flood{false, {"", "a b", std::string(257, 'x')}};
+  f.follower.on_note(flood, true, 0s);
+  CHECK(f.taken().empty());
+  for (int i = 0; i < 66'000; ++i)
+    flood.replies.push_back(std::to_string(i));
+  f.follower.on_note(flood, true, 0s);
+  CHECK(f.taken().size() == 65'536);
+  f.list();
+  for (int i = 0; i < 513; ++i)
+    f.pull("many");
+  CHECK(f.taken().at("many").pulls.empty());
+  CHECK_FALSE(f.leader.wants_list(0s, 0s));
+  for (int i = 0; i < 4096; ++i)
+    f.pull(std::to_string(i));
+  CHECK(f.leader.wants_list(0s, 0s));
+}
+
+} // namespace troupe::jetstream
