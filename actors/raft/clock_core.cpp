@@ -78,6 +78,7 @@ bool clock_core::is_system_near(const bounds& clock) const {
 
 void clock_core::decide(nanos system) {
   system_ = system;
+  if (!first_system_) first_system_ = system;
   std::vector<bounds> clocks;
   for (const auto& [node, known] : peers_)
     if (known.lead && counts(node, known)) clocks.push_back(*known.lead + known.system);
@@ -130,7 +131,9 @@ void clock_core::decide_without_majority(bool is_alone) {
 
 void clock_core::go_by(nanos epoch) {
   epoch_ = epoch;
-  if (!is_verified()) trust_ = epoch == system_ ? clock_trust::agreed : clock_trust::corrected;
+  if (is_verified()) return;
+  const bool was_right = epoch == system_ && is_system_near({*first_system_, *first_system_});
+  trust_ = was_right ? clock_trust::agreed : clock_trust::corrected;
 }
 
 } // namespace troupe::raft

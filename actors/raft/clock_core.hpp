@@ -81,6 +81,7 @@ private:
   std::map<node_id, peer> peers_;
   clock_trust trust_;
   nanos system_{}, epoch_{};
+  std::optional<nanos> first_system_; // by which the streams were opened
   std::uint64_t ticks_ = 0, wrong_ticks_ = 0;
 };
 

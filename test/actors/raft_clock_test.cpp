@@ -113,6 +113,12 @@ TEST_CASE("clocks: a node starts without a majority", "[raft]") {
     CHECK(restart() == clock_trust::corrected);
     CHECK(b.off(0) == 0s);
   }
+  SECTION("and its clock is set right") {
+    restart();
+    b.hosts[0].ahead = 0s;
+    b.run(1);
+    CHECK(b.hosts[0].core.trust() == clock_trust::corrected);
+  }
   SECTION("beside an older release") {
     b.hosts[1].is_old = true;
     CHECK(restart() == clock_trust::system);

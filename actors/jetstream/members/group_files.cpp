@@ -7,7 +7,7 @@
 #include "actors/jetstream/replica/replica_notes.hpp"
 #include "actors/jetstream/source/source_set.hpp"
 #include "actors/observe/logger.hpp"
-#include "actors/observe/snapshots.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 #include "storage/consumer/consumer_file.hpp"
@@ -53,7 +53,7 @@ storage::apply_listener listener_of_ids(storage::stream_ids& ids) {
 result<group_files> group_files::open(storage::file_system& files,
                                       const storage::store_options& options, bool has_group,
                                       std::chrono::nanoseconds window) {
-  auto opened = open_store(files, options, window, observe::wall_nanoseconds());
+  auto opened = open_store(files, options, window, cluster_time());
   if (!opened) return opened.error();
   for (const std::string& note : opened->store->recovery().notes)
     log::warn("JetStream: {}", note);

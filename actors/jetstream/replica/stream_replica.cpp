@@ -93,7 +93,7 @@ void stream_replica::on_failure(bool lacks_space) {
 }
 
 bool stream_replica::give_up_files() {
-  recall_ = id_recall(s_.core.store().totals().last);
+  begin_recall();
   drop_files();
   return true;
 }

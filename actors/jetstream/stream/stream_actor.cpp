@@ -394,7 +394,7 @@ void stream_actor::report_disk() {
 void stream_actor::on_failure(const error& why) {
   log::error("{}: writing failed: {}", label_of(setup_), why.context);
   life_.on_failure(why.code, home().now());
-  core_->clock().set_trust_of_files(clock_trust::system); // clients get errors, and do not wait
+  core_->clock().on_failed_files();
   if (life_.lacks_space()) setup_.manager->set_disk_full();
   else setup_.manager->set_write_error(why.context);
   upkeep_->on_failure();
@@ -429,7 +429,7 @@ void stream_actor::reopen_if_due() {
 void stream_actor::take(files_reopened& what) {
   result<stream_files>& files = what.files;
   if (!files) log::error("{} cannot be opened again: {}", label_of(setup_), files.error().context);
-  if (!files) core_->clock().set_trust_of_files(clock_trust::system);
+  if (!files) core_->clock().on_failed_files();
   read_clock(core_->clock(), home());
   role_->on_reopened(files ? nullptr : &files.error());
   if (!life_.on_reopened(static_cast<bool>(files), home().now())) return;

@@ -49,18 +49,26 @@ public:
   void set_trust(clock_trust trust) { trust_ = trust; }
   clock_trust trust() const { return trust_; }
   /// The trust in the time by which ids and ack waits were read from the files.
-  void set_trust_of_files(clock_trust trust) { of_files_ = trust; }
+  void set_trust_of_files(clock_trust trust) {
+    of_files_ = trust;
+    have_files_failed_ = false;
+  }
+  /// Clients get errors until the files are open again.
+  void on_failed_files() { have_files_failed_ = true; }
   /// That time has turned out wrong: the files have to be opened again.
   bool has_misread_files() const {
     return of_files_ < clock_trust::system && trust_ == clock_trust::corrected;
   }
   /// Publishes, requests and deliveries wait.
-  bool is_awaited() const { return trust_ == clock_trust::awaited || has_misread_files(); }
+  bool is_awaited() const {
+    return !have_files_failed_ && (trust_ == clock_trust::awaited || has_misread_files());
+  }
   /// Messages may expire, and schedules fire.
   bool is_trusted() const { return trust_ >= clock_trust::system && !has_misread_files(); }
 
 private:
   clock_trust trust_ = clock_trust::system, of_files_ = clock_trust::system;
+  bool have_files_failed_ = false;
   std::optional<nanos> distance_; // of the wall clock from the monotonic one
   nanos steps_{};
 };

@@ -198,7 +198,7 @@ void stream_service::take(void (stream_service::*how)(const routing::message&),
 void stream_service::take_message(const routing::message& m) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
-  if (!life_.is_sound() && !core_->clock().has_misread_files())
+  if (!life_.is_sound() && !core_->clock().is_awaited())
     return intake_->refuse(m.reply, failure(), out);
   if (tenant_ && !tenant_->shares_stream()) [[unlikely]]
     return intake_->refuse(m.reply, make_api_error(api_errc::stream_sealed), out);
