@@ -45,14 +45,15 @@ inline constexpr level_feature pieced_transfers{
     2, "the catalog and the consumers of a stream are copied in pieces"};
 inline constexpr level_feature shrinking_evacuation{
     2, "a server is evacuated also where no other one can replace it"};
+inline constexpr level_feature held_publishes{2, "publishes wait for the next leader"};
 inline constexpr level_feature copied_ids{
     2, "transfers and repairs bring the ids of removed messages"};
 inline constexpr level_feature kept_consumers{
     2, "the catalog keeps the durable consumers of memory streams"};
 inline constexpr level_feature spreading_leaders{2, "leaders spread out again after restarts"};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms, copied_ids,
-    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,  copied_ids,
+    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls, held_publishes};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

@@ -16,7 +16,8 @@ source_kinds sources_heard_by(const member& listener, const wanted_filter& filte
   if (filter.queue() == local_gate_group) return 0;
   const source_kinds own = kinds(kind::reactor, kind::leaf);
   if (listener.kind == link_kind::route) return own;
-  if (listener.kind == link_kind::inbound_gateway) return own | kinds(kind::peer, kind::peer_leaf);
+  if (listener.kind == link_kind::inbound_gateway)
+    return own | kinds(kind::peer, kind::peer_leaf, kind::standby);
   const bool detects_loops = filter.text.starts_with(loop_detection_prefix);
   if (detects_loops && listener.trial_ends) return kinds(kind::offer);
   const bool is_hub = listener.kind == link_kind::hub;
@@ -26,7 +27,8 @@ source_kinds sources_heard_by(const member& listener, const wanted_filter& filte
       own | kinds(kind::offer, takes_group ? kind::offer_to_hubs : kind::offer_to_leafs);
   // Each server of a spoke cluster has its own uplink, and speaks only for itself there.
   if (!is_hub || detects_loops)
-    heard |= kinds(kind::peer, kind::peer_leaf, kind::hub, kind::gateway);
+    heard |= kinds(kind::peer, kind::peer_leaf, kind::hub, kind::gateway, kind::standby,
+                   kind::far_standby);
   return listener.link->role().is_isolated ? heard & ~kinds(kind::leaf, kind::hub, kind::peer_leaf)
                                            : heard;
 }
@@ -90,7 +92,8 @@ source_kinds near_sources(const wanted_filter& filter) {
 
 source_kinds distant_sources(const wanted_filter& filter) {
   return filter.queue().empty() ? kinds(kind::gateway_reply)
-                                : kinds(kind::peer_leaf, kind::leaf, kind::hub, kind::gateway);
+                                : kinds(kind::peer_leaf, kind::leaf, kind::hub, kind::gateway,
+                                        kind::standby, kind::far_standby);
 }
 
 bool hears(const member& listener, const interest_source& source, const wanted_filter& filter) {

@@ -4,6 +4,7 @@
 
 #include "actors/links/audience.hpp"
 #include "protocol/peer/gateway_reply.hpp"
+#include "protocol/peer/handover_group.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::links {
@@ -198,7 +199,7 @@ void interest_core::set(interest_source& by, std::string_view subject, std::stri
   if (id == 0) return;
   constexpr source_kinds foreign =
       kinds(source_kind::gateway, source_kind::gateway_reply, source_kind::offer,
-            source_kind::offer_to_leafs, source_kind::offer_to_hubs);
+            source_kind::offer_to_leafs, source_kind::offer_to_hubs, source_kind::far_standby);
   if (weight != 0 && (kinds(by.kind) & foreign) == 0) filters_[id].claimed_at = last_claim_ = now;
   set_claim(by, id, weight);
 }
@@ -264,6 +265,7 @@ void interest_core::publish(const wanted_filter& filter, const interest_source& 
     news_.distant.push_back(change_of(filter, totals.of(distant).now()));
   if (leaf_watcher_ && has_changed(leaf_connections))
     leaf_watcher_(filter, totals.of(leaf_connections).sum != 0);
+  if (group_watcher_ && is_handover_group(filter.queue())) group_watcher_(filter, by);
   for (const auto& listener : members_) {
     if (!hears(*listener, by, filter)) continue;
     const route_line line = listener->kind == link_kind::route

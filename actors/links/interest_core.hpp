@@ -34,8 +34,10 @@ enum class source_kind : uint8_t {
   leaf,
   hub,
   gateway,
+  standby,     // for the next leader of a stream in this cluster
+  far_standby, // the same behind a gateway
 };
-using source_weights = std::array<uint64_t, 10>; // by kind
+using source_weights = std::array<uint64_t, 12>; // by kind
 using source_kinds = uint32_t;
 template <class... Kinds>
 constexpr source_kinds kinds(Kinds... each) {
@@ -130,6 +132,11 @@ public:
   shard_news all_news() const;
   /// Hears when a filter gets its first claim of a leaf connection here, or loses its last.
   void watch_leaf_interest(std::function<void(const wanted_filter&, bool)> watcher);
+  /// Hears of each change of a claim in such a group. It must change no interest.
+  void
+  watch_handover_groups(std::function<void(const wanted_filter&, const interest_source&)> watcher) {
+    group_watcher_ = std::move(watcher);
+  }
 
   /// Each subscription of the result stands for a filter.
   const routing::match_result& match(std::string_view subject) { return index_.match(subject); }
@@ -174,6 +181,7 @@ private:
   std::vector<std::unique_ptr<interest_source>> retired_;
   shard_news news_;
   std::function<void(const wanted_filter&, bool)> leaf_watcher_;
+  std::function<void(const wanted_filter&, const interest_source&)> group_watcher_;
   nanos last_claim_ = nanos::min();
   uint64_t changes_ = 0;
   int64_t remote_claims_ = 0;

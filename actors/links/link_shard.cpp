@@ -31,6 +31,12 @@ bool came_by_leaf_connection(const routing::producer_ref& producer) {
   return producer.is_remote() && is_leaf_connection(link_kind_of(producer.id));
 }
 
+/// It awaits a PubAck. nats-server draws among the members of a group, and keeps no order anyway.
+bool expects_order(const reach& how, const routing::message& m) {
+  return !m.reply.empty() && m.stream_subject.empty() && how.sender != nullptr
+         && how.sender->link != nullptr && how.sender->link->role().is_troupe;
+}
+
 observe::link_counters& counters_of(observe::account_traffic& account, link_kind kind) {
   if (kind == link_kind::route) return account.routes;
   return is_leaf_connection(kind) ? account.leafs : account.gateways;
@@ -174,6 +180,7 @@ void link_shard::take_interest(const routing::interest_batch& batch) {
   // A whole batch is the first, or repeats the changes before it.
   for (const routing::interest_change& change : batch.changes)
     interest_.set(reactors_[batch.from], change.subject, change.queue, change.weight, home().now());
+  follow_standby();
   if (batch.whole) awaited_reactors_ &= ~(uint64_t{1} << batch.from);
   if (awaited_reactors_ == 0 && on_informed_) std::exchange(on_informed_, nullptr)();
 }
@@ -182,10 +189,36 @@ bool link_shard::change_interest(member& from, const server_link& by, const peer
   if (is_leaf_connection(from.kind) && change.kind == peer_op_kind::subscribe
       && change.subject == loop_subject_)
     return false;
+  if (without_stamp(change.queue).size() != change.queue.size()
+      || (by.role().drops_stamps && change.subject.starts_with(probe_prefix)))
+    return true;
   interest_.change(from, by, change, home().now());
+  follow_standby();
   if (change.kind == peer_op_kind::subscribe) forecasts_.on_announced(change.subject, home().now());
   publish_later();
   return true;
+}
+
+void link_shard::follow_standby() {
+  if (!standby_.has_changes()) return;
+  standby_.advance(home().now());
+  wake_by(standby_.deadline());
+  publish_later();
+}
+
+void link_shard::send_parked_pulls() {
+  for (const parked_pull& one : standby_.take_pulls()) {
+    const std::string_view group = one.group;
+    routing::message m;
+    m.subject = one.subject;
+    m.reply = one.reply;
+    m.payload = one.payload;
+    m.header_bytes = one.header_bytes;
+    m.producer = one.producer;
+    if (!route({m, {.receivers = everybody, .queues = {&group, 1}, .hops = 1}}) && one.wants_untaken
+        && exchange_ != nullptr)
+      exchange_->untaken({one.producer, one.subject, one.reply, {}});
+  }
 }
 
 void link_shard::send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole) {
@@ -219,6 +252,7 @@ void link_shard::take_batch(const routing::delivery_batch& batch) {
     p.how.receivers = other_servers;
     p.how.queues = how.queues;
     p.how.hops = how.hops;
+    p.has_stamps = stamps_.take(p.how);
     p.how.from_leaf = !m.by_service && came_by_leaf_connection(m.producer);
     // What reaches a link counts as taken, as in nats-server.
     const bool taken = m.is_diverted ? take_diverted(p) : route(p);
@@ -268,7 +302,8 @@ void link_shard::send_imported() {
 
 // -- messages from links --------------------------------------------------------------------------
 
-void link_shard::read_queues(const server_link& by, const peer_op& op, reach& how) {
+void link_shard::read_queues(const server_link& by, const peer_op& op, passage& p) {
+  reach& how = p.how;
   queues_.clear();
   for (const std::string_view name : op.queues) {
     if (hops_in_marker(name) != 0 && by.role().is_troupe) how.hops = hops_in_marker(name);
@@ -276,6 +311,7 @@ void link_shard::read_queues(const server_link& by, const peer_op& op, reach& ho
     if (name == any_handover_group) how.all_handover_groups = true;
   }
   how.queues = queues_;
+  p.has_stamps = by.role().is_troupe && !is_leaf_connection(by.role().kind) && stamps_.take(how);
 }
 
 void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
@@ -293,7 +329,7 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
   p.m.owner = by.reading_from();
   p.m.producer = {home().index(), by.producer_of(op.subject)};
   p.m.hurry = by.current_haste();
-  if (!op.queues.text().empty()) read_queues(by, op, p.how);
+  if (!op.queues.text().empty()) read_queues(by, op, p);
   if (!op.reply.empty()) {
     const auto way_back = read_routed_reply(op.reply);
     if (way_back) p.m.reply = way_back->inbox;
@@ -430,10 +466,27 @@ void link_shard::expect_interest(const passage& p, std::span<const delivery_targ
 
 // -- on to reactors and links ---------------------------------------------------------------------
 
+/// A leaf node or a gateway keeps to this server whichever one leads, so this one can keep the
+/// order. Returns whether the message has stamps.
+bool link_shard::stamp_on_entry(const passage& p) {
+  const link_kind from = p.how.sender != nullptr ? p.how.sender->kind : link_kind::route;
+  if (from == link_kind::route || from == link_kind::hub || is_private_subject(p.m.subject)
+      || (!p.how.all_queues && std::ranges::none_of(p.how.queues, is_publish_group)))
+    return p.has_stamps;
+  if (!p.has_stamps) expect_reply(p); // ahead of the match, whose result it would end
+  return stamps_.add(local_, interest_.match(p.m.subject), p.m, p.how, p.has_stamps);
+}
+
 /// Whether anybody is to get it.
 bool link_shard::route(const passage& p) {
+  const bool has_stamps = (!p.how.queues.empty() || p.how.all_queues) && stamp_on_entry(p);
   const std::span<const delivery_target> targets = delivery_.plan(p.m.subject, p.how);
-  for (const delivery_target& to : targets) {
+  for (const delivery_target& planned : targets) {
+    const bool is_late = planned.hops > p.how.hops && expects_order(p.how, p.m);
+    const delivery_target& to = has_stamps ? stamps_.put_back(planned)
+                                : is_late  ? stamps_.refuse_late(local_, planned, p.m)
+                                           : planned;
+    if (!to.plain && to.queues.empty()) continue;
     if (to.server != nullptr) {
       send(to, p);
       continue;
@@ -449,7 +502,7 @@ bool link_shard::route(const passage& p) {
   }
   if (!reply_prefix_.empty() && forecast_core::may_create(p.m.subject)) [[unlikely]]
     expect_interest(p, targets);
-  return !targets.empty();
+  return standby_.park(p.m, p.how.queues) || !targets.empty();
 }
 
 void link_shard::send(const delivery_target& to, const passage& p) {
@@ -476,6 +529,8 @@ void link_shard::publish_later() {
 void link_shard::at_turn_end() {
   const caf::strong_actor_ptr until_done = std::exchange(until_published_, nullptr);
   if (!account_) return;
+  follow_standby();
+  send_parked_pulls();
   send_imported();
   send_news(interest_.take_news(), shards_, false);
   for (size_t r = 0; r < outgoing_.size(); ++r)
@@ -513,6 +568,8 @@ void link_shard::on_timer(nanos now) {
   forecasts_.on_deadline(now);
   offers_.on_deadline(now);
   if (!interest_.sweep(sweep_slice)) wake_by(now + sweep_pause);
+  standby_.advance(now);
+  wake_by(standby_.deadline());
   wake_by(std::min(
       {replies_.deadline(), forecasts_.deadline(), offers_.deadline(), interest_.end_trials(now)}));
   publish_later();

@@ -15,8 +15,10 @@
 #include "actors/links/leaf_imports.hpp"
 #include "actors/links/line_writer.hpp"
 #include "actors/links/link_directory.hpp"
+#include "actors/links/link_stamps.hpp"
 #include "actors/links/offer_core.hpp"
 #include "actors/links/reply_core.hpp"
+#include "actors/links/standby_core.hpp"
 #include "actors/routing/remote_latency.hpp"
 #include "protocol/peer/gateway_reply.hpp"
 
@@ -61,16 +63,20 @@ private:
     reach how{};
     std::string_view origin{};       // the name of its leaf cluster
     std::string_view routed_reply{}; // `m.reply` with the gateway's prefix that it came with
+    bool has_stamps = false;         // in `stamps_`
   };
 
   void take_interest(const routing::interest_batch& batch);
   void send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole);
   void share_interest();
+  void follow_standby();
+  void send_parked_pulls();
+  bool stamp_on_entry(const passage& p);
   void follow_account();
   void take_batch(const routing::delivery_batch& batch);
   bool take_diverted(passage& p);
   void send_imported();
-  void read_queues(const server_link& by, const peer_op& op, reach& how);
+  void read_queues(const server_link& by, const peer_op& op, passage& p);
   void take_from_leaf(passage& p, server_link& by);
   void take_routed_reply(passage& p, const troupe::routed_reply& way);
   bool send_routed_reply(const passage& p);
@@ -97,6 +103,8 @@ private:
   reply_core replies_;
   offer_core offers_;
   forecast_core forecasts_{interest_};
+  standby_core standby_{interest_};
+  link_stamps stamps_;
   line_writer writer_;
   std::unique_ptr<leaf_imports> imports_;
   std::vector<interest_source> reactors_;

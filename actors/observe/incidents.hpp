@@ -23,6 +23,7 @@ enum class incident_kind : uint8_t {
   mqtt_left_out,
   mqtt_store,
   acks_dropped,
+  publishes_dropped,
   dead_letters,
   rate_limited,
   tag_ignored,

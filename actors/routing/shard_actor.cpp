@@ -14,6 +14,7 @@
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/handover_order.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "actors/routing/publish_sender.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
@@ -38,6 +39,11 @@ uint64_t next_random(uint64_t& state) {
 /// Uniform in [0, bound), without the bias of a modulo.
 uint64_t pick_below(uint64_t& state, uint64_t bound) {
   return static_cast<uint64_t>((static_cast<unsigned __int128>(next_random(state)) * bound) >> 64);
+}
+
+/// `$O.<bucket>.C.<id of the put>`
+bool is_object_chunk(std::string_view subject) {
+  return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
 }
 
 } // namespace
@@ -90,6 +96,8 @@ void shard_actor::on_exit() {
   // Peers refer to each other: without this the handles would keep themselves alive.
   peers_.reset();
   links_.reset();
+  sender_.reset();
+  has_answers_ = false;
   for (auto& batch : outgoing_) batch = nullptr;
 }
 
@@ -108,6 +116,7 @@ subscription* shard_actor::subscribe_private(subscriber* owner, std::string_view
   subscription* sub = core_.subscribe(owner, subject, queue, sid);
   try {
     if (core_.has_interest_changes()) publish_at_turn_end();
+    if (is_publish_group(queue)) note_group_interest(subject, queue);
   } catch (...) {
     if (sub) core_.unsubscribe(sub);  // its owner does not know of it
     throw;
@@ -123,7 +132,10 @@ void shard_actor::unsubscribe(subscription* sub) {
   if (!expired_.empty()) forget_expired(sub);
   counters_->subscriptions.sub(1);
   traffic_.subscriptions.sub(1);
+  const bool is_of_stream = sender_ && sub->in_queue() && is_publish_group(core_.queue_of(*sub));
+  const std::string group(is_of_stream ? core_.queue_of(*sub) : "");
   core_.unsubscribe(sub);
+  if (is_of_stream) sender_->on_interest(group);
   if (core_.has_interest_changes()) publish_at_turn_end();
 }
 
@@ -147,7 +159,9 @@ bool shard_actor::publish_private(const message& m, producer* from, const reques
     observe::record_refused_line(account_->name, flaw);
     return false;
   }
-  return publish_parsed(m, from, chain);
+  const bool is_taken = publish_parsed(m, from, chain);
+  if (has_answers_ && is_private_subject(m.subject)) sender_->publish_answers();
+  return is_taken;
 }
 
 bool shard_actor::publish_parsed(const message& m, producer* from, const request_chain* chain) {
@@ -164,7 +178,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
     return true;
   }
   bool delivered = deliver_plain(r, m);
-  for (const queue_match& q : r.queues) delivered |= deliver_queue(q, m, 0);
+  for (const queue_match& q : r.queues)
+    delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
   if (m.hurry != haste::none) [[unlikely]]
     report_kept_up(r, m);
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {
@@ -178,6 +193,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   if (r.remote_plain | queue_target_set_) {
     forward(m, r.remote_plain, from, delivered);
     delivered = true;
+  } else if (!delivered && !m.reply.empty() && peers_ && is_object_chunk(m.subject)) [[unlikely]] {
+    sender().on_untaken_chunk(m.subject);
   }
   if (!expired_.empty()) remove_expired();
   return delivered;
@@ -344,6 +361,8 @@ void shard_actor::take_interest(const interest_batch& batch) {
   try {
     if (batch.whole) core_.forget(batch.from);
     for (const interest_change& change : batch.changes) core_.apply(batch.from, change);
+    for (const interest_change& change : batch.changes)
+      if (is_publish_group(change.queue)) note_group_interest(change.subject, change.queue);
     if (on_private_interest_ && batch.from >= links_place_)
       for (const interest_change& change : batch.changes)
         if (is_private_subject(change.subject)) on_private_interest_(change);
@@ -451,6 +470,7 @@ void shard_actor::publish_gathered() {
   until_published_ = nullptr;
   if (!expired_.empty()) remove_expired();
   if (!peers_) return;  // the introduction is on its way; what waits here goes then
+  if (sender_) sender_->at_turn_end();
   send_interest();
   for (size_t r = 0; r < outgoing_.size(); ++r)
     if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
@@ -521,6 +541,7 @@ inline void shard_actor::take_message(const message& m, const remote_delivery& h
     exchange_->untaken({m.producer, std::string(m.subject), std::string(m.reply), {}});
   if (!expired_.empty()) remove_expired();
   if (m.trace) [[unlikely]] end_trace(*m.trace);
+  if (has_answers_) [[unlikely]] sender_->publish_answers();
   home().run_early_flushes();
 }
 
@@ -528,6 +549,7 @@ inline void shard_actor::take_message(const message& m, const remote_delivery& h
 bool shard_actor::take_queues(const message& m, const match_result& r, const remote_delivery& how) {
   bool taken = false;
   for (std::string_view wanted : how.queues) {
+    if (is_publish_group(wanted)) taken |= take_stamped(r, m, wanted);
     for (const queue_match& q : r.queues) {
       if (q.name != wanted) continue;
       if (is_handover_group(q.name)) {

@@ -23,10 +23,12 @@
 #include "actors/routing/delivery_batch.hpp"
 #include "actors/routing/message.hpp"
 #include "actors/routing/shard_core.hpp"
+#include "protocol/peer/publish_group.hpp"
 
 namespace troupe::routing {
 
 class exchange;
+class publish_sender;
 struct account_links;
 struct request_chain;
 
@@ -83,6 +85,7 @@ public:
   shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_info> account,
               std::shared_ptr<observe::reactor_counters> counters, bool use_cache,
               bool has_peers);
+  ~shard_actor() override;
 
   const char* name() const override { return "shard"; }
   std::string fault_label() const { return label(); }
@@ -142,6 +145,13 @@ public:
   void expire_later(subscription& sub);
   /// The publisher, or a batch, is done with a traced message.
   void end_trace(message_trace& trace);
+  /// Of the message that a member of a publish group is being given.
+  const publish_stamp& stamp() const { return stamp_; }
+  /// Holds a link's message for that publish group. Returns the name under which it goes on, valid
+  /// until the group's next message; empty if it is refused.
+  std::string_view stamp_for_link(const match_result& r, std::string_view group, const message& m);
+  /// Answers a link's message that has come after its leader has handed over.
+  void refuse_late(std::string_view group, const message& m);
   shard_core& core() { return core_; }
   const shard_core& core() const { return core_; }
   /// Written on this reactor, read on any thread.
@@ -162,6 +172,7 @@ protected:
   void on_exit() override;
 
 private:
+  friend class publish_sender;
   using producer_list = std::vector<producer*>;
 
   bool deliver_plain(const match_result& r, const message& m);
@@ -191,6 +202,15 @@ private:
   bool take_queues(const message& m, const match_result& r, const remote_delivery& how);
   void send_batch(reactor_index target);
 
+  publish_sender& sender();
+  void note_group_interest(std::string_view subject, std::string_view queue);
+  bool publish_to_stream(const match_result& r, const queue_match& q, const message& m);
+  /// To that group alone. False: it does not want the subject.
+  bool send_to_group(std::string_view group, const message& m, const publish_stamp& stamp);
+  bool take_stamped(const match_result& r, const message& m, std::string_view name);
+  bool deliver_stamped(const queue_match& q, const message& m, const publish_stamp& stamp);
+  void note_next_place(const queue_match& q, std::string_view name, uint8_t hops);
+
   shard_core core_;
   std::shared_ptr<const account_info> account_;
   std::shared_ptr<observe::reactor_counters> counters_;
@@ -208,6 +228,7 @@ private:
   std::vector<remote_delivery> queue_targets_; // scratch of one publish, by reactor
   uint64_t queue_target_set_ = 0;
   std::vector<subscription*> expired_;
+  bool has_answers_ = false;  // of `sender_`
   uint64_t random_;
   struct kept_up_report {
     producer_ref to;
@@ -220,6 +241,8 @@ private:
   restart_budget interest_budget_;  // how often it may ask for a peer's interest anew
   // The link shard's batches in the mailbox: first those that were taken ahead, then the others.
   std::list<interest_batch_ptr> taken_link_batches_, expected_link_batches_;
+  std::unique_ptr<publish_sender> sender_;
+  publish_stamp stamp_;
 };
 
 } // namespace troupe::routing

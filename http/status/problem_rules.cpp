@@ -150,6 +150,8 @@ private:
                    "MQTT sessions or retained messages are not stored or served");
     for (const auto& e : all[event::acks_dropped].entries)
       add_dropped_acks(e);
+    for (const auto& e : all[event::publishes_dropped].entries)
+      add_incident(kind::handover_failed, e, "Publishes without a reply subject were given up");
     for (const auto& e : all[event::dead_letters].entries)
       add_of_consumer(kind::dead_letters, e, ": dead letters " + e.reason);
     for (const auto& e : all[event::rate_limited].entries)

@@ -25,6 +25,8 @@ public:
   void committed(std::string& out, uint64_t seq, std::string_view batch, uint64_t count,
                  bool is_duplicate = false) const;
   void refused(std::string& out, const api_error& e) const;
+  /// Of `stored`, up to the sequence.
+  const std::string& start() const { return start_; }
 
 private:
   void begin(std::string& out, uint64_t seq) const;

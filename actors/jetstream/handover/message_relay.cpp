@@ -34,6 +34,7 @@ message_relay::message_relay(const replica_parts& stream, raft::group_member& me
     : s_(stream), member_(member), port_(port),
       subjects_(
           s_.bus, [this](const routing::message& m) { take(m, false); }, s_.bus.queue()),
+      probes_(s_.bus, [](const routing::message&) {}),
       consumers_(
           s_.bus, [this](const routing::message& m) { take(m, true); }, s_.bus.consumer_queue()),
       held_(*s_.setup.tools->hubs.at(s_.bus.reactor())) {}
@@ -46,7 +47,9 @@ message_relay::~message_relay() {
 
 void message_relay::unsubscribe() {
   subjects_.set({});
+  probes_.set({});
   consumers_.set({});
+  has_senders_ = false;
 }
 
 void message_relay::begin(const std::function<void()>& close_service) {
@@ -57,6 +60,11 @@ void message_relay::begin(const std::function<void()>& close_service) {
               now());
   });
   const std::vector<std::string>& subjects = s_.core.config().subjects;
+  const std::string_view group = s_.service.inlet().queue();
+  subjects_.move_to(group);
+  probes_.move_to(group);
+  // A probe must not find the successor while the messages still come here.
+  if (is_publish_group(group) && !subjects.empty()) probes_.set_private({probe_subject(group)});
   subjects_.set({subjects.begin(), subjects.end()});
   consumers_.set(of_consumers);
   close_service();
@@ -72,8 +80,11 @@ void message_relay::announce(raft::node_id successor) {
 
 void message_relay::take(const routing::message& m, bool is_for_consumer) {
   relayed_message copy{std::string(is_for_consumer ? m.subject : m.shown_subject()),
-                       std::string(m.reply), std::string(m.payload),
-                       static_cast<std::uint32_t>(m.headers().size()), is_for_consumer};
+                       std::string(m.reply),
+                       std::string(m.payload),
+                       static_cast<std::uint32_t>(m.headers().size()),
+                       is_for_consumer,
+                       s_.bus.shard().stamp()};
   s_.turns.soon();
   // A message on its way from another reactor would be overtaken once the subscription has ended.
   if (core_.bytes() > relay_holds_from_bytes || (has_successor_ && !m.producer.is_remote()))
@@ -144,14 +155,22 @@ void message_relay::replay() {
     const std::optional<relayed_message> next = core_.take_message();
     if (!next) return;
     const routing::message m = message_of(*next, s_.bus.reactor());
-    if (!next->is_for_consumer) s_.service.take_diverted(m);
+    if (!next->is_for_consumer) s_.service.take_diverted(m, next->stamp);
     else if (!s_.bus.deliver_to_consumer(m) && !m.reply.empty()) s_.bus.post_no_responders(m.reply);
   }
 }
 
 void message_relay::pass_on(raft::node_id successor) {
-  core_.on_successor(now(), is_unseen(successor));
+  core_.on_successor(now(), is_unseen(successor) || s_.service.inlet().has_far_publishers());
+  // A leader between this one and the successor may have taken further messages.
+  const bool moves =
+      has_senders_ && is_unseen(successor) && value(member_.term()) == value(core_.term()) + 1;
+  if (is_unseen(successor) || member_.level() < held_publishes.since)
+    core_.remove_stamps([&](const relayed_message& m) {
+      return moves && !m.subject.starts_with(probe_prefix) && s_.service.inlet().take_over(m.stamp);
+    });
   if (!core_.is_catching()) unsubscribe();
+  if (!core_.is_catching() && moves) s_.service.inlet().announce_move();
   if (!core_.is_passing()) return give_up(); // it was deposed before it could serve them
   while (std::optional<relay_note> taken = core_.take_note()) {
     replica_note note = std::move(*taken);
@@ -162,6 +181,7 @@ void message_relay::pass_on(raft::node_id successor) {
 }
 
 void message_relay::refuse(const relayed_message& m) {
+  if (m.stamp.number != 0) return; // its sender repeats it
   ++refused_;
   // Only a leader knows that nobody else has stored the message: the stream may have gone on with
   // one replica, which subscribes outside of the queue group.
@@ -172,8 +192,8 @@ void message_relay::give_up(bool is_deleted) {
   core_.end_catching();
   core_.stop_awaiting();
   unsubscribe();
-  while (core_.take_message())
-    ++refused_;
+  while (const auto dropped = core_.take_message())
+    if (dropped->stamp.number == 0) ++refused_;
   if (is_deleted) refused_ = 0;
   report_drops();
 }

@@ -28,6 +28,7 @@ public:
   /// All that the service has taken is committed, so the next leader may continue its batches.
   void keep_batches() {
     if (core_.is_catching()) batches_ = s_.service.open_fast_batches();
+    has_senders_ = core_.is_catching() && s_.service.inlet().senders() != nullptr;
   }
   /// Just before the successor is told to campaign.
   void announce(raft::node_id successor);
@@ -58,12 +59,13 @@ private:
   raft::group_member& member_;
   const raft::raft_port& port_;
   relay_core core_;
-  bus_subscriptions subjects_, consumers_;
+  bus_subscriptions subjects_, probes_, consumers_;
   held_publishers held_;
   std::vector<open_fast_batch> batches_;
   std::optional<nanos> stranded_since_; // without a leader that takes its messages
   std::uint64_t refused_ = 0;           // since the last line in the log
   bool is_active_ = false, has_successor_ = false;
+  bool has_senders_ = false; // the service's table of them is committed
 };
 
 } // namespace troupe::jetstream

@@ -20,7 +20,7 @@ std::size_t relayed_bytes(const relayed_message& m) {
 
 void relay_core::add(relayed_message m, nanos now) {
   bytes_ += relayed_bytes(m);
-  caught_at_ = now;
+  if (m.stamp.number == 0) caught_at_ = now;
   own_.push_back(std::move(m));
 }
 
@@ -36,6 +36,15 @@ void relay_core::on_successor(nanos now, bool is_unseen) {
   if (now >= std::max(*succeeded_at_, caught_at_) + quiet_before_last_note
       || now >= *succeeded_at_ + longest_overlap)
     is_catching_ = false;
+}
+
+void relay_core::remove_stamps(const std::function<bool(const relayed_message&)>& takes_over) {
+  for (auto at = own_.begin(); at != own_.end();) {
+    const bool stays = at->stamp.number == 0 || takes_over(*at);
+    at->stamp = {};
+    if (!stays) bytes_ -= relayed_bytes(*at);
+    at = stays ? std::next(at) : own_.erase(at);
+  }
 }
 
 std::optional<relay_note> relay_core::take_note() {

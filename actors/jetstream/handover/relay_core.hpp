@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <optional>
 
@@ -39,6 +40,10 @@ public:
   /// In each turn in which another replica serves. That may end the catching. `is_unseen`: its
   /// subscriptions come on another connection than the word that it serves.
   void on_successor(nanos now, bool is_unseen = false);
+  raft::term_number term() const { return term_; }
+  /// Before `take_note`: drops the stamped messages, which their senders repeat, but for those that
+  /// `takes_over`.
+  void remove_stamps(const std::function<bool(const relayed_message&)>& takes_over);
   /// For that replica. Unless it leaves, call `put_back`.
   std::optional<relay_note> take_note();
   void put_back(relay_note note);

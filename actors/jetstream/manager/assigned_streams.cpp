@@ -108,6 +108,8 @@ void assigned_streams::on_files_done(const order_result_ptr& done) {
   parts_.to_meta(done);
   if (!has_raised) return;
   raising_ = 0;
+  for (const auto& [account, of] : catalog_.accounts)
+    supervisor_.update_limits(of); // wakes the streams, which then see the level
   for (const numbered_order_ptr& order : std::exchange(held_, {}))
     take(order);
 }

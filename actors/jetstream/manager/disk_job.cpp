@@ -74,6 +74,7 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
     return ok;
   if (setup.group) join_group(parts, job, setup);
   setup.inherited_pulls = std::move(job.carried.legacy.pulls);
+  setup.inherited_publishers = std::move(job.carried.legacy.publishers);
   setup.inherited_batches = std::move(job.carried.legacy.batches);
   setup.inherited_ids = std::exchange(job.carried, {}).legacy.ids;
   choose_role(setup);

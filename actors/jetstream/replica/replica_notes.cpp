@@ -49,6 +49,7 @@ void fields(auto& io, patch_note& x) {
 }
 void fields(auto& io, relayed_message& x) {
   io(x.subject, x.reply, x.payload, x.header_bytes, x.is_for_consumer);
+  io.since(held_publishes.since, x.stamp);
 }
 void fields(auto& io, fast_batch_state& x) {
   io(x.allows_gaps, x.window, x.max_window, x.received, x.acknowledged, x.stored);
@@ -71,7 +72,7 @@ std::optional<replica_note> decode_note(std::string_view bytes) {
   if (head != nullptr && !is_sorted(head->members)) return std::nullopt;
   const auto is_message = [](const relayed_message& m) {
     return !m.subject.empty() && is_line_word(m.subject) && is_line_word(m.reply)
-           && m.header_bytes <= m.payload.size();
+           && m.header_bytes <= m.payload.size() && (m.stamp.number == 0 || m.stamp.is_valid());
   };
   const relay_note* relay = note ? std::get_if<relay_note>(&*note) : nullptr;
   if (relay != nullptr && !std::ranges::all_of(relay->messages, is_message)) return std::nullopt;

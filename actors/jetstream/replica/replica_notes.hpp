@@ -14,6 +14,7 @@
 #include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
+#include "protocol/peer/publish_group.hpp"
 #include "protocol/raft/ids.hpp"
 #include "protocol/release.hpp"
 #include "storage/log/log_records.hpp"
@@ -113,6 +114,7 @@ struct relayed_message {
   std::string subject, reply, payload;
   std::uint32_t header_bytes = 0;
   bool is_for_consumer = false;
+  publish_stamp stamp{};
 };
 struct relay_note {
   raft::term_number term{}; // in which the sender has led

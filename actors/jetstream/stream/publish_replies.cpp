@@ -8,6 +8,8 @@ void publish_replies::acknowledge(const reply_target& to, const publish_result& 
                                   std::string_view counter) {
   if (to.subject.empty()) return;
   if (how.why) return refuse(to, *how.why);
+  if (to.senders != nullptr && how.what != publish_result::outcome::duplicate && counter.empty())
+    return to.senders->add_stored(*to.stamp, value(how.seq));
   text_.clear();
   if (how.what == publish_result::outcome::duplicate) acks_.duplicate(text_, value(how.seq));
   else if (counter.empty()) acks_.stored(text_, value(how.seq));

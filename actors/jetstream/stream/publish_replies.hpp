@@ -7,6 +7,7 @@
 
 #include "actors/jetstream/commit/held_answers.hpp"
 #include "actors/jetstream/stream/incoming_message.hpp"
+#include "actors/jetstream/stream/sender_table.hpp"
 #include "protocol/jetstream/pub_ack.hpp"
 #include "protocol/nuid.hpp"
 
@@ -16,9 +17,13 @@ namespace troupe::jetstream {
 struct reply_target {
   std::string_view subject;
   held_answers& out;
+  sender_table* senders = nullptr; // takes the answers to a stamped message
+  const publish_stamp* stamp = nullptr;
 
   void send(answer_kind kind, std::string_view body, std::string_view headers = {}) const {
-    if (!subject.empty()) out.add(kind, subject, headers, body);
+    if (subject.empty()) return;
+    if (senders != nullptr) senders->add_answer(*stamp, headers, body, kind == answer_kind::stored);
+    else out.add(kind, subject, headers, body);
   }
 };
 

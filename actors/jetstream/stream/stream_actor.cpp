@@ -54,7 +54,10 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         return describe_once_known();
       },
       [this](const report_stream& what) { return report(what); },
-      [this](const consumer_limits& limits) { setup_.limits = limits; },
+      [this](const consumer_limits& limits) {
+        setup_.limits = limits;
+        turns_.soon();
+      },
       [this](const inspect_stream& what) -> caf::result<order_done> {
         const consumer_set* consumers = service_.consumers();
         if (consumers == nullptr)
@@ -121,6 +124,7 @@ void stream_actor::bequeath(stream_legacy& out) {
   if (consumers == nullptr || !life_.is_sound()) return;
   out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
   out.batches = service_.take_atomic_batches();
+  out.publishers = service_.export_publishers();
   service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
   out.pulls = service_.list_pulls();
   consumers->drop_requests();

@@ -134,7 +134,7 @@ void bus_subscriptions::subscribe(const std::string& filter) {
                                            : shard.subscribe(this, filter, queue_, "js");
   if (sub == nullptr) return;
   subscriptions_.emplace_hint(at, filter, sub);
-  if (!is_private_) follow_imports(filter, *sub);
+  if (follows_imports_) follow_imports(filter, *sub);
 }
 
 void bus_subscriptions::unsubscribe(routing::subscription& sub) {
@@ -143,7 +143,7 @@ void bus_subscriptions::unsubscribe(routing::subscription& sub) {
 }
 
 void bus_subscriptions::watch_imports() {
-  if (is_private_) return;
+  if (!follows_imports_) return;
   routing::shard_actor& shard = bus_.shard();
   if (subscriptions_.empty()) return shard.forget_links_watcher(this);
   shard.watch_links(this, [this] {
@@ -154,12 +154,12 @@ void bus_subscriptions::watch_imports() {
 
 void bus_subscriptions::set_private(const std::set<std::string>& filters) {
   is_private_ = true;
-  set(filters);
+  set_without_imports(filters);
 }
 
 void bus_subscriptions::follow_imports(const std::string& filter, routing::subscription& sub) {
   shadows_.remove(sub);
-  shadows_.add({this, &bus_.shard(), bus_.reactor()}, sub, filter, queue_);
+  shadows_.add({this, &bus_.shard(), bus_.reactor()}, sub, filter, import_queue_);
 }
 
 bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {

@@ -58,6 +58,10 @@ public:
   void drop_notices() { notices_.clear(); }
   void flush_notices();
   void answer(std::string_view to, std::string_view headers, std::string_view body);
+  /// At once, also while other output is held.
+  void send_private(std::string_view to, std::string_view body) {
+    shard().publish_private(compose(to, {}, body));
+  }
   /// False if nobody took it.
   bool deliver(const delivery& what, client_id consumer, haste hurry, routing::producer& held_back);
   /// An ack or a pull request that another replica has taken. False: no consumer here wants it.
@@ -92,7 +96,7 @@ public:
   using handler = std::function<void(const routing::message&)>;
 
   bus_subscriptions(stream_bus& bus, handler on_message, std::string_view queue = {})
-      : bus_(bus), on_message_(std::move(on_message)), queue_(queue) {}
+      : bus_(bus), on_message_(std::move(on_message)), queue_(queue), import_queue_(queue) {}
   bus_subscriptions(const bus_subscriptions&) = delete;
   bus_subscriptions& operator=(const bus_subscriptions&) = delete;
 
@@ -102,6 +106,15 @@ public:
   void set_one(const std::string& filter, bool is_wanted);
   /// As `set`, for filters that no client has chosen.
   void set_private(const std::set<std::string>& filters);
+  void set_without_imports(const std::set<std::string>& filters) {
+    follows_imports_ = false;
+    set(filters);
+  }
+  /// Ends the subscriptions; the next ones are in this group. Imports keep the first one.
+  void move_to(std::string_view queue) {
+    set({});
+    queue_ = queue;
+  }
   void add_filters_to(std::set<std::string>& all) const {
     for (const auto& [filter, sub] : subscriptions_)
       all.insert(filter);
@@ -121,8 +134,8 @@ private:
 
   stream_bus& bus_;
   handler on_message_, on_traced_;
-  std::string_view queue_;
-  bool is_private_ = false;
+  std::string_view queue_, import_queue_;
+  bool is_private_ = false, follows_imports_ = true;
   std::map<std::string, routing::subscription*> subscriptions_;
   shadow_subscriptions shadows_;
 };

@@ -13,17 +13,24 @@ stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
 
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
   if (backlog_.empty() && !core_.clock().is_awaited() && !take(m, now, out)) return;
-  if (backlog_bytes_ > max_backlog_bytes)
-    return refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
-  backlog_.push_back(
-      {std::string(m.subject), std::string(m.reply), std::string(m.headers), std::string(m.body)});
+  if (is_backlog_full()) return refuse(m, make_api_error(api_errc::stream_too_many_requests), out);
+  backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
+                      std::string(m.body), m.senders, m.stamp});
   backlog_bytes_ += backlog_.back().bytes();
 }
 
 std::optional<stream_seq> stream_intake::take(const published_message& published, std::int64_t now,
                                               held_answers& out) {
+  const std::optional<stream_seq> missing = stage(published, now, out);
+  if (!missing && published.senders != nullptr) published.senders->finish(published.stamp);
+  return missing;
+}
+
+std::optional<stream_seq> stream_intake::stage(const published_message& published, std::int64_t now,
+                                               held_answers& out) {
   incoming_message m{message_origin::client, published.subject, published.headers, published.body};
-  const reply_target reply{core_.config().no_ack ? std::string_view{} : published.reply, out};
+  const reply_target reply{core_.config().no_ack ? std::string_view{} : published.reply, out,
+                           published.senders, &published.stamp};
   const auto answer_with = [&](const publish_result& how) -> std::optional<stream_seq> {
     if (how.what == publish_result::outcome::needs_read) return how.seq;
     replies_.acknowledge(reply, how, m.counter_value);
@@ -36,8 +43,9 @@ std::optional<stream_seq> stream_intake::take(const published_message& published
   const bool is_fast = is_fast_batch_reply(control);
   if (!is_fast && m.said.batch.id.value_or("").empty())
     return answer_with(core_.accept(m, now, out));
-  const objection found = is_fast ? fast_.publish(m, control, {published.reply, out}, now)
-                                  : atomic_.publish(m, reply, now);
+  const objection found =
+      is_fast ? fast_.publish(m, control, {published.reply, out, reply.senders, reply.stamp}, now)
+              : atomic_.publish(m, reply, now);
   return found ? answer_with(*found) : std::nullopt;
 }
 
@@ -50,13 +58,14 @@ publish_forecast stream_intake::forecast(const published_message& published, std
   return {std::string(m.subject), !m.is_wanted};
 }
 
-void stream_intake::refuse(std::string_view reply, const api_error& why, held_answers& out) {
-  if (!core_.config().no_ack) replies_.refuse({reply, out}, why);
+void stream_intake::refuse(const published_message& m, const api_error& why, held_answers& out) {
+  if (!core_.config().no_ack) replies_.refuse({m.reply, out, m.senders, &m.stamp}, why);
+  if (m.senders != nullptr) m.senders->finish(m.stamp);
 }
 
 void stream_intake::give_back_waiting(const std::function<void(const published_message&)>& take) {
   for (const waiting_message& m : std::exchange(backlog_, {}))
-    take({m.subject, m.reply, m.headers, m.body});
+    if (m.senders == nullptr) take(m.view());
   backlog_bytes_ = 0;
 }
 
@@ -87,9 +96,9 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
 blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) {
   for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
     const waiting_message& m = backlog_.front();
-    const auto missing = take({m.subject, m.reply, m.headers, m.body}, now, out);
+    const auto missing = take(m.view(), now, out);
     if (backlog_reads_.is_hopeless(missing, core_.clock().steady(now)))
-      refuse(m.reply, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
+      refuse(m.view(), make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
              out);
     else if (missing) return load(*missing);
     core_.zones().trim();

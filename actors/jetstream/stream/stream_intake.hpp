@@ -24,6 +24,8 @@ namespace troupe::jetstream {
 
 struct published_message {
   std::string_view subject, reply, headers, body;
+  sender_table* senders = nullptr; // has accepted `stamp`; nullptr: there is none
+  publish_stamp stamp{};
 };
 
 /// What the checks make of a message, for its trace.
@@ -41,14 +43,17 @@ public:
   /// Stores nothing. A message of a batch is judged as if it came alone.
   publish_forecast forecast(const published_message& published, std::int64_t now);
   /// Answers a message that the actor cannot take.
-  void refuse(std::string_view reply, const api_error& why, held_answers& out);
+  void refuse(const published_message& m, const api_error& why, held_answers& out);
   /// The text that replaces each `stored` answer after a failure of the disk.
   std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
+  /// A refusal would overtake the messages that wait for a read.
+  bool has_backlog() const { return !backlog_.empty(); }
+  bool is_backlog_full() const { return backlog_bytes_ > max_backlog_bytes; }
   bool has_atomic_batches() const { return atomic_.has_open(); }
   atomic_batches& atomic() { return atomic_; }
   fast_batches& fast() { return fast_; }
-  /// Hands out the messages that wait for a read, unanswered.
+  /// Hands out the messages that wait for a read, unanswered. Senders repeat the stamped ones.
   void give_back_waiting(const std::function<void(const published_message&)>& take);
 
   /// When advance() has something to do; `never` if it has not. Any change may move it. Cheap.
@@ -62,6 +67,9 @@ private:
 
   struct waiting_message {
     std::string subject, reply, headers, body;
+    sender_table* senders = nullptr;
+    publish_stamp stamp{};
+    published_message view() const { return {subject, reply, headers, body, senders, stamp}; }
     std::size_t bytes() const {
       return sizeof(*this) + subject.size() + reply.size() + headers.size() + body.size();
     }
@@ -70,6 +78,8 @@ private:
   /// Returns the argument for load() if the message has to wait.
   std::optional<stream_seq> take(const published_message& published, std::int64_t now,
                                  held_answers& out);
+  std::optional<stream_seq> stage(const published_message& published, std::int64_t now,
+                                  held_answers& out);
   blocking_work drain_backlog(std::int64_t now, held_answers& out);
   blocking_work load(stream_seq missing);
 

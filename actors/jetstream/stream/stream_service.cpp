@@ -24,19 +24,19 @@ published_message published(const routing::message& m) {
 
 stream_service::stream_service(const service_parts& parts)
     : setup_(parts.setup), bus_(parts.bus), turns_(parts.turns), alarm_(parts.alarm),
-      life_(parts.life), host_(parts.host), subjects_(
-                                                bus_,
-                                                [this](const routing::message& m) {
-                                                  if (divert_) [[unlikely]]
-                                                    return divert_(m);
-                                                  take(&stream_service::take_message, m);
-                                                },
-                                                bus_.queue()),
+      life_(parts.life), host_(parts.host),
+      inlet_(
+          setup_, bus_, turns_,
+          [this](const routing::message& m) {
+            if (divert_) [[unlikely]]
+              return divert_(m);
+            contain([&] { take_message(m, bus_.shard().stamp()); });
+          },
+          [this](const routing::message& m) { trace(m); }),
       direct_gets_(
           bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
           direct_get_queue),
-      source_inboxes_(bus_,
-                      [this](const routing::message& m) { take(&stream_service::take_copy, m); }),
+      source_inboxes_(bus_, [this](const routing::message& m) { contain([&] { take_copy(m); }); }),
       leader_marker_(bus_, [](const routing::message&) {}), requests_(setup_, bus_, turns_),
       supervisor_(setup_, bus_, turns_,
                   [this](std::string_view reply) {
@@ -44,7 +44,6 @@ stream_service::stream_service(const service_parts& parts)
                     turns_.soon();
                   }),
       held_(*setup_.tools->hubs.at(home().index())) {
-  subjects_.trace_by([this](const routing::message& m) { trace(m); });
   setup_.facts.complete = [this](stream_info& info) {
     if (sources_) sources_->describe(info, info.ts.unix_ns());
   };
@@ -56,8 +55,14 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
                           const std::vector<storage::stored_consumer>& stored, bool is_whole) {
   core_ = &core;
   commits_ = &commits;
+  inlet_.load(commits, setup_.group ? log : nullptr, stored, divert_ != nullptr);
+  sealed_ = core.store().totals().last;
   if (!intake_) intake_.emplace(core, setup_.facts, setup_.account->name());
   intake_->atomic().resume(std::exchange(setup_.inherited_batches, {}), read_time());
+  if (const auto carried = std::exchange(setup_.inherited_publishers, nullptr);
+      carried && carried->last == sealed_)
+    for (const open_fast_batch& one : carried->batches)
+      resume(one);
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
   if (setup_.group) consumers_->keep_activities(stored);
@@ -111,7 +116,7 @@ void stream_service::open() {
 
 void stream_service::subscribe() {
   const stream_config& config = core_->config();
-  subjects_.set({config.subjects.begin(), config.subjects.end()});
+  inlet_.set_subjects(config.subjects);
   std::set<std::string> gets;
   if (config.allow_direct) gets = direct_get_filters(config.name);
   if (sources_->serves_direct_gets()) gets.merge(direct_get_filters(config.mirror->name));
@@ -149,6 +154,7 @@ void stream_service::resume_pull(std::string_view consumer, std::string_view rep
 }
 
 void stream_service::end_requests(bool is_deleted) {
+  if (!exported_) inlet_.set_subjects({});
   if (consumers_)
     consumers_->end_requests(is_deleted ? pull_statuses::consumer_deleted
                                         : pull_statuses::server_shutdown);
@@ -158,7 +164,10 @@ void stream_service::end_requests(bool is_deleted) {
 void stream_service::close() {
   setup_.manager->detach();
   requests_.give_back_all();
-  for (bus_subscriptions* one : {&subjects_, &source_inboxes_, &leader_marker_})
+  inlet_.close();
+  if (const auto out = std::exchange(exported_, nullptr); out && intake_)
+    *out = {inlet_.senders(), open_fast_batches(), core_->store().totals().last};
+  for (bus_subscriptions* one : {&source_inboxes_, &leader_marker_})
     one->set({});
   if (!setup_.group) direct_gets_.set({});
   close_tenant();
@@ -184,33 +193,49 @@ void stream_service::trace(const routing::message& m) {
   m.trace->reached_stream(setup_.config.name, what.subject, what.is_skipped, what.error);
 }
 
-void stream_service::take(void (stream_service::*how)(const routing::message&),
-                          const routing::message& m) {
+template <class F>
+void stream_service::contain(F step) {
   if (thrown_) return;
   try {
-    (this->*how)(m);
+    step();
   } catch (const std::exception&) {
     thrown_ = std::current_exception();
     turns_.soon();
   }
 }
 
-void stream_service::take_message(const routing::message& m) {
+void stream_service::take_diverted(const routing::message& m, const publish_stamp& stamp) {
+  contain([&] { take_message(m, stamp); });
+}
+
+std::optional<api_error> stream_service::refusal_of(const routing::producer_ref& publisher) const {
+  if (!life_.is_sound() && !core_->clock().is_awaited()) return failure();
+  if (tenant_ && !tenant_->shares_stream()) return make_api_error(api_errc::stream_sealed);
+  if (life_.is_overrun(backlog(), publisher.is_remote()) || intake_->is_backlog_full())
+    return make_api_error(api_errc::stream_too_many_requests);
+  return std::nullopt;
+}
+
+void stream_service::take_message(const routing::message& m, const publish_stamp& stamp) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
-  if (!life_.is_sound() && !core_->clock().is_awaited())
-    return intake_->refuse(m.reply, failure(), out);
-  if (tenant_ && !tenant_->shares_stream()) [[unlikely]]
-    return intake_->refuse(m.reply, make_api_error(api_errc::stream_sealed), out);
-  const stream_backlog waiting = backlog();
-  if (life_.holds_publisher(waiting) || host_.holds_publishers()) held_.hold(m.producer);
-  if (life_.is_overrun(waiting, m.producer.is_remote()))
-    return intake_->refuse(m.reply, make_api_error(api_errc::stream_too_many_requests), out);
+  if (m.subject.starts_with(probe_prefix)) return inlet_.on_probe(stamp);
+  if (life_.is_sound() && !has_room()) held_.hold(m.producer);
+  const std::optional<api_error> why = refusal_of(m.producer);
+  published_message taken = published(m);
+  if (stamp.number != 0) {
+    if ((why && intake_->has_backlog()) || !inlet_.accept(stamp)) return; // its sender repeats it
+    taken.senders = inlet_.senders().get();
+    taken.stamp = stamp;
+  } else {
+    inlet_.on_unstamped(m);
+  }
+  if (why) return intake_->refuse(taken, *why, out);
   host_.check_disk();
   ++waiting_messages_;
   const std::int64_t now = read_time();
   consumers_->set_time(now);
-  intake_->publish(published(m), now, out);
+  intake_->publish(taken, now, out);
 }
 
 void stream_service::take_copy(const routing::message& m) {
@@ -261,9 +286,14 @@ void stream_service::check() const {
 
 bool stream_service::work() {
   const std::int64_t now = worked_at_ = read_time();
-  if (core_->clock().is_awaited()) return false;
+  if (core_->clock().is_awaited()) {
+    seal_receipts();
+    return false;
+  }
   consumers_->set_time(now);
   advance_intake(now);
+  seal_receipts();
+  if (!divert_) alarm_.not_after(inlet_.advance());
   if (keeper_) keeper_->begin_turn();
   // A small request may have a large answer, which a leader has to hold.
   if (!blocked_.requests && commits_->takes_deliveries())
@@ -286,7 +316,13 @@ bool stream_service::work() {
   if (has_checkpoint) commits_->tie_log();
   for (const std::string& text : core_->take_warnings(now))
     log::warn("{} {}", label_of(setup_), text);
+  seal_receipts(); // an answer may have led to a publish
   return has_checkpoint;
+}
+
+void stream_service::seal_receipts() {
+  const stream_seq last = core_->store().totals().last;
+  inlet_.seal(std::exchange(sealed_, last) != last || life_.phase() != stream_phase::full);
 }
 
 void stream_service::set_alarm() {
@@ -352,6 +388,7 @@ void stream_service::send(const held_answers& answers) {
   const std::string refusal = is_broken ? intake_->refusal(failure()) : std::string();
   answers.for_each(
       [&](answer_kind kind, std::string_view to, std::string_view headers, std::string_view body) {
+        if (kind == answer_kind::receipt) return inlet_.send_receipt(body, refusal);
         if (is_broken && kind == answer_kind::only_if_committed) return;
         if (kind == answer_kind::keeper_signal) [[unlikely]]
           return keeper_ ? keeper_->on_committed() : void();

@@ -17,6 +17,7 @@
 #include "actors/jetstream/source/source_set.hpp"
 #include "actors/jetstream/stream/held_publishers.hpp"
 #include "actors/jetstream/stream/lifecycle_core.hpp"
+#include "actors/jetstream/stream/publish_inlet.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
 
 namespace troupe::jetstream {
@@ -105,7 +106,13 @@ public:
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.
   bool has_room() const { return !life_.holds_publisher(backlog()) && !host_.holds_publishers(); }
-  void take_diverted(const routing::message& m) { take(&stream_service::take_message, m); }
+  void take_diverted(const routing::message& m, const publish_stamp& stamp);
+  /// Another actor follows. `close` fills the result.
+  std::shared_ptr<carried_publishers> export_publishers() {
+    exported_ = std::make_shared<carried_publishers>();
+    return exported_;
+  }
+  publish_inlet& inlet() { return inlet_; }
 
   // A replica takes direct gets in all roles, so `close` leaves them to these calls.
 
@@ -118,13 +125,19 @@ public:
 
   api_error failure() const;
   void on_failure();
-  void refuse_requests() { requests_.refuse_all(failure()); }
+  void refuse_requests() {
+    inlet_.seal();
+    requests_.refuse_all(failure());
+  }
 
 private:
   void subscribe();
   /// For calls in the middle of a match, where the stream cannot end.
-  void take(void (stream_service::*how)(const routing::message&), const routing::message& m);
-  void take_message(const routing::message& m);
+  template <class F>
+  void contain(F step);
+  void take_message(const routing::message& m, const publish_stamp& stamp);
+  std::optional<api_error> refusal_of(const routing::producer_ref& publisher) const;
+  void seal_receipts();
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
   stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
@@ -144,7 +157,8 @@ private:
   alarm_timer& alarm_;
   const lifecycle_core& life_;
   service_host& host_;
-  bus_subscriptions subjects_, direct_gets_, source_inboxes_, leader_marker_;
+  publish_inlet inlet_;
+  bus_subscriptions direct_gets_, source_inboxes_, leader_marker_;
   request_server requests_;
   consumer_supervisor supervisor_;
 
@@ -158,9 +172,11 @@ private:
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;
+  std::shared_ptr<carried_publishers> exported_;
   bus_subscriptions::handler divert_;
   std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
   stream_seq announced_{};                 // the consumers may read up to here
+  stream_seq sealed_{};                    // the last message as of `seal_receipts`
   std::int64_t budget_ = 0;                // for deliveries ...
   std::uint64_t budget_turn_ = 0;          // ... in this turn
   std::int64_t worked_at_ = 0;             // wall
@@ -168,7 +184,7 @@ private:
   struct {
     bool intake = false, requests = false, retention = false, sources = false, tenant = false;
   } blocked_;                 // by work on another thread
-  std::exception_ptr thrown_; // in take()
+  std::exception_ptr thrown_; // in contain()
 };
 
 } // namespace troupe::jetstream

@@ -14,6 +14,7 @@
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
+#include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/staged_batch.hpp"
@@ -34,6 +35,7 @@ class wait_pool;
 namespace troupe::jetstream {
 
 class commit_thread;
+class sender_table;
 class stream_observer;
 class stream_role;
 struct role_parts;
@@ -69,12 +71,20 @@ struct group_setup {
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
 };
 
+/// Changes until the stream's actor has ended.
+struct carried_publishers {
+  std::shared_ptr<sender_table> senders;
+  std::vector<open_fast_batch> batches;
+  stream_seq last{}; // the batches count the messages up to here
+};
+
 /// The state of a stream that its files may lack.
 struct stream_legacy {
   std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
   std::vector<known_id> ids; // of removed messages, the newest first
   staged_batches batches{};
   std::vector<carried_pull> pulls{};
+  std::shared_ptr<carried_publishers> publishers{};
 };
 
 struct stream_setup {
@@ -92,6 +102,7 @@ struct stream_setup {
   std::vector<known_id> inherited_ids; // of a `stream_legacy`
   staged_batches inherited_batches{};  // the same
   std::vector<carried_pull> inherited_pulls{};
+  std::shared_ptr<carried_publishers> inherited_publishers{};
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
   std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
 };

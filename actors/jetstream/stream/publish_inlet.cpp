@@ -1,0 +1,173 @@
+#include "actors/jetstream/stream/publish_inlet.hpp"
+
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "actors/reactor/machine_port.hpp"
+#include "protocol/codec/field_codec.hpp"
+#include "protocol/jetstream/pub_ack.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+/// A message whose server has not heard of the publish group by then gets no answer.
+constexpr std::chrono::seconds announce_group_for{1};
+
+struct due_receipt {
+  std::uint64_t sender, through;
+};
+
+} // namespace
+
+publish_inlet::publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns& turns,
+                             const bus_subscriptions::handler& on_message,
+                             bus_subscriptions::handler on_traced)
+    : setup_(setup), bus_(bus), turns_(turns), subjects_(bus, on_message, bus.queue()),
+      probes_(bus, on_message), ignored_(bus, [](const routing::message&) {}) {
+  subjects_.trace_by(std::move(on_traced));
+}
+
+// Start and end.
+
+bool publish_inlet::is_due_for_stamps() const {
+  return setup_.place.id != 0 && setup_.tools->cluster->level.get() >= held_publishes.since;
+}
+
+void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
+                         const std::vector<storage::stored_consumer>& stored, bool follows_relay) {
+  // A stream without a group stays open while it replaces its store.
+  if (std::exchange(commits_, &commits) != nullptr || setup_.place.id == 0) return;
+  const bool had_stamps = std::exchange(table_, nullptr) != nullptr;
+  filters_.clear();
+  group_ = publish_group(setup_.place.id);
+  if (auto logged = std::make_shared<sender_table>(false, now());
+      log != nullptr && log_.emplace(*log).load(stored, *logged, now()))
+    return begin_stamps(std::move(logged), true);
+  if (const auto& carried = setup_.inherited_publishers;
+      carried && carried->senders && carried->senders->is_settled())
+    return begin_stamps(carried->senders, false);
+  if (had_stamps || (is_due_for_stamps() && !follows_relay)
+      || bus_.shard().core().has_interest(probe_subject(group_)))
+    begin_stamps(std::make_shared<sender_table>(commits.committed() == stream_seq{}, now()), false);
+}
+
+void publish_inlet::begin_stamps(std::shared_ptr<sender_table> table, bool is_logged) {
+  table_ = std::move(table);
+  leadership_ = random_seed() | 1;
+  ack_start_ = pub_ack_writer(setup_.config.name, setup_.facts.domain).start();
+  subjects_.move_to(group_);
+  probes_.move_to(group_);
+  if (!log_ || is_logged) return;
+  log_->save(*table_, 0, now());
+  for (const std::uint64_t sender : table_->senders())
+    log_->save(*table_, sender, now());
+  commits_->tie_log();
+}
+
+nanos publish_inlet::advance() {
+  if (table_ || commits_ == nullptr || !is_due_for_stamps()) return nanos::max();
+  if (stamps_at_ == nanos::max()) {
+    stamps_at_ = now() + announce_group_for;
+    group_ = publish_group(setup_.place.id);
+    ignored_.move_to(group_);
+    subscribe(filters_);
+  }
+  if (now() < stamps_at_) return stamps_at_;
+  subscribe({});
+  stamps_at_ = nanos::max();
+  begin_stamps(std::make_shared<sender_table>(true, now()), false);
+  subscribe(filters_);
+  return stamps_at_;
+}
+
+void publish_inlet::subscribe(const std::set<std::string>& filters) {
+  // First, so that no sender sees the subjects without it.
+  if (table_ && !filters.empty()) probes_.set_private({probe_subject(group_)});
+  subjects_.set(filters);
+  if (filters.empty()) probes_.set({});
+  if (stamps_at_ != nanos::max()) ignored_.set_without_imports(filters);
+}
+
+void publish_inlet::set_subjects(const std::vector<std::string>& subjects) {
+  std::set<std::string> ended = std::exchange(filters_, {subjects.begin(), subjects.end()});
+  subscribe(filters_);
+  std::erase_if(ended, [this](const std::string& one) { return filters_.contains(one); });
+  if (table_ || stamps_at_ != nanos::max()) announce_end(ended, filters_.empty());
+}
+
+void publish_inlet::announce_end(const std::set<std::string>& filters, bool is_last) {
+  if (filters.empty()) return;
+  const std::string group = end_group_of(group_);
+  const auto ignore = [](const routing::message&) {};
+  bus_subscriptions subjects(bus_, ignore, group), probes(bus_, ignore, group);
+  bus_.shard().send_interest();
+  subjects.set_without_imports(filters);
+  if (is_last) probes.set_private({probe_subject(group_)});
+  bus_.shard().send_interest();
+  subjects.set({});
+  probes.set({});
+  bus_.shard().send_interest();
+}
+
+void publish_inlet::close() {
+  asked_.clear();
+  seal();
+  subscribe({});
+  if (commits_ != nullptr && table_) table_->drop_unfinished();
+  commits_ = nullptr;
+  log_.reset();
+  stamps_at_ = nanos::max();
+}
+
+// Messages.
+
+void publish_inlet::seal(bool records) {
+  if (!table_ || commits_ == nullptr) return;
+  for (const std::uint64_t sender : table_->take_evicted())
+    if (log_) log_->forget(sender);
+  for (const std::uint64_t sender : table_->take_changed()) {
+    const due_receipt due{sender, table_->seal(sender)};
+    std::array<char, sizeof due> body{};
+    std::memcpy(body.data(), &due, sizeof due);
+    commits_->after_messages().add(answer_kind::receipt, {}, {}, {body.data(), body.size()});
+    if (log_ && records) log_->save(*table_, sender, now());
+  }
+  if (asked_.empty()) return;
+  for (const auto& [sender, probe] : std::exchange(asked_, {}))
+    send(sender, table_->answer_probe(probe, leadership_, now()));
+  seal(); // a sender on this reactor has published its answers, perhaps to this stream
+}
+
+void publish_inlet::send_receipt(std::string_view body, std::string_view refusal) {
+  due_receipt due{};
+  std::memcpy(&due, body.data(), sizeof due);
+  send(due.sender, table_->release(due.sender, due.through, refusal));
+}
+
+void publish_inlet::send(std::uint64_t sender, std::vector<publish_receipt> receipts) {
+  for (publish_receipt& one : receipts) {
+    one.group = group_;
+    one.ack_start = ack_start_;
+    bus_.send_private(receipt_subject(sender), encode_fields(one, held_publishes.since));
+  }
+}
+
+// A move across a leaf connection.
+
+bool publish_inlet::take_over(const publish_stamp& stamp) {
+  if (!accept(stamp)) return false;
+  table_->finish(stamp);
+  return true;
+}
+
+void publish_inlet::announce_move() {
+  announce_end(filters_, true);
+  for (const std::uint64_t sender : table_->senders()) {
+    std::vector<publish_receipt> last = table_->release(sender, table_->seal(sender), {});
+    last.back().has_moved = true;
+    send(sender, std::move(last));
+  }
+}
+
+} // namespace troupe::jetstream

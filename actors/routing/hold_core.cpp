@@ -1,0 +1,149 @@
+#include "actors/routing/hold_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/decimal.hpp"
+
+namespace troupe::routing {
+namespace {
+
+/// Probes arrive and the message does not: a route's permissions deny its subject.
+constexpr unsigned most_vain_repeats = 5;
+constexpr std::size_t few_outcomes = 16;
+
+} // namespace
+
+message hold_core::held::view() const {
+  message m;
+  m.subject = subject();
+  m.reply = reply();
+  m.payload = std::string_view(text).substr(subject_bytes + reply_bytes);
+  m.header_bytes = header_bytes;
+  m.producer = producer;
+  return m;
+}
+
+publish_stamp hold_core::add(const message& m, bool is_shared, nanos now) {
+  if (held_.empty()) probe_at_ = now + probe_interval;
+  std::string text;
+  text.reserve(m.subject.size() + m.reply.size() + m.payload.size());
+  text.append(m.subject).append(m.reply).append(m.payload);
+  const std::uint64_t number = next();
+  held_.push_back({std::move(text), static_cast<std::uint32_t>(m.subject.size()),
+                   static_cast<std::uint32_t>(m.reply.size()), m.header_bytes, is_shared, false,
+                   m.producer, now});
+  bytes_ += sizeof(held) + held_.back().text.size();
+  outcomes_ = 0;
+  return {sender_, number, std::exchange(previous_, number), floor_, 0};
+}
+
+void hold_core::retract(const publish_stamp& stamp) {
+  bytes_ -= sizeof(held) + held_.back().text.size();
+  held_.pop_back();
+  previous_ = stamp.previous;
+}
+
+void hold_core::pop() {
+  bytes_ -= sizeof(held) + held_.front().text.size();
+  held_.pop_front();
+  ++floor_;
+}
+
+void hold_core::fail_front(hold_failure why) {
+  if (!held_.front().is_shared) port_.fail(held_.front().view(), why);
+  pop();
+}
+
+void hold_core::on_receipt(const publish_receipt& receipt, nanos now) {
+  if (receipt.through >= next()) return;
+  // After a lost receipt the next probe fetches the outcomes.
+  if (receipt.from <= floor_ && receipt.through >= floor_) {
+    answer_through(receipt);
+    heard_at_ = now;
+    if (probe_at_ != nanos{}) probe_at_ = now + probe_interval;
+  }
+  has_moved_ = receipt.has_moved && receipt.through < floor_;
+  if (receipt.status) on_status(*receipt.status, now);
+}
+
+void hold_core::answer_through(const publish_receipt& receipt) {
+  outcomes_ += receipt.outcomes.size();
+  ack_ = receipt.ack_start;
+  for (auto at = receipt.outcomes.begin(); floor_ <= receipt.through;) {
+    const std::string_view reply = held_.front().reply();
+    bool is_answered = false;
+    for (; at != receipt.outcomes.end() && at->number <= floor_; ++at) {
+      if (at->end() <= floor_) continue;
+      is_answered = true;
+      if (at->seq == 0) {
+        port_.answer(reply, at->payload, at->header_bytes);
+        continue;
+      }
+      char digits[max_decimal_bytes];
+      ack_.resize(receipt.ack_start.size());
+      ack_.append(digits, write_decimal(digits, at->seq + (floor_ - at->number))) += '}';
+      port_.answer(reply, ack_, 0);
+      if (at->end() > floor_ + 1) break;
+    }
+    if (!is_answered && held_.front().is_skipped) fail_front(hold_failure::unreachable);
+    else if (!is_answered && floor_ < receipt.known_from && !reply.empty())
+      fail_front(hold_failure::outcome_lost);
+    else pop();
+  }
+}
+
+void hold_core::on_status(const leader_status& status, nanos now) {
+  if (held_.empty() || status.accepted >= next() || status.age < nanos{}) return;
+  if (status.accepted >= floor_) heard_at_ = now;
+  if (status.probe < first_valid_probe_) return;
+  const std::uint64_t sent_before = status.probe - repeats_;
+  if (std::max(status.accepted + 1, floor_) >= sent_before) return;
+  if (status.accepted < floor_)
+    while (!held_.empty() && now - held_.front().sent_at >= status.age)
+      fail_front(hold_failure::outcome_lost);
+  lacking_ = status;
+  lacking_->accepted = std::max(status.accepted, floor_ - 1);
+}
+
+void hold_core::repeat_for(const leader_status& status) {
+  previous_ = std::max(status.accepted, floor_ - 1);
+  first_valid_probe_ = next() + ++repeats_;
+  const bool is_vain = status.leadership == last_lacking_.leadership
+                       && status.accepted == last_lacking_.accepted && status.accepted < floor_;
+  last_lacking_ = status;
+  vain_repeats_ = is_vain ? vain_repeats_ + 1 : 0;
+  const std::string denied(vain_repeats_ >= most_vain_repeats ? held_.front().subject() : "");
+  for (std::uint64_t number = previous_ + 1; number < next(); ++number) {
+    held& one = held_[number - floor_];
+    one.is_skipped =
+        one.is_skipped || one.subject() == denied
+        || !port_.repeat(one.view(), {sender_, number, previous_, floor_, status.leadership});
+    if (!one.is_skipped) previous_ = number;
+    else if (number == floor_) fail_front(hold_failure::unreachable);
+  }
+}
+
+void hold_core::advance(leader_interest interest, nanos now) {
+  if (const auto status = std::exchange(lacking_, std::nullopt); status && !held_.empty())
+    repeat_for(*status);
+  if (interest == leader_interest::none && std::exchange(has_moved_, false))
+    while (!held_.empty()) {
+      if (port_.repeat(held_.front().view(), {})) pop();
+      else fail_front(hold_failure::unreachable);
+    }
+  const nanos timeout = now - heard_at_ < wait_for_leader     ? wait_for_commit
+                        : interest == leader_interest::member ? wait_for_route
+                                                              : wait_for_leader;
+  while (!held_.empty() && now - held_.front().sent_at >= timeout)
+    fail_front(hold_failure::no_leader);
+  if (held_.empty() || now < probe_at_) return;
+  probe_at_ = now + probe_interval;
+  port_.probe({sender_, next(), previous_, floor_, next() + repeats_});
+}
+
+void hold_core::close() {
+  if (outcomes_ > few_outcomes) port_.probe({sender_, next(), previous_, floor_, 0});
+}
+
+} // namespace troupe::routing

@@ -1,0 +1,282 @@
+#include "actors/routing/publish_sender.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "actors/observe/incidents.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/observe/units.hpp"
+#include "actors/reactor/machine_port.hpp"
+#include "actors/routing/exchange.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "actors/routing/shard_actor.hpp"
+#include "protocol/client/go_quote.hpp"
+#include "protocol/codec/field_codec.hpp"
+#include "protocol/jetstream/pub_ack.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
+#include "protocol/rollback.hpp"
+
+namespace troupe::routing {
+namespace {
+
+constexpr std::chrono::milliseconds sender_tick{50};
+constexpr std::chrono::seconds sender_idle_after{1}, sender_report_interval{1};
+constexpr std::size_t sender_pauses_from_bytes = 16 << 20, sender_pauses_from_count = 50'000;
+constexpr std::size_t most_bytes_of_sender = 128 << 20, most_bytes_of_senders = 256 << 20;
+/// The budget counts in whole steps, so a busy stream cannot shut out the quiet ones.
+constexpr std::size_t sender_budget_step = 64 << 10;
+constexpr std::size_t most_broken_objects = 256;
+
+std::atomic<std::size_t> bytes_of_senders{0};
+
+std::string_view text_of_failure(hold_failure why) {
+  if (why == hold_failure::no_leader)
+    return "no leader of the stream has confirmed the message in time; it may be stored";
+  if (why == hold_failure::outcome_lost)
+    return "the stream has restarted before it confirmed the message; it may be stored";
+  return "the subject does not reach the stream any more";
+}
+
+bool may_be_stamped(const message& m) {
+  return m.stream_subject.empty() && (m.trace == nullptr || !m.trace->only())
+         && !mqtt::is_channel_subject(m.subject);
+}
+
+} // namespace
+
+publish_sender::publish_sender(shard_actor& shard)
+    : shard_(shard), id_(random_seed() | 1),
+      timer_([](void* self, nanos) { static_cast<publish_sender*>(self)->on_timer(); }, this) {}
+
+publish_sender::~publish_sender() {
+  bytes_of_senders -= counted_bytes_;
+  if (receipts_ != nullptr) shard_.core().unsubscribe(receipts_);
+}
+
+nanos publish_sender::now() const { return shard_.home().now(); }
+
+// Publishes.
+
+publish_sender::stream::stream(publish_sender& owner, std::string_view name)
+    : all(owner), group(name), probe_to(probe_subject(name)), stamped(name),
+      core(*this, owner.id_, owner.admitted_ + 1),
+      takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)) {}
+
+publish_sender::stream& publish_sender::stream_of(std::string_view group) {
+  if (latest_ != nullptr && latest_->group == group) return *latest_;
+  auto at = streams_.find(group);
+  if (at == streams_.end()) at = streams_.try_emplace(std::string(group), *this, group).first;
+  if (!timer_.armed()) shard_.home().timers().arm(timer_, now() + sender_tick);
+  latest_ = &at->second;
+  return *latest_;
+}
+
+publish_sender::admission publish_sender::admit(std::string_view group, const message& m,
+                                                std::span<const queue_match> groups) {
+  if (!may_be_stamped(m)) return {};
+  stream& to = stream_of(group);
+  if (&to == answering_) return {true};
+  if (!broken_objects_.empty() && m.subject.starts_with("$O.")
+      && std::ranges::find(broken_objects_, m.subject) != broken_objects_.end()) {
+    refuse(to, m, "an earlier chunk of this object has found no leader; put the object again");
+    return {true};
+  }
+  if (!to.takes_stamps) return {};
+  if (to.counted_bytes > 0
+      && (counted_bytes_ >= most_bytes_of_sender || bytes_of_senders >= most_bytes_of_senders)) {
+    refuse(to, m, "too many publishes wait for their streams", true);
+    return {true};
+  }
+  const bool pauses = to.core.bytes() > sender_pauses_from_bytes
+                      || to.core.count() > sender_pauses_from_count || is_short_of_room(to);
+  if (pauses && shard_.exchange_ != nullptr
+      && std::find(to.paused.rbegin(), to.paused.rend(), m.producer) == to.paused.rend()) {
+    to.paused.push_back(m.producer);
+    shard_.exchange_->pace(m.producer, {pace_order::hold});
+  }
+  const bool is_shared =
+      groups.size() > 1 && std::ranges::count_if(groups, is_publish_group, &queue_match::name) > 1;
+  ++admitted_;
+  const publish_stamp stamp = to.core.add(m, is_shared, now());
+  if (to.core.bytes() >= to.counted_bytes + sender_budget_step) count_bytes(to);
+  to.stamped.resize(group.size());
+  return {false, stamp, &to.stamped};
+}
+
+void publish_sender::retract(const publish_stamp& stamp) { latest_->core.retract(stamp); }
+
+void publish_sender::refuse_late(std::string_view group, const message& m) {
+  refuse(stream_of(group), m, "the stream's leader has changed while the message was under way");
+}
+
+void publish_sender::on_untaken_chunk(std::string_view subject) {
+  if (std::ranges::find(broken_objects_, subject) != broken_objects_.end()) return;
+  if (broken_objects_.size() == most_broken_objects) broken_objects_.pop_front();
+  broken_objects_.emplace_back(subject);
+}
+
+void publish_sender::count_bytes(stream& one) {
+  const std::size_t bytes = one.core.bytes() / sender_budget_step * sender_budget_step;
+  const std::size_t growth = bytes - std::exchange(one.counted_bytes, bytes); // may wrap
+  counted_bytes_ += growth;
+  if (growth != 0) bytes_of_senders += growth;
+}
+
+bool publish_sender::is_short_of_room(const stream& one) const {
+  return one.counted_bytes > 0
+         && (counted_bytes_ > most_bytes_of_sender / 2
+             || bytes_of_senders > most_bytes_of_senders / 4 * 3);
+}
+
+leader_interest publish_sender::interest_in(const stream& one) const {
+  if (!one.takes_stamps) return leader_interest::none;
+  // The standby counts as one member.
+  return shard_.core().num_interest(one.probe_to).second > 1 ? leader_interest::member
+                                                             : leader_interest::standby;
+}
+
+void publish_sender::advance(stream& one) {
+  one.core.advance(interest_in(one), now());
+  count_bytes(one);
+  if (one.core.bytes() > sender_pauses_from_bytes / 2
+      || one.core.count() > sender_pauses_from_count / 2 || is_short_of_room(one))
+    return;
+  for (const producer_ref& who : std::exchange(one.paused, {}))
+    shard_.exchange_->pace(who, {pace_order::release});
+}
+
+// The leader.
+
+bool publish_sender::stream::repeat(const message& m, const publish_stamp& stamp) {
+  return all.shard_.send_to_group(group, m, stamp);
+}
+
+void publish_sender::stream::probe(const publish_stamp& stamp) {
+  message m;
+  m.subject = probe_to;
+  m.producer.reactor = all.shard_.home().index();
+  all.shard_.send_to_group(group, m, stamp);
+}
+
+void publish_sender::on_interest(std::string_view group) {
+  shard_.publish_at_turn_end();
+  if (receipts_ == nullptr)
+    receipts_ = shard_.core().subscribe(this, receipt_subject(id_), {}, "js");
+  const auto at = streams_.find(group);
+  if (at == streams_.end()) return;
+  stream& one = at->second;
+  one.takes_stamps = shard_.core().has_interest(one.probe_to);
+  one.core.on_interest();
+  due_.push_back(&one);
+}
+
+bool publish_sender::deliver(subscription&, const message& m) {
+  const auto receipt = decode_fields<publish_receipt>(m.payload);
+  const auto at = receipt ? streams_.find(receipt->group) : streams_.end();
+  if (at == streams_.end()) return false;
+  stream& one = at->second;
+  one.core.on_receipt(*receipt, now());
+  count_bytes(one);
+  if (receipt->status || receipt->has_moved || !one.paused.empty()) {
+    due_.push_back(&one);
+    shard_.publish_at_turn_end();
+  }
+  return true;
+}
+
+// Answers.
+
+void publish_sender::stream::answer(std::string_view to, std::string_view payload,
+                                    std::uint32_t header_bytes) {
+  if (to.empty() || header_bytes > payload.size()) return;
+  std::string& text = all.answer_text_;
+  const std::size_t offset = text.size();
+  text.append(to).append(payload);
+  all.answers_.push_back({this, offset, static_cast<std::uint32_t>(to.size()),
+                          static_cast<std::uint32_t>(payload.size()), header_bytes});
+  all.shard_.has_answers_ = true;
+}
+
+void publish_sender::stream::fail(const message& m, hold_failure why) {
+  all.refuse(*this, m, text_of_failure(why));
+}
+
+void publish_sender::refuse(stream& to, const message& m, std::string_view reason,
+                            bool is_overload) {
+  ++failed_.count;
+  failed_.subject = m.subject;
+  failed_.reason = reason;
+  if (m.reply.empty()) {
+    ++failed_.unanswered;
+    return;
+  }
+  api_error why = make_api_error(is_overload ? api_errc::stream_too_many_requests
+                                             : api_errc::cluster_not_avail);
+  why.description.append(": ").append(reason);
+  std::string payload = is_overload ? "NATS/1.0 429 Too Many Requests\r\n\r\n" : "";
+  const auto header_bytes = static_cast<std::uint32_t>(payload.size());
+  pub_ack_writer({}, {}).refused(payload, why);
+  to.answer(m.reply, payload, header_bytes);
+  shard_.publish_at_turn_end();
+}
+
+void publish_sender::publish_answers() {
+  if (answering_ != nullptr) return;
+  const rollback done([this] { answering_ = nullptr; });
+  while (std::exchange(shard_.has_answers_, false)) {
+    const std::string text = std::exchange(answer_text_, {});
+    for (const waiting_answer& one : std::exchange(answers_, {})) {
+      message m;
+      m.subject = {text.data() + one.offset, one.to_bytes};
+      m.payload = {text.data() + one.offset + one.to_bytes, one.payload_bytes};
+      if (one.header_bytes > 0) m.header_bytes = static_cast<std::int32_t>(one.header_bytes);
+      m.producer.reactor = shard_.home().index();
+      answering_ = one.from;
+      shard_.publish(m, nullptr);
+    }
+  }
+}
+
+// Time.
+
+void publish_sender::at_turn_end() {
+  for (stream* one : std::exchange(due_, {}))
+    advance(*one);
+  publish_answers();
+}
+
+void publish_sender::on_timer() {
+  due_.clear();
+  for (auto& [group, one] : streams_)
+    advance(one);
+  publish_answers();
+  latest_ = nullptr;
+  for (auto at = streams_.begin(); at != streams_.end();) {
+    hold_core& core = at->second.core;
+    const bool is_idle = core.count() == 0 && now() >= core.heard_at() + sender_idle_after;
+    if (is_idle) core.close();
+    at = is_idle ? streams_.erase(at) : std::next(at);
+  }
+  report_failures();
+  if (!streams_.empty() || failed_.count > 0)
+    shard_.home().timers().arm(timer_, now() + sender_tick);
+}
+
+void publish_sender::report_failures() {
+  if (failed_.count == 0 || now() < report_at_) return;
+  report_at_ = now() + sender_report_interval;
+  const failures all = std::exchange(failed_, {});
+  const std::string detail = fmt::format("the last on {}: {}", go_quote(all.subject), all.reason);
+  log::warn("JetStream has given up {} of account {}, {}",
+            observe::format_count(all.count, "message"), go_quote(shard_.account().name), detail);
+  if (all.unanswered == 0) return;
+  observe::incident event;
+  event.kind = observe::incident_kind::publishes_dropped;
+  event.account = shard_.account().name;
+  event.detail = detail;
+  event.count = all.unanswered;
+  observe::record_incident(std::move(event));
+}
+
+} // namespace troupe::routing

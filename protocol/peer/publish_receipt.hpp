@@ -1,0 +1,52 @@
+// A leader's answers to the stamped messages of one sender: `publish_group.hpp`.
+//
+// Pure; written by `field_codec.hpp` at the level of `held_publishes`.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe {
+
+/// One answer as text, or the plain PubAcks of consecutive messages. A message may have any number.
+struct publish_outcome {
+  std::uint64_t number = 0, count = 1;
+  std::uint64_t seq = 0; // of the first PubAck; 0: the answer is `payload`
+  std::string payload{};
+  std::uint32_t header_bytes = 0;
+  bool confirms = true; // a failed write makes it untrue; only the leader knows this
+
+  std::uint64_t end() const { return number + count; }
+};
+
+/// The answer to a probe.
+struct leader_status {
+  std::uint64_t probe = 0, leadership = 0;
+  std::uint64_t accepted = 0; // the last number, committed or not
+  /// At least for so long the table of senders has missed no message.
+  std::chrono::nanoseconds age{};
+};
+
+struct publish_receipt {
+  std::string group;
+  std::uint64_t from = 0, through = 0; // these numbers are committed
+  std::uint64_t known_from = 0;        // the outcomes before it are lost
+  std::string ack_start{};             // of a plain PubAck, up to its sequence
+  std::vector<publish_outcome> outcomes{};
+  std::optional<leader_status> status{};
+  /// The stream is beyond a leaf connection now, and no leader has taken the later numbers.
+  bool has_moved = false;
+};
+
+void fields(auto& io, publish_outcome& x) {
+  io(x.number, x.count, x.seq, x.payload, x.header_bytes);
+}
+void fields(auto& io, leader_status& x) { io(x.probe, x.leadership, x.accepted, x.age); }
+void fields(auto& io, publish_receipt& x) {
+  io(x.group, x.from, x.through, x.known_from, x.ack_start, x.outcomes, x.status, x.has_moved);
+}
+
+} // namespace troupe
