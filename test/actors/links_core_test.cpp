@@ -6,6 +6,7 @@
 #include "actors/links/delivery_core.hpp"
 #include "actors/links/forecast_core.hpp"
 #include "actors/links/offer_core.hpp"
+#include "actors/links/standby_core.hpp"
 #include "protocol/peer/offer_group.hpp"
 #include "test/catch.hpp"
 
@@ -344,4 +345,27 @@ TEST_CASE_METHOD(routing_bench,
   CHECK(groups() == lines{"_sys_.*"});
   tell(other, "*", 1, "_sys_.T");
   CHECK(groups() == lines{"_sys_.T"});
+}
+
+TEST_CASE_METHOD(routing_bench,
+                 "links: a publish group's interest outlasts its leader for a while") {
+  standby_core standby(interest);
+  recording_link &peer = connect(link_kind::route, "p"), &other = connect(link_kind::route, "o");
+  recording_link& gateway = connect(link_kind::inbound_gateway, "g");
+  for (const int32_t weight : {1, 0}) {
+    tell(peer, "s", weight, "_sys_.p.1");
+    standby.advance(now);
+  }
+  CHECK(gateway.take() == lines{"RS+ A s _sys_.p.1 1"});
+  CHECK(other.take().empty());
+  CHECK(targets("s") == 0);
+  SECTION("until its time is up") { now += standby_core::lasts_for; }
+  SECTION("unless the stream ends") { tell(peer, "s", 1, "_sys_.e.1"); }
+  SECTION("or moves to another cluster") {
+    tell(connect(link_kind::outbound_gateway, "g"), "s", 1, "_sys_.p.1");
+  }
+  gateway.take();
+  standby.advance(now);
+  CHECK(gateway.take() == lines{"RS- A s _sys_.p.1"});
+  CHECK(standby.deadline() == nanos::max());
 }

@@ -1,4 +1,4 @@
-// Step-downs and clean restarts, without any fault: no publish is lost, doubled or reordered.
+// Changes of leader without any other fault: no publish fails, or is lost, doubled or reordered.
 #include <fmt/format.h>
 
 #include <deque>
@@ -8,6 +8,7 @@
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/sim/cluster_simulation.hpp"
+#include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/jetstream_client.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
@@ -18,12 +19,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr release_info release_with_relay{"0.1.0", first_level, {}};
+
 class handover_run {
 public:
-  handover_run(caf::actor_system& system, uint64_t seed, bool is_logged) : world_(system, seed, 2) {
+  /// Without `holds` the cluster is at level 1, and no server is killed.
+  handover_run(caf::actor_system& system, uint64_t seed, bool holds, bool is_logged)
+      : holds_(holds), world_(system, seed, 2) {
     world_.is_logged = is_logged;
     add_jetstream_servers(world_, shape_);
     for (size_t node = 0; node < shape_.nodes; ++node) {
+      if (!holds) world_.hosts[node].release = &release_with_relay;
       world_.start(node);
       publishers_.emplace_back(commons_, node, 3s, false).connection.stick_to(node);
     }
@@ -33,7 +39,7 @@ public:
     settle();
     operate([this] { return operator_.create_stream(stream_.name, R"(,"num_replicas":3)"); });
     for (int round = 0; round < 3 && world_.fault.empty(); ++round)
-      hand_over(world_.below(2 * shape_.nodes));
+      hand_over(world_.below(2 * shape_.jetstream_nodes));
     operate([this] { return operator_.read_all(stream_); });
     check_order();
     for (size_t node = 0; node < shape_.nodes; ++node)
@@ -64,22 +70,21 @@ private:
 
   /// Sends without waiting for the PubAcks, but for the last one.
   void publish(size_t node) {
-    simulated_connection& connection = publishers_[node].connection;
-    for (int n = 0; n < 40; ++n) {
-      connection.sleep(world_.up_to(6ms));
-      connection.send(fmt::format("log.{}", node), std::to_string(++sent_.at(node)));
-    }
-    const auto answer = connection.receive();
-    if (!answer || answer->body.find("\"seq\"") == std::string::npos)
-      world_.fail("a publish has failed");
+    const size_t count = 40;
+    sent_ += count;
+    publishers_[node].publish_run(stream_, fmt::format("log.{}", node), count, 6ms);
   }
 
   /// Restarts that node; if there is none, the leader steps down.
   void hand_over(size_t restarted) {
     for (size_t node = 0; node < shape_.nodes; ++node)
-      if (node != restarted) publishers_[node].connection.start([this, node] { publish(node); });
+      if (node != restarted || node >= shape_.jetstream_nodes)
+        publishers_[node].connection.start([this, node] { publish(node); });
     world_.run_until(world_.time + 10ms + world_.up_to(30ms));
-    if (restarted < shape_.nodes) {
+    const bool restarts = restarted < shape_.jetstream_nodes;
+    if (restarts && holds_ && world_.below(2) == 0) {
+      world_.kill(restarted);
+    } else if (restarts) {
       world_.servers[restarted]->finish_streams();
       await([&] { return world_.servers[restarted]->streams.is_finished(); }, "a stop");
       world_.stop(restarted);
@@ -88,26 +93,25 @@ private:
     }
     for (const jetstream_client& one : publishers_)
       await([&one] { return !one.connection.is_busy(); }, "a publisher");
-    if (restarted < shape_.nodes) world_.start(restarted);
+    if (restarts) world_.start(restarted);
     settle();
   }
 
   void check_order() {
-    std::array<size_t, 3> stored{};
-    for (const stream_history::sighting& one : stream_.sightings)
-      if (const size_t next = ++stored.at(std::stoul(one.subject.substr(4)));
-          one.body != std::to_string(next))
-        return world_.fail(fmt::format("{} has {} in place of {}", one.subject, one.body, next));
-    if (stored != sent_) world_.fail("the last publishes are missing");
+    for (const auto& [body, write] : stream_.writes)
+      if (!write.was_answered) return world_.fail("a publish has failed: " + body.substr(0, 8));
+    world_.fail(check_history(stream_));
+    if (stream_.remaining.size() != sent_) world_.fail("publishes are missing or doubled");
   }
 
-  const jetstream_shape shape_{.nodes = 3, .jetstream_nodes = 3, .replicas = 3};
+  const bool holds_;
+  const jetstream_shape shape_{.nodes = holds_ ? 4U : 3U, .jetstream_nodes = 3, .replicas = 3};
   cluster_simulation world_;
   client_commons commons_{world_};
   std::deque<jetstream_client> publishers_;
-  jetstream_client operator_{commons_, 3, 3s, false};
+  jetstream_client operator_{commons_, 4, 3s, false};
   stream_history stream_{.name = "log"};
-  std::array<size_t, 3> sent_{};
+  size_t sent_ = 0;
 };
 
 } // namespace
@@ -118,7 +122,7 @@ TEST_CASE("simulated JetStream: a handover keeps each publish and its order",
   const seed_search search("JETSTREAM", TROUPE_SIM_SEEDS / 4);
   for (uint64_t seed = search.first; seed <= search.last; ++seed) {
     INFO("JETSTREAM_SEED=" << seed);
-    CHECK(handover_run(actors.sys, seed, search.only != 0).run() == "");
+    CHECK(handover_run(actors.sys, seed, seed % 4 != 0, search.only != 0).run() == "");
   }
 }
 
@@ -127,7 +131,7 @@ TEST_CASE("simulated JetStream: a handover without its relay loses publishes", "
   jetstream::rules_in_force.relays_messages = false;
   std::string found;
   for (uint64_t seed = 1; seed <= 10 && found.empty(); ++seed)
-    found = handover_run(actors.sys, seed, false).run();
+    found = handover_run(actors.sys, seed, false, false).run();
   jetstream::rules_in_force = {};
   CHECK(found != "");
 }

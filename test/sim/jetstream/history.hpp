@@ -28,6 +28,8 @@ struct stream_history {
     bool has_id = false;
     bool was_answered = false;
     bool has_failed_compare = false;
+    /// Not 0: it was sent once and without an id, on the same connection as the others of this run.
+    moment run = 0;
   };
   /// A PubAck, a read or a delivery has shown a message.
   struct sighting {

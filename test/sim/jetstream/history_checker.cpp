@@ -29,6 +29,7 @@ public:
     for (const stream_history::sequence_read& read : h_.sequence_reads)
       check_sequence_read(read);
     check_consumer();
+    check_runs();
     return violation_;
   }
 
@@ -78,6 +79,17 @@ private:
         before = std::max(before, read.sequence);
     require(before == *write.expected, "a compare-and-set has overwritten another value",
             seen.sequence);
+  }
+
+  void check_runs() {
+    std::map<moment, moment> latest; // by run
+    for (const auto& [sequence, seen] : messages_) {
+      const auto write = h_.writes.find(seen->body);
+      if (write == h_.writes.end() || write->second.run == 0) continue;
+      const moment sent = write->second.began;
+      require(std::exchange(latest[write->second.run], sent) < sent,
+              "the publishes of one connection are out of order", sequence);
+    }
   }
 
   void check_last_read(const stream_history::last_read& read) {

@@ -55,6 +55,14 @@ TEST_CASE("history checker: a sequence has one message, and a message one", "[je
   CHECK(verdict_on(h) == "a message was stored twice");
 }
 
+TEST_CASE("history checker: the publishes of one connection keep their order", "[jetstream]") {
+  stream_history h = two_messages();
+  h.sightings = {{1, "a", "two", 25}, {2, "a", "one", 30}};
+  CHECK(verdict_on(h) == "");
+  h.writes["one"].run = h.writes["two"].run = 10;
+  CHECK(verdict_on(h) == "the publishes of one connection are out of order");
+}
+
 TEST_CASE("history checker: writes follow real time and their expectations", "[jetstream]") {
   stream_history h = two_messages();
   h.writes["two"].expected = 1;

@@ -168,6 +168,26 @@ void jetstream_client::repeat_publish(stream_history& stream) {
     send_write(stream, body, "Nats-Msg-Id: " + body.substr(0, body.find('-')));
 }
 
+void jetstream_client::publish_run(stream_history& stream, const std::string& subject, size_t count,
+                                   nanos longest_pause) {
+  moment run = 0;
+  for (size_t used = 0; count > 0; --count) {
+    connection.sleep(world_.up_to(longest_pause));
+    const std::string body = add_write(stream, subject);
+    connection.send(subject, body);
+    if (std::exchange(used, connection.connections()) != connection.connections())
+      run = commons_.clock;
+    if (commons_.holds_publishes()) stream.writes.at(body).run = run;
+    connection.watch_answer([this, &stream, subject, body](const received_message& got) {
+      if (!got.body.starts_with(R"({"stream")")) return;
+      stream.writes.at(body).was_answered = true;
+      const uint64_t sequence = std::stoull(got.body.substr(got.body.rfind(':') + 1));
+      stream.sightings.push_back({sequence, subject, body, ++commons_.clock});
+    });
+  }
+  connection.receive();
+}
+
 void jetstream_client::compare_and_set(stream_history& stream, const std::string& subject,
                                        uint64_t expected) {
   const std::string body = add_write(stream, subject);

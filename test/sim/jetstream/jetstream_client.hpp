@@ -21,6 +21,8 @@ struct client_commons {
   moment clock = 0;
   uint64_t writes = 0;
   json_reader reader{};
+  /// At level 1 only timers keep the order of a run.
+  std::function<bool()> holds_publishes = [] { return true; };
 };
 
 class jetstream_client {
@@ -44,6 +46,9 @@ public:
   bool publish(stream_history& stream, const std::string& subject, size_t attempts);
   /// Sends a message of `publish` again that any client has seen, however long ago.
   void repeat_publish(stream_history& stream);
+  /// New messages without ids, one after the other without waiting for their PubAcks.
+  void publish_run(stream_history& stream, const std::string& subject, size_t count,
+                   nanos longest_pause);
   void compare_and_set(stream_history& stream, const std::string& subject, uint64_t expected);
 
   /// The sequence; 0 if the subject has no message.

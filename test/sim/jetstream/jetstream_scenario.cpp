@@ -225,6 +225,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   const jetstream_shape survivable = shape_for_faults(shape);
   fault_injector faults(world, survivable);
   release_operator releases(world, faults, shape);
+  clients.expect_order_if([&releases] { return releases.holds_publishes(); });
   faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
   watch_logs(world, faults, shape.changes == member_changes::server_removal);
   for (size_t node = 0; node < shape.nodes; ++node)

@@ -1,5 +1,6 @@
 #include "test/sim/jetstream/release_operator.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -20,6 +21,7 @@ release_operator::release_operator(cluster_simulation& world, fault_injector& fa
   if (is_raised_) ++world.paths[rare_path::founded_at_next_level];
   else last_node_ = world.below(shape.nodes);
   if (world.below(2) == 0) older_ = &first_release;
+  if (!is_raised_ && older_ == &first_release) holds_from_ = nanos::max();
   for (simulated_host& host : world.hosts)
     host.release =
         is_raised_ || (host.node != last_node_ && world.below(2) == 0) ? &next_release : older_;
@@ -67,6 +69,7 @@ void release_operator::order_upgrade() {
   if (server == nullptr || &server->process.release != &next_release) return;
   const auto done = [this](const result<std::string>& how) {
     if (how && last_node_) world_.fail("an upgrade has passed over an older member: " + *how);
+    if (how) holds_from_ = std::min<nanos>(holds_from_, world_.time + 1200ms);
     if (how) is_raised_ = true;
     else if (how.error().context.find(" runs ") != std::string::npos)
       ++world_.paths[rare_path::refused_upgrade];

@@ -127,6 +127,7 @@ void simulated_connection::on_answer(size_t to, std::optional<received_message> 
                    answer ? fmt::format("#{} got {} {}", to, answer->reply,
                                         answer->is_status ? "a status" : answer->body)
                           : fmt::format("#{} has no responders", to));
+    if (answer && requests_[to].watcher) requests_[to].watcher(*answer);
     if (to + 1 != requests_.size()) return;
     answers_.push_back(answer);
     if (is_receiving_) program_->resume();

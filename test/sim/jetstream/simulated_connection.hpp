@@ -41,12 +41,19 @@ public:
             size_t most_answers = 1);
   /// The next answer to the latest `send`. Nothing: a timeout, no responders or no server.
   std::optional<received_message> receive();
+  /// Hears the answer to the latest `send`, also after further ones. Not part of the program.
+  void watch_answer(std::function<void(const received_message&)> take) {
+    requests_.back().watcher = std::move(take);
+  }
+  /// Rises with each reconnect.
+  size_t connections() const { return places_.size(); }
 
 private:
   struct request {
     std::string subject;
     size_t answers_left = 0;
     size_t elections_before = 0, expiries = 0;
+    std::function<void(const received_message&)> watcher{};
   };
 
   bool connect();

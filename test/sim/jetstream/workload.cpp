@@ -166,6 +166,8 @@ uint64_t workload::known_sequence(const stream_history& stream) {
 void workload::operate(jetstream_client& client, size_t role) {
   if (shape_.has_options && role >= producer && role <= other_worker) {
     operate_on_jobs(client);
+  } else if (role == other_log_writer && world_.below(2) == 0) {
+    client.publish_run(log_, subject_in(log_), 2 + world_.below(6), world_.up_to(40ms));
   } else if (role == log_writer || role == other_log_writer || role == producer) {
     stream_history& stream = role == producer ? queue_ : log_;
     client.publish(stream, subject_in(stream), publish_attempts);

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -81,27 +80,6 @@ func consume(from jetstream.Consumer) {
 	}
 }
 
-// hasObject accepts chunks in another order: the library repeats one that found no leader, behind the later ones.
-func (s *scene) hasObject(name string, want []byte) bool {
-	got, err := s.objects.GetBytes(forEver, name)
-	if !errors.Is(err, jetstream.ErrDigestMismatch) {
-		return bytes.Equal(must(got, err), want)
-	}
-	info, stream := must(s.objects.GetInfo(forEver, name)), must(s.js.Stream(forEver, "OBJ_go"))
-	var chunks [][]byte
-	for next := uint64(1); len(chunks) < int(info.Chunks); {
-		chunk := must(stream.GetMsg(forEver, next, jetstream.WithGetMsgSubject("$O.go.C."+info.NUID)))
-		chunks, next = append(chunks, chunk.Data), chunk.Sequence+1
-	}
-	wanted := slices.Collect(slices.Chunk(want, int(info.Opts.ChunkSize)))
-	if slices.EqualFunc(chunks, wanted, bytes.Equal) {
-		return false // the order does not explain it
-	}
-	slices.SortFunc(chunks, bytes.Compare)
-	slices.SortFunc(wanted, bytes.Compare)
-	return slices.EqualFunc(chunks, wanted, bytes.Equal)
-}
-
 // start leaves each Consume on its defaults: only the new leader's status makes it ask again before 30 s are over.
 func (s *scene) start(replicas int) {
 	stream := must(s.js.CreateStream(forEver, jetstream.StreamConfig{Name: "go", Replicas: replicas}))
@@ -159,7 +137,7 @@ func (s *scene) stop() {
 		if string(must(s.keys.Get(forEver, "k"+n)).Value()) != n {
 			log.Fatal("the key has another value: k", n)
 		}
-		if count%objectEvery == 0 && !s.hasObject("o"+n, content(n)) {
+		if count%objectEvery == 0 && !bytes.Equal(must(s.objects.GetBytes(forEver, "o"+n)), content(n)) {
 			log.Fatal("the object has another content: o", n)
 		}
 	}

@@ -1,0 +1,147 @@
+"""Publishes wait for the next leader: none fails, none is stored twice, and each connection's order holds."""
+
+import json
+import signal
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+from harness.client import pub
+from harness.jetstream_accounts import code
+from harness.jetstream_cluster import Node
+from harness.member_case import MemberCase
+from harness.regions import ACCOUNTS, RegionCase
+from harness.replica_case import Caller, ReplicaCase
+from harness.server import wait_until
+
+WINDOW = 10
+
+
+class Steady(ReplicaCase):
+    def publish(self, a: Caller, stored: list[int], done: threading.Event) -> None:
+        """Keeps a window of publishes without ids under way, and repeats none."""
+        sent = 0
+        while not done.wait(0.002) or len(stored) < sent:
+            if not done.is_set() and sent - len(stored) < WINDOW:
+                a.c.send(pub("s.a", "x", f"{a.inbox}.{sent}"))
+                sent += 1
+                continue
+            op = a.c.read_op()
+            self.assertIn(f" {a.inbox}.{len(stored)} ".encode(), op)
+            self.assertIn(b'{"stream":"S"', op)
+            stored.append(json.loads(a.parts(op)[1])["seq"])
+
+    def publish_during(self, clients: list[Node], *steps: Callable[[], object]) -> None:
+        done, stored = threading.Event(), [[] for _ in clients]
+        for node in clients:
+            before = self.at(node).store("s.a")
+        with ThreadPoolExecutor(len(clients)) as pool:
+            running = [pool.submit(self.publish, Caller(self, node.server, **self.login), own, done) for node, own in zip(clients, stored, strict=True)]
+            try:
+                for step in (*steps, done.set):
+                    for own, one in zip(stored, running, strict=True):
+                        goal = len(own) + WINDOW + 1
+                        wait_until(lambda own=own, one=one, goal=goal: len(own) > goal or one.done(), "PubAcks")
+                    step()
+            finally:
+                done.set()
+            for one in running:
+                one.result()
+        for own in stored:
+            self.assertTrue(own == sorted(own), "a publisher's messages were reordered")
+        expected = list(range(before + 1, self.at(clients[0]).store("s.a")))
+        self.assertTrue(sorted(seq for own in stored for seq in own) == expected, "a message was lost or stored twice")
+
+
+class OneCluster(Steady, MemberCase):
+    def test_a_killed_leader(self) -> None:
+        self.begin("", "", "")
+        leader = self.stream()
+        self.await_current()
+        self.publish_during(self.others(leader), leader.kill)
+
+    def test_a_paused_leader_also_for_its_own_clients(self) -> None:
+        nodes = self.begin("", "", "")
+        leader = self.stream()
+        self.await_current()
+
+        def pause() -> None:
+            leader.server.signal(signal.SIGSTOP)
+            wait_until(lambda: self.leader(via=self.others(leader)[0]) is not leader, "another leader")
+            leader.server.signal(signal.SIGCONT)
+
+        self.publish_during(nodes, pause)
+
+    def test_scaling_from_and_to_one_replica(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream(replicas=1)
+        self.publish_during(nodes, *[lambda n=n: (self.update(num_replicas=n), self.settled(n)) for n in (3, 1)])
+
+    def test_a_fast_batch_goes_on_after_scaling(self) -> None:
+        self.begin("", "", "")
+        fast = Caller(self, self.stream(replicas=1, allow_batched=True).server, **self.login).c
+        fast.send("SUB fast.> 9\r\n").send(pub("s.a", "x", "fast.b.10.fail.1.0.$FI")).read_op()
+        self.update(num_replicas=3)
+        self.assertIn(b'"count":2', fast.send(pub("s.a", "x", "fast.b.10.fail.2.2.$FI")).read_op())
+
+    def test_a_pull_during_the_election(self) -> None:
+        self.begin("", "", "")
+        leader = self.stream()
+        entry, other = self.others(leader)
+        a = self.at(entry)
+        a.consumer()
+        a.store("s.a", "job")
+        self.await_current()
+        other.server.signal(signal.SIGSTOP)
+        leader.kill()
+        wait_until(lambda: leader.name not in {r["remote_name"] for r in entry.server.json("/routez")["routes"]}, "closed routes")
+        a.c.send(pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1", a.inbox + ".pull")).fence()
+        other.server.signal(signal.SIGCONT)
+        self.assertEqual(a.parts(a.c.read_op())[1], b"job")
+
+    def test_subjects_that_are_gone_have_no_responders_at_once(self) -> None:
+        nodes = self.begin("", "", "")
+        for replicas in 1, 3:
+            self.stream(replicas=replicas)
+            self.a.store("s.a")
+            self.update(subjects=["t.>"])
+            self.assertEqual(self.a.store("t.a"), 2)
+            self.assertTrue(self.a.has_no_responders("s.a"))
+            self.assertTrue(self.at(nodes[1]).api("STREAM.DELETE.S")["success"])
+            self.assertTrue(self.at(nodes[1]).has_no_responders("t.a"))
+
+    def test_a_long_outage_fails_the_put_of_an_object(self) -> None:
+        entry, *others = self.begin("", "", "")
+        self.a.create("S", subjects=["$O.B.C.>"], num_replicas=3)
+        self.lead(others[0])
+        self.a.store("$O.B.C.first")
+        self.kill(*others)
+        self.a.c.send(pub("$O.B.C.first", "unanswered"))
+        self.assertEqual(code(self.a.publish("$O.B.C.first")), 10008)
+        wait_until(lambda: "handover_failed" in entry.problems(), "the problem")
+        entry.server.wait_log("no leader of the stream has confirmed")
+        self.assertTrue(self.a.has_no_responders("$O.B.C.second"))
+        self.cluster.start(*others)
+        self.assertEqual(self.a.store("$O.B.C.third"), 2)
+        self.assertIn("put the object again", self.a.publish("$O.B.C.second")["error"]["description"])
+
+
+class Elsewhere(Steady, RegionCase):
+    def test_clients_of_a_leaf_node_and_of_a_server_without_jetstream(self) -> None:
+        hub, (leaf,) = self.regions(hub=4, edge=1)
+        plain = hub[3]
+        plain.config = leaf.config = ACCOUNTS
+        self.add_leaf([plain], [leaf], "A")
+        plain.start()
+        leaf.start()
+        self.start_regions(hub[:3])
+        self.make(hub[0], "S")
+        self.publish_during([leaf, plain], lambda: self.lead(hub[1]), lambda: self.lead(hub[2]), hub[2].kill)
+
+    def test_a_move_across_gateways(self) -> None:
+        east, west = self.regions(east=3, west=3)
+        self.add_gateways(east, west)
+        self.start_regions(east, west)
+        self.make(east[0], "S")
+        self.between(east, west, "delay", 0.03)
+        self.publish_during([east[0], west[0]], lambda: self.send_to(self.at(east[0]), "S", west))
