@@ -22,7 +22,7 @@ result<void> drop_forked_entries(raft::log_writer& log, raft::group_id group) {
 result<void> complete_forked_files(node_storage& node, raft::group_id group,
                                    storage::store_options options) {
   options.on_lost = nullptr;
-  auto files = group_files::open(*node.disk, options, true);
+  auto files = group_files::open(*node.disk, options, true, {}); // this copy needs no ids
   if (!files) return files.error();
   return files->apply_log(*node.log, group);
 }
