@@ -18,7 +18,7 @@ stream_seq highest_sequence(const std::vector<stored_id>& ids) {
   return ids.empty() ? stream_seq{} : std::ranges::max(ids, {}, &stored_id::sequence).sequence;
 }
 
-result<void> unless_no_space(const result<void>& how) {
+result<void> despite_full_disk(const result<void>& how) {
   return is_no_space(how) ? result<void>{} : how;
 }
 
@@ -109,7 +109,7 @@ result<void> id_files::write_all() {
   return {};
 }
 
-result<void> id_files::create() { return unless_no_space(write_latest(head_path(), true)); }
+result<void> id_files::create() { return despite_full_disk(write_latest(head_path(), true)); }
 
 result<void> id_files::save(const id_save& order) {
   const auto goes = [&](stream_seq at) { return order.replaces_all || at <= order.forgotten; };
@@ -123,13 +123,13 @@ result<void> id_files::save(const id_save& order) {
   if (order.ids.empty()) return {};
   const auto renamed = files_.system->rename(head_path(), partial_path());
   if (!renamed)
-    return renamed.error().code == errc::not_found ? result<void>{} : unless_no_space(renamed);
+    return renamed.error().code == errc::not_found ? result<void>{} : despite_full_disk(renamed);
   obsolete_.push_back(partial_path());
-  return unless_no_space(files_.system->sync_directory(files_.directory));
+  return despite_full_disk(files_.system->sync_directory(files_.directory));
 }
 
 result<void> id_files::catch_up() {
-  return is_behind_ ? unless_no_space(write_all()) : result<void>{};
+  return is_behind_ ? despite_full_disk(write_all()) : result<void>{};
 }
 
 } // namespace troupe::storage
