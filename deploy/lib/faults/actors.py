@@ -70,7 +70,7 @@ class Actors:
             before = self.await_rows(name)
             self.inject(name)
             try:
-                row = wait_until(partial(self.outcome, name, before), "the restart", RESTART_SECONDS)
+                row = wait_until(partial(self.outcome, name, before), "the restart", RESTART_SECONDS)[0]
             except Timeout:
                 raise Unsupervised(f"{RESTART_SECONDS} s after failure {done}, /actorz shows neither a restart nor that it is offline") from None
             if row.state == "stopped":
@@ -94,10 +94,10 @@ class Actors:
         except Timeout:
             raise Unsupervised(f"no {self.kind} has run for {RESTART_SECONDS} s") from None
 
-    def outcome(self, name: str, before: list[Row]) -> Row | None:
+    def outcome(self, name: str, before: list[Row]) -> list[Row]:
         if not self.node.alive():
-            return Row(name, "stopped", 0, "")
-        return next((row for row in self.rows(name) if REASON in row.error and row.state in ("running", "failed") and row not in before), None)
+            return [Row(name, "stopped", 0, "")]
+        return [row for row in self.rows(name) if REASON in row.error and row.state in ("running", "failed") and row not in before]
 
     def stopped(self, failures: int, restarts: int) -> str:
         code = self.node.process and self.node.process.child and self.node.process.child.wait()
