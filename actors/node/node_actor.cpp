@@ -8,6 +8,7 @@
 #include <csignal>
 #include <exception>
 #include <random>
+#include <thread>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
@@ -85,6 +86,12 @@ void node_actor::on_exit() {
     log::fatal("The node failed: {}, stopping", system().render(fail_state()));
     state_ = state::stopped;
     exit_code_ = 1;
+    // Streams need their shards to finish, and this actor gets no further message.
+    while (parts_.jetstream && !parts_.jetstream->is_finished()) {
+      parts_.jetstream->finish();
+      yield_until([this] { return parts_.jetstream->is_finished(); });
+      std::this_thread::sleep_for(stop_check_every);
+    }
     release_children();
   }
   essential_.clear();

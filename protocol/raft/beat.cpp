@@ -18,7 +18,7 @@ struct beat_document {
   std::int64_t memory_room = 0, disk_room = 0;
   std::vector<std::uint64_t> hears;
   // The beats of release 0.1.0 lack these.
-  bool is_memory_full = false, is_disk_full = false;
+  bool is_memory_full = false, is_disk_full = false, is_meta_offline = false;
   std::string release = "0.1.0";
   level_number domain_level = first_level;
   std::uint64_t run = 0, frames = 0;
@@ -88,6 +88,7 @@ struct json_record<beat_document> {
       field_if<&beat_document::disk_room>("disk_room"),
       field_if<&beat_document::is_memory_full>("memory_full"),
       field_if<&beat_document::is_disk_full>("disk_full"),
+      field_if<&beat_document::is_meta_offline>("meta_offline"),
       field_if<&beat_document::hears>("hears"),
       field_if<&beat_document::run>("run"),
       field_if<&beat_document::frames>("frames"),
@@ -121,6 +122,7 @@ std::string write_beat(const beat& from) {
                     .hears = {},
                     .is_memory_full = from.facts.is_memory_full,
                     .is_disk_full = from.facts.is_disk_full,
+                    .is_meta_offline = from.facts.is_meta_offline,
                     .release = from.release,
                     .domain_level = from.facts.domain_level};
   for (const incarnation peer : from.hears)
@@ -162,6 +164,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   if (!read_store_marks(in, out)) return std::nullopt;
   out.facts.is_memory_full = in.is_memory_full;
   out.facts.is_disk_full = in.is_disk_full;
+  out.facts.is_meta_offline = in.is_meta_offline;
   out.clock = clock_of(in);
   return out;
 }

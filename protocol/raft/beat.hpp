@@ -29,6 +29,8 @@ struct node_facts {
   level_number domain_level = first_level;     // at which it writes
   /// At its limit: it takes no new replicas of that kind.
   bool is_memory_full = false, is_disk_full = false;
+  /// Its member of the meta group has failed for good, so it follows no change of the catalog.
+  bool is_meta_offline = false;
   bool operator==(const node_facts&) const = default;
 };
 

@@ -114,7 +114,7 @@ TEST_CASE("bytes: the marks of stores, in the file `peers` and in a beat", "[byt
 // A beat may gain members, so only the reader is fixed.
 TEST_CASE("bytes: a beat of level 1 is read", "[bytes]") {
   for (const std::string on :
-       {"fit", "leaving", "has_streams", "outpost", "memory_full", "disk_full"}) {
+       {"fit", "leaving", "has_streams", "outpost", "memory_full", "disk_full", "meta_offline"}) {
     INFO(on);
     const auto read = read_beat(R"({"level":1,"node":2,"start":3,"reactors":4,"name":"n",)"
                                 R"("cluster":"c","tags":["a","b"],"domain":5,"memory_room":-1,)"
@@ -135,6 +135,7 @@ TEST_CASE("bytes: a beat of level 1 is read", "[bytes]") {
     CHECK(read->facts.is_outpost == (on == "outpost"));
     CHECK(read->facts.is_memory_full == (on == "memory_full"));
     CHECK(read->facts.is_disk_full == (on == "disk_full"));
+    CHECK(read->facts.is_meta_offline == (on == "meta_offline"));
     CHECK(read->facts.memory_room == -1);
     CHECK(read->facts.disk_room == 6);
     CHECK(read->hears == std::vector{incarnation{7}, incarnation{8}});

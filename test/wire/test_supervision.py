@@ -144,7 +144,7 @@ class OneNode(TlsCase):
         gateways = f'gateways: [{{name: w, url: "nats://{west}"}}, {{name: e, url: "nats://{east}"}}]'
         for kind, there, here in (
                 ("leaf", f'leafnodes {{ listen: "{port}" }}', f'leafnodes {{ remotes: [{{url: "nats://{port}"}}] }}'),
-                ("gateway", f'gateway {{ name: w, listen: "{west}", {gateways} }}', f'gateway {{ name: e, listen: "{east}", {gateways} }}')):
+                ("outbound gateway", f'gateway {{ name: w, listen: "{west}", {gateways} }}', f'gateway {{ name: e, listen: "{east}", {gateways} }}')):
             self.start(config=there)
             server = self.start(FLAG, config=here, monitor=True)
             fail(server, "link", port if kind == "leaf" else west)
@@ -243,6 +243,7 @@ class Streams(ReplicaCase):
         self.cluster.await_health(self.others(node))
         for n in range(3):
             self.at(self.others(node)[0]).create(f"U{n}", subjects=[f"u{n}"])
+        self.at(self.others(node)[0]).create("V", num_replicas=3)
         fail(node.server, "link")
         await_row(node.server, "route", 1)
 

@@ -233,6 +233,8 @@ void meta_actor::on_failure(const std::string& reason) {
   reconciler_.reset();
   meta_.reset();
   open_at_ = restarts ? home().now() + open_again_after : nanos::max();
+  own_.is_meta_offline = !restarts;
+  if (!restarts) context_.tools.network->set_facts(own_);
   report();
 }
 
@@ -338,6 +340,7 @@ raft::node_facts meta_actor::own_facts() const {
   own.disk_room = local.usage->disk.limit;
   own.is_memory_full = local.usage->memory.is_exceeded();
   own.is_disk_full = is_disk_full();
+  own.is_meta_offline = open_at_ == nanos::max();
   own.has_streams =
       (meta_ && !meta_->catalog().accounts().empty()) || local.has_streams_of(domain_);
   return own;
@@ -389,7 +392,7 @@ domain_view meta_actor::view_of() {
   add(context_.port.self(), own_, true, own_release().level, own_release().version);
   for (const raft::peer_state& peer : context_.port.peers()) {
     if (peer.facts.domain == domain_)
-      add(peer.id, peer.facts, peer.is_up, peer.level, peer.release);
+      add(peer.id, peer.facts, peer.is_up && !peer.facts.is_meta_offline, peer.level, peer.release);
     else if (peer.is_up && peer.facts.domain == raft::domain_id{} && !is_beyond_leaf(peer.facts)
              && peer.level >= view.level)
       view.joining.push_back(peer.id);

@@ -265,6 +265,7 @@ void stream_actor::fail(const std::exception_ptr& why) {
   // A group's next leader takes care of the waiting pulls.
   if (consumer_set* consumers = service_.consumers(); consumers != nullptr && !setup_.group) {
     try {
+      consumers->end_requests(pull_statuses::leadership_change);
       bus_.flush_notices();
     } catch (const std::exception& e) {
       log::error("{} cannot end its waiting pulls: {}", label_of(setup_), e.what());

@@ -2,7 +2,7 @@
 
 import subprocess
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
@@ -15,8 +15,10 @@ from .text import Problem, count, plain
 FLAG = "--allow_actor_failures"
 REASON = "injected by troupe fail"
 RESTART_SECONDS = 20
+# Links whose losses /actorz counts, and what their numbers are called. An edge has only the last kind.
+LINKS = {"route": "rid", "outbound gateway": "gid", "leaf": "lid"}
 # The rows of /actorz that show such a failure. A connection is not restarted: its hub has the error.
-ROWS = {"stream": ("stream",), "consumer": ("consumer",), "meta": ("meta",), "link": ("route", "gateway", "leaf"),
+ROWS = {"stream": ("stream",), "consumer": ("consumer",), "meta": ("meta",), "link": tuple(LINKS),
         "listener": ("listener",), "connection": ("clients",)}
 ACTORS = tuple(ROWS)
 
@@ -31,13 +33,15 @@ class Row:
     state: str
     restarts: int
     error: str
+    link: str = field(default="", compare=False)  # such as rid:7
 
 
 def rows_below(actor: dict[str, Any], kind: str) -> Iterator[Row]:
     for child in actor.get("children", []):
         if child["kind"] in ROWS[kind]:
             name = f"{actor['name']} > {child['name']}" if kind == "consumer" else child["name"]
-            yield Row(name, child["state"], child["restarts"], child.get("last_error", ""))
+            link = f"{LINKS[child['kind']]}:{child['rid']}" if "rid" in child else ""
+            yield Row(name, child["state"], child["restarts"], child.get("last_error", ""), link)
         yield from rows_below(child, kind)
 
 
@@ -68,7 +72,7 @@ class Actors:
     def fail_one(self, name: str, times: int) -> str:
         for done in range(1, times + 1):
             before = self.await_rows(name)
-            self.inject(name)
+            self.inject(name or next((row.link for word in LINKS.values() for row in before if row.link.startswith(word)), ""))
             try:
                 row = wait_until(partial(self.outcome, name, before), "the restart", RESTART_SECONDS)[0]
             except Timeout:
