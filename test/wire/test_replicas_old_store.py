@@ -40,7 +40,7 @@ class OldStore(ReplicaCase):
         restored.start()
         restored.server.wait_log(f'{OLD}: "n1" has seen')
         wait_until(lambda: "old_store" in restored.problems(), "the problem")
-        away.server.wait_log("has NO quorum")
+        wait_until(lambda: [one.get("in_doubt") for one in restored.server.json("/actorz")["raft"]["groups"]] == [True] * 2, "the doubt")
         self.cluster.start(first)
         self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"pay 10"}] * 3)
         restored.stop()
