@@ -35,6 +35,15 @@ core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   return core;
 }
 
+bool is_sole_voter(const group_member& member) {
+  return member.members().voters.size() == 1 && member.members().is_voter(member.self());
+}
+
+bool is_established_append(const raft_message& message) {
+  const auto* append = std::get_if<append_request>(&message.body);
+  return append != nullptr && append->is_established;
+}
+
 } // namespace
 
 struct group_member::return_path {
@@ -48,6 +57,7 @@ group_member::group_member(member_setup setup, member_calls calls)
       return_path_(std::make_shared<return_path>(return_path{std::move(calls.courier), this})),
       core_(core_setup_of(setup, wake_from_any_thread()), now()),
       timer_([](void* self, nanos) { static_cast<group_member*>(self)->wake_(); }, this) {
+  if (lineage_ != nullptr && is_sole_voter(*this)) lineage_->on_sole_voter(group_);
   port_.attach(group_, *this);
   wake_soon();
 }
@@ -143,8 +153,11 @@ bool group_member::on_message(node_id from, std::string_view body) {
   check_lineage();
   if (core_.ignores(from) || disputes_.ignores(from, *message, now())) return true;
   if (const auto* note = std::get_if<owner_note>(&message->body)) keep_note(from, note->body);
+  else if (is_sole_voter(*this) && is_established_append(*message) && lineage_ != nullptr
+           && lineage_->is_old_sole_voter(group_))
+    on_fork("it was the only voter, and the group has grown since");
   else if (core_.is_contradicted_by(from, *message))
-    on_contradiction(from, std::get<append_request>(message->body).is_established);
+    on_contradiction(from, is_established_append(*message));
   else if (!core_.on_message(from, std::move(*message), now())) return false;
   wake_();
   return true;

@@ -43,7 +43,9 @@ public:
   /// shows its age, in case it crashes before.
   void fill(beat& own, std::uint64_t frames) const;
 
-  bool must_doubt(group_id group) const { return is_old_ && unsettled_.contains(group); }
+  bool is_old() const { return is_old_; }
+  bool is_unsettled(group_id group) const { return unsettled_.contains(group); }
+  bool must_doubt(group_id group) const { return is_old_ && is_unsettled(group); }
   /// The group has caught up with a leader, or its doubt is durable.
   void settle(group_id group);
 

@@ -115,10 +115,21 @@ void store_lineage::settle(group_id group) {
   core_.settle(group);
 }
 
+void store_lineage::on_sole_voter(group_id group) {
+  const std::lock_guard lock(mutex_);
+  if (core_.is_unsettled(group)) sole_voters_.insert(group);
+}
+
+bool store_lineage::is_old_sole_voter(group_id group) const {
+  const std::lock_guard lock(mutex_);
+  return core_.is_old() && sole_voters_.contains(group);
+}
+
 void store_lineage::on_fork(group_id group, const std::string& text) {
   record_old_store("A replica had another history than its group", text);
   const std::lock_guard lock(mutex_);
   forked_.insert(group);
+  sole_voters_.erase(group);
 }
 
 bool store_lineage::has_forked(group_id group) const {

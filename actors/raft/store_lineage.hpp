@@ -33,6 +33,9 @@ public:
 
   bool must_doubt(group_id group) const;
   void settle(group_id group);
+  /// A member that starts as the only voter elects itself, whatever it has forgotten.
+  void on_sole_voter(group_id group);
+  bool is_old_sole_voter(group_id group) const;
 
   /// `text` goes to /statusz.
   void on_fork(group_id group, const std::string& text);
@@ -47,7 +50,7 @@ private:
   const std::shared_ptr<const log_writer> log_;
   mutable std::mutex mutex_; // of what follows; never held during disk work
   lineage_core core_;
-  std::set<group_id> forked_;
+  std::set<group_id> forked_, sole_voters_;
   std::chrono::nanoseconds save_at_{};
   bool is_saving_ = false, has_failed_ = false;
   wait_pool thread_{1, 16, "raft-peers"};

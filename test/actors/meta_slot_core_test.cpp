@@ -182,6 +182,7 @@ TEST_CASE("slot: the catalog creates, changes, regroups and takes away a replica
   stream.peers = nodes({1, 2, 3});
   stream.moves.group = 20;
   stream.moves.founder = raft::node_id{1};
+  stream.moves.change.origin = nodes({1});
   CHECK(s.run(entry_of(stream, 7), "regroup") == "suspend regroup open_files start: running!");
   CHECK(s.run(entry_of(stream, 7)) == "suspend regroup store_config open_files start: running");
   CHECK(s.shown == "regrouping changing opening");

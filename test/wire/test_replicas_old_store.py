@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from harness.jetstream_cluster import Node
-from harness.replica_case import ReplicaCase
+from harness.replica_case import ON, ReplicaCase
 from harness.server import run_binary, wait_until
 
 OLD = "was started on an old copy of its store"
@@ -69,6 +69,43 @@ class OldStore(ReplicaCase):
         wait_until(lambda: {"old_store", "stream_quarantined"} <= set(first.problems()), "the problems")
         (kept,) = Path(first.store).glob("troupe/quarantine/*/1.seg")
         self.assertIn(b"pay 10", kept.read_bytes())
+
+    def test_a_copy_from_before_a_scaling_founds_no_second_group(self) -> None:
+        nodes = self.form()
+        founder = self.stream(replicas=1)
+        self.at(founder).store("s.a", "one")
+        founder.stop()
+        old = self.copy(founder)
+        self.cluster.start(founder)
+        self.scale_up_and_return(founder, old)
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"two"}] * 3)
+
+    def test_a_copy_of_the_only_voter_gives_way(self) -> None:
+        founder, *later = nodes = self.plan([ON] * 3)
+        founder.start()
+        self.assertEqual(run_binary("cluster", "found", str(founder.server.pid)).returncode, 0)
+        self.cluster.await_health()
+        self.stream(replicas=1)
+        self.at(founder).store("s.a", "one")
+        founder.stop()
+        old = self.copy(founder)
+        self.cluster.start()
+        wait_until(lambda: later[0].meta()["cluster_size"] == 3, "three voters")
+        self.scale_up_and_return(founder, old)
+        self.assertIn("it was the only voter", founder.server.log())
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"two"}] * 3)
+
+    def scale_up_and_return(self, founder: Node, old: str) -> None:
+        a = self.at(self.others(founder)[0])
+        self.assertNotIn("error", a.insist("$JS.API.STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3}))
+        wait_until(lambda: len(self.group().get("replicas", [])) == 2 and "desired" not in self.group(), "three replicas")
+        founder.stop()
+        self.cluster.await_health()
+        a.store("s.a", "two")
+        put_back(old, founder)
+        founder.start()
+        founder.server.wait_log("the stream has gone on without this replica")
+        self.cluster.await_health()
 
     def test_a_copy_of_a_peer_stays_out(self) -> None:
         _, peer, newcomer = self.begin()

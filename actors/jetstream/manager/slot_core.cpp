@@ -13,8 +13,10 @@ namespace {
 std::string_view reason_to_quarantine(const local_stream& local, const stream_assignment& stream,
                                       raft::node_id self) {
   if (local.id() != stream.id) return "the cluster has another stream of that name";
-  const bool fits =
-      local.meta.group == stream.group() || stream.group() == 0 || stream.moves.founder == self;
+  // Later the founder lacks the group only on an old copy of its store, and must not begin it
+  // again.
+  const bool founds = stream.moves.founder == self && stream.moves.change.origin.size() == 1;
+  const bool fits = local.meta.group == stream.group() || stream.group() == 0 || founds;
   return fits && has_node(stream.peers, self) ? "" : "the stream has gone on without this replica";
 }
 
