@@ -48,9 +48,8 @@ public:
 
   bool has_rivals() const { return !rivals_.empty(); }
   /// The member is current with this leader.
-  void on_current(node_id leader, time now) {
-    if (!rivals_.contains(leader))
-      std::erase_if(rivals_, [now](const auto& rival) { return now >= rival.second; });
+  void on_current(node_id leader) {
+    if (!rivals_.contains(leader)) rivals_.clear();
   }
 
 private:

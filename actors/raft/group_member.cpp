@@ -82,7 +82,7 @@ void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }
 void group_member::advance() {
   if (!failure_.empty()) return;
   if (level() >= unique_terms.since) core_.use_unique_terms();
-  if (disputes_.has_rivals() && is_current()) disputes_.on_current(leader(), now());
+  if (disputes_.has_rivals() && is_current()) disputes_.on_current(leader());
   check_lineage();
   core_effects effects = core_.flush(now());
   for (storage::log_write& what : effects.writes)

@@ -97,7 +97,9 @@ TEST_CASE("dispute: a member yields to a quorum, and to a rival only at last", "
   CHECK(core.on_contradiction(rival, {true, true, true}, {}) == refuse);
   CHECK(core.on_contradiction(rival, {}, later) == refuse);
   CHECK(core.on_contradiction(rival, {.are_voters_up = true}, 2 * later) == yield);
-  core.on_current(node_id{3}, 2 * later);
+  core.on_current(rival);
+  CHECK(core.has_rivals());
+  core.on_current(node_id{3});
   CHECK_FALSE(core.has_rivals());
 }
 

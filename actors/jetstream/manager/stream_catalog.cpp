@@ -23,6 +23,11 @@ observe::stream_status status_of(const stream_entry& stream) {
   out.last_error = stream.last_error;
   out.restarts = stream.restarts.total();
   out.is_replicated = stream.meta.group != 0;
+  if (out.is_replicated && out.restarts > 0
+      && (stream.state == slot_state::closed || stream.state == slot_state::opening)) {
+    out.replica_trouble = "replica is restarting";
+    return out;
+  }
   if (!stream.actor) return out;
   out.write_error = stream.link->write_error();
   stream.link->describe_replica(out);
