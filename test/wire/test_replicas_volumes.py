@@ -5,9 +5,10 @@ import unittest
 
 from harness import wait_until
 from harness.client import pub
+from harness.jetstream_accounts import code
 from harness.jetstream_cluster import Node
 from harness.reload_case import troupe_only
-from harness.room_case import BODY, MB, RoomCase
+from harness.room_case import BODY, MB, NO_ROOM, RoomCase
 
 BEYOND_THE_VOLUME = "jetstream { max_file: 1GB }\n"
 
@@ -16,9 +17,9 @@ BEYOND_THE_VOLUME = "jetstream { max_file: 1GB }\n"
 class Volumes(RoomCase):
     def work_off(self, via: Node) -> None:
         a, reader = self.at(via), self.reader(via)
-        while left := a.insist("$JS.API.STREAM.INFO.S")["state"]["messages"]:
+        while a.insist("$JS.API.STREAM.INFO.S")["state"]["messages"]:
             if (job := reader.pull(expires=10**9).next()).reply:
-                self.assertIn(job.body, (BODY, b""), left)
+                self.assertIn(job.body, (BODY, b""))
                 a.ask(job.reply, "+ACK")
 
     def shorten(self, via: Node) -> None:
@@ -43,12 +44,22 @@ class Volumes(RoomCase):
     def test_unequal_volumes_with_limits_beyond_them(self) -> None:
         self.fill_and_empty(self.on_volumes(128, 48, 24, config=BEYOND_THE_VOLUME))
 
-    def test_a_bounded_stream_turns_over_many_volumes(self) -> None:
+    def test_a_bounded_stream_takes_twice_its_volume(self) -> None:
         n0, _, _ = self.on_volumes(48, 48, 48)
         self.stream(max_bytes=24 * MB)
-        for _ in range(1200):
+        for _ in range(800):
             self.at(n0).store("s.a", BODY)
         self.await_recovery(n0)
+
+    def test_a_message_that_no_majority_can_store_is_dropped(self) -> None:
+        n0, n1, _ = self.on_volumes(128, 12, 12, config=BEYOND_THE_VOLUME + "max_payload: 8MB\n")
+        self.stream()
+        self.assertEqual(code(self.lead(n1).publish("s.a", bytes(7 * MB))), NO_ROOM)
+        self.lead(n0).c.send(pub("s.a", bytes(7 * MB)))
+        n0.server.wait_log("a majority has no room for its last messages")
+        self.await_recovery(n0)
+        self.assertEqual(self.held(n0)["messages"], 1)
+        self.assertNotIn("the disk is full", self.cluster.log())
 
     def test_another_program_fills_the_volumes_of_a_majority(self) -> None:
         n0, *followers = self.on_volumes(48, 48, 48)

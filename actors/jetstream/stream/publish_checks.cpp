@@ -204,8 +204,17 @@ struct publish_checks {
     return {};
   }
 
+  /// A message or batch may be larger than the headroom, and goes to the log and to a segment. The
+  /// gauge counts the messages of this turn only at its end.
+  bool fits_volume() const {
+    const auto& volume = stream.usage.server().volume;
+    return !volume
+           || static_cast<std::int64_t>(2 * (staged_bytes() + bytes()) + store.totals().unwritten)
+                  <= volume->room() + volume->headroom() / 4 * 3;
+  }
+
   objection resources() const {
-    if (stream.disk_is_full || !stream.usage.server_has_room())
+    if (stream.disk_is_full || !stream.usage.server_has_room() || !fits_volume())
       return publish_result::refusal(api_errc::insufficient_resources);
     if (value(store.totals().last) >= UINT64_MAX - 2 - staged_messages())
       return store_failed("the stream has used up its sequences");
