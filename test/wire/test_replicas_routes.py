@@ -26,14 +26,15 @@ class Routes(ReplicaCase):
         self.await_current("BUSY")
         for line in lines:
             line.rate = MB
-        busy.c.send(pub("busy.a", "x" * (MB // 2), busy.inbox) * 24)
+        writer = self.client(leader.server)
+        writer.send(pub("busy.a", "x" * (MB // 2), busy.inbox) * 14)  # more would hold the writer
+        writer.fence()
+        self.assertEqual(a.publish("quiet.a", "")["seq"], 1)
         confirmed = busy.c.read_to_fence()
-        self.assertEqual([a.publish("quiet.a", "")["seq"] for _ in range(2)], [1, 2])
-        confirmed += busy.c.read_to_fence()
-        self.assertLess(len(confirmed), 14)  # one stream may have 15 of them unacked
+        self.assertLess(len(confirmed), 12)
         for line in lines:
             line.rate = 0
-        busy.take(24 - len(confirmed))
+        busy.take(14 - len(confirmed))
 
     def test_streams_take_turns_with_the_smallest_budget_for_catch_ups(self) -> None:
         *_, away = self.form("jetstream { max_outstanding_catchup: 1 }\n")

@@ -35,6 +35,7 @@ class FaultCluster(LocalNodes):
         self.proxies = Proxies(lambda: {node.process.pid: node.name for node in nodes if node.process})
         self.proxied = proxied
         self.down: set[str] = set()
+        self.clocks, self.unsupervised = {}, []
 
     def __enter__(self) -> Self:
         try:
