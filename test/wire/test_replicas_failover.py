@@ -332,7 +332,7 @@ class MissingNodes(LossCase):
         self.kill(*gone)
         last.server.wait_log(f'node "{gone[1]}" is down')
         wait_until(lambda: last.trouble(), "the loss of the quorum")
-        self.assertTrue(a.has_no_responders("s.a"))
+        a.await_no_responders("s.a")
         self.assertEqual(a.store(singles[last].lower() + ".a"), 1)
         calls = {"STREAM.NAMES": "", "STREAM.CREATE.X": '{"name":"X"}', "STREAM.INFO.X": "", "STREAM.DELETE.S": "", "STREAM.PURGE.S": "",
                  "CONSUMER.INFO.S.X": "", "STREAM.INFO.S": ""}
@@ -355,7 +355,7 @@ class MissingNodes(LossCase):
         a.store("s.a")
         self.kill(home)
         self.assertEqual(code(a.insist("$JS.API.STREAM.INFO.S")), 10118)
-        self.assertTrue(a.has_no_responders("s.a"))
+        a.await_no_responders("s.a")
         listed = a.api("STREAM.LIST")
         self.assertEqual((listed["total"], listed["missing"], [one["config"]["name"] for one in listed["streams"]]), (1, ["S"], ["S"]))
         self.cluster.start(home)
@@ -391,7 +391,7 @@ class MissingNodes(LossCase):
         self.cluster.start(late)
         self.assertEqual(self.assert_equal_replicas()[1], {1: b"new"})
         self.assertEqual([self.at(late).store("one.a"), self.at(late).api("STREAM.NAMES")["streams"]], [2, ["ONE", "S"]])
-        self.assertTrue(self.at(late).has_no_responders("gone.a"))
+        self.at(late).await_no_responders("gone.a")
         wait_until(lambda: len(glob.glob(late.store + "/troupe/streams/*")) == 1, "the removal of the old files")
         self.assertEqual(glob.glob(late.store + "/troupe/quarantine/*"), [])
 

@@ -115,12 +115,13 @@ class Handover(ReplicaCase):
         leader = self.stream()
         self.await_current()
         a = self.at(leader)
+        a.consumer()
         for node in self.others(leader):
             node.server.signal(signal.SIGSTOP)
         a.c.send(pub("$JS.API.STREAM.LEADER.STEPDOWN.S", ""))
-        leader.server.wait_log("hands the lead over on request")  # a publish can overtake the request
+        leader.server.wait_log("hands the lead over on request")  # a pull can overtake the request
         self.kill(*self.others(leader))  # their silence may be noticed only after the leader has given the handover up
-        wait_until(lambda: a.c.send(pub("s.a", "x")) and "handover_failed" in leader.problems(), "the problem")
+        wait_until(lambda: a.c.send(pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1", "pulled")) and "handover_failed" in leader.problems(), "the problem")
         leader.server.wait_log("during a change of its leader")
 
     def test_a_fast_batch_goes_on(self) -> None:

@@ -339,7 +339,7 @@ class Rescue(ServersCase):
             self.assertEqual((told["server"], told["prev_quorum"], told["new_quorum"]), ("n0", 3, 2))
         self.remove("n3")
         self.stream("T", 2)
-        self.assertTrue(self.a.has_no_responders("s.a"))
+        self.a.await_no_responders("s.a")
         self.assertEqual(self.command("rescue", "S")[0], 0)
         self.assertEqual(self.a.store("s.a"), 1)
 

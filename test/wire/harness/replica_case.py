@@ -39,6 +39,13 @@ class Caller(Asker):
     def has_no_responders(self, subject: str) -> bool:
         return self.ask(subject)[0].startswith(b"NATS/1.0 503")
 
+    def await_no_responders(self, subject: str) -> None:
+        """A publish may first wait for a leader in vain."""
+        head, text = self.ask(subject)
+        if not head.startswith(b"NATS/1.0 503"):
+            assert code(json.loads(text)) == 10008, text
+            assert self.has_no_responders(subject)
+
     def consumer(self, name: str = "C", stream: str = "S", **config: Any) -> Any:
         config = {"durable_name": name, "ack_policy": "explicit", "ack_wait": LONG, **config}
         answer = self.api(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": config})
