@@ -115,7 +115,8 @@ public:
   bool is_contradicted_by(node_id from, const raft_message& message) const;
   /// The millions of its terms count from now on, and the rest is random. A voter that has
   /// forgotten its vote could otherwise give two leaders one term, and their entries would match.
-  void use_unique_terms() { context_.term_step = 1'000'000; }
+  void use_unique_terms() { context_.term_step = unique_term_step; }
+  static constexpr std::uint64_t unique_term_step = 1'000'000;
 
   // Transfers and notes.
 

@@ -61,7 +61,8 @@ nanos publish_sender::now() const { return shard_.home().now(); }
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
     : all(owner), group(name), probe_to(probe_subject(name)), stamped(name),
       core(*this, owner.id_, owner.admitted_ + 1),
-      takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)) {}
+      takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)),
+      has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {}
 
 publish_sender::stream& publish_sender::stream_of(std::string_view group) {
   if (latest_ != nullptr && latest_->group == group) return *latest_;
@@ -167,6 +168,7 @@ void publish_sender::on_interest(std::string_view group) {
   if (at == streams_.end()) return;
   stream& one = at->second;
   one.takes_stamps = shard_.core().has_interest(one.probe_to);
+  if (one.takes_stamps) one.has_no_ack = shard_.core().has_interest(no_ack_subject(one.probe_to));
   one.core.on_interest();
   due_.push_back(&one);
 }
@@ -207,7 +209,7 @@ void publish_sender::refuse(stream& to, const message& m, std::string_view reaso
   ++failed_.count;
   failed_.subject = m.subject;
   failed_.reason = reason;
-  if (m.reply.empty()) {
+  if (m.reply.empty() || to.has_no_ack) {
     ++failed_.unanswered;
     return;
   }

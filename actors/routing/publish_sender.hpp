@@ -64,7 +64,7 @@ private:
     hold_core core;
     std::vector<producer_ref> paused;
     std::size_t counted_bytes = 0; // in the node's budget
-    bool takes_stamps = false;
+    bool takes_stamps = false, has_no_ack = false;
   };
   struct waiting_answer {
     const stream* from;

@@ -180,6 +180,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)
     delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
+  if (!delivered && !m.reply.empty() && r.empty() && peers_ && is_object_chunk(m.subject)) [[unlikely]]
+    sender().on_untaken_chunk(m.subject);
   if (m.hurry != haste::none) [[unlikely]]
     report_kept_up(r, m);
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {
@@ -193,8 +195,6 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   if (r.remote_plain | queue_target_set_) {
     forward(m, r.remote_plain, from, delivered);
     delivered = true;
-  } else if (!delivered && !m.reply.empty() && peers_ && is_object_chunk(m.subject)) [[unlikely]] {
-    sender().on_untaken_chunk(m.subject);
   }
   if (!expired_.empty()) remove_expired();
   return delivered;

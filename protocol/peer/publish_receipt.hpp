@@ -11,6 +11,10 @@
 
 namespace troupe {
 
+/// A stream with `no_ack` subscribes here too: the reply subjects of its messages belong to others,
+/// so a sender sends no errors there.
+inline std::string no_ack_subject(const std::string& probe_subject) { return probe_subject + ".N"; }
+
 /// One answer as text, or the plain PubAcks of consecutive messages. A message may have any number.
 struct publish_outcome {
   std::uint64_t number = 0, count = 1;

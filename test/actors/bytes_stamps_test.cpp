@@ -9,6 +9,7 @@ TEST_CASE("bytes: stamps, receipts and the records of senders are as recorded", 
   std::string name = publish_group(42);
   CHECK(end_group_of(name) == "_sys_.e.42");
   CHECK(probe_subject(name) == "$NRG.T.P.42");
+  CHECK(no_ack_subject(probe_subject(name)) == "$NRG.T.P.42.N");
   CHECK(receipt_subject(43) == "$NRG.T.R.43");
   append_stamp(name, stamp);
   CHECK(name == "_sys_.p.42:ab:20:2:3:5");

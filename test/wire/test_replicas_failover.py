@@ -116,8 +116,8 @@ class Failover(LossCase):
         confirmed = [next_json(c)]
         c.send(b"".join(pub("s.a", str(n), f"ack.{n}") for n in range(300, 600)))
         self.kill(old)
+        confirmed += [next_json(c) for _ in range(599)]
         last = self.at(via).store("s.end")
-        confirmed += [(op.split()[1].decode(), json.loads(op.split(b"\r\n")[1])) for op in c.read_to_fence()]
         self.cluster.start(old)
         stored = self.assert_equal_replicas()[1]
         self.assertEqual([stored[ack["seq"]].decode() for _, ack in confirmed], [to.removeprefix("ack.") for to, _ in confirmed])

@@ -162,9 +162,10 @@ void message_relay::replay() {
 
 void message_relay::pass_on(raft::node_id successor) {
   core_.on_successor(now(), is_unseen(successor) || s_.service.inlet().has_far_publishers());
+  constexpr std::uint64_t step = raft::raft_core::unique_term_step;
   // A leader between this one and the successor may have taken further messages.
-  const bool moves =
-      has_senders_ && is_unseen(successor) && value(member_.term()) == value(core_.term()) + 1;
+  const bool moves = has_senders_ && is_unseen(successor)
+                     && value(member_.term()) / step == value(core_.term()) / step + 1;
   if (is_unseen(successor) || member_.level() < held_publishes.since)
     core_.remove_stamps([&](const relayed_message& m) {
       return moves && !m.subject.starts_with(probe_prefix) && s_.service.inlet().take_over(m.stamp);

@@ -83,7 +83,10 @@ nanos publish_inlet::advance() {
 
 void publish_inlet::subscribe(const std::set<std::string>& filters) {
   // First, so that no sender sees the subjects without it.
-  if (table_ && !filters.empty()) probes_.set_private({probe_subject(group_)});
+  if (table_ && !filters.empty()) {
+    const std::string probe = probe_subject(group_);
+    probes_.set_private({probe, setup_.config.no_ack ? no_ack_subject(probe) : probe});
+  }
   subjects_.set(filters);
   if (filters.empty()) probes_.set({});
   if (stamps_at_ != nanos::max()) ignored_.set_without_imports(filters);
