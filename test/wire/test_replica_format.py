@@ -60,6 +60,15 @@ class Released(ReplicaCase):
         self.assertNotIn("file of the catalog", self.cluster.log())
         self.stream("R")
 
+    def test_the_file_peers_shows_stores_from_before_it(self) -> None:
+        """It is that of n0, and has marks of n1 and n2."""
+        nodes = self.plan(CONFIGS)
+        expected = self.unpack("format-2.tar.gz")
+        pathlib.Path(nodes[0].store, "troupe/peers").write_bytes((STORES / "peers-1").read_bytes())
+        self.cluster.start()
+        self.assertEqual(["an old copy of its store" in node.server.log() for node in nodes], [False, True, True])
+        self.compare(nodes, expected)
+
     def compare(self, nodes: list[Node], expected: Any) -> None:
         for node in nodes:
             for stream in ("S", "JOBS"):
