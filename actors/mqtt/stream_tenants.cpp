@@ -59,7 +59,8 @@ public:
             options.max_payload,
             options.mqtt.longest_absence_s(),
             s.commits.takes_deliveries(),
-            is_reading};
+            is_reading,
+            s.core.clock().is_trusted()};
   }
   request_step end_turn(const store_step& step) const {
     s.commits.touch_readers(s.turns.home().now());

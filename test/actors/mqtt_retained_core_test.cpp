@@ -143,7 +143,11 @@ TEST_CASE("mqtt retained: the stream loses markers and expired values, unless it
   r.put("lasting", "x");
   CHECK(r.subjects(">") == texts{"expiring", "lasting"});
   CHECK(r.core.next_due_ms() == r.now_ms() + 1000);
-  r.pass(59s);
+  r.stream.core->clock().set_trust(clock_trust::unverified);
+  r.pass(2s);
+  CHECK(r.stream.messages() == 3);
+  r.stream.core->clock().set_trust(clock_trust::agreed);
+  r.pass(57s);
   CHECK(r.subjects(">") == texts{"lasting"});
   CHECK(r.stream.messages() == (history == 1 ? 2 : 3));
   r.pass(1s);

@@ -99,6 +99,19 @@ TEST_CASE_METHOD(store_with_session, "mqtt store: messages of an absent session 
   CHECK(bodies() == texts{"lasting", "long"});
 }
 
+TEST_CASE_METHOD(store_with_session, "mqtt store: expiry waits for a trusted clock", "[mqtt]") {
+  s.leave(1, 2);
+  s.publish("t", "short", expiring_in(1s));
+  s.may_expire = false;
+  fail_over();
+  s.pass(3s);
+  CHECK(s.core->next_due_ms() > s.now_ms);
+  CHECK(s.figures().messages == 1);
+  s.may_expire = true;
+  s.work();
+  CHECK(s.figures().sessions == 0);
+}
+
 TEST_CASE_METHOD(store_with_session,
                  "mqtt store: an expired delivery with QoS 2 still gets its PUBREL", "[mqtt]") {
   s.publish("t", "one", expiring_in(1s, 1));

@@ -89,6 +89,10 @@ std::optional<stream_seq> retained_core::follow(step_budget& budget) {
   return std::nullopt;
 }
 
+int64_t retained_core::next_due_ms() const {
+  return removals_.empty() || !stream_.clock().is_trusted() ? INT64_MAX : removals_.front().first;
+}
+
 std::optional<stream_seq> retained_core::remove_due(int64_t now_ms, step_budget& budget) {
   // With a history, an older value of the topic would come back.
   const stream_config& config = stream_.config();

@@ -25,7 +25,7 @@ public:
   /// Only queues. A channel repeats a request that does not fit.
   void on_request(std::string_view bytes, std::string_view reply);
   store_step work(const store_turn& turn);
-  int64_t next_due_ms() const { return removals_.empty() ? INT64_MAX : removals_.front().first; }
+  int64_t next_due_ms() const;
 
 private:
   static constexpr size_t most_waiting_bytes = size_t{32} << 20;

@@ -345,7 +345,8 @@ void session_table::send_will(stored_session& session) {
 
 std::optional<int64_t> session_table::expires_ms(const stored_session& session) const {
   const uint32_t seconds = std::min(session.record.expiry_s, longest_absence_s_);
-  if (session.peer || seconds == never_expires) return std::nullopt;
+  if (session.peer || seconds == never_expires || (seconds > 0 && !may_expire_))
+    return std::nullopt;
   return session.record.left_ms + int64_t{seconds} * 1000;
 }
 
@@ -360,8 +361,10 @@ void session_table::schedule(stored_session& session) {
   if (due != INT64_MAX) due_.emplace(due, session.number);
 }
 
-void session_table::limit_absence(uint32_t seconds) {
-  if (std::exchange(longest_absence_s_, seconds) == seconds) return;
+void session_table::limit_absence(uint32_t seconds, bool may_expire) {
+  if (longest_absence_s_ == seconds && may_expire_ == may_expire) return;
+  longest_absence_s_ = seconds;
+  may_expire_ = may_expire;
   for (auto& [number, session] : s_.sessions)
     schedule(session);
 }

@@ -34,7 +34,8 @@ public:
   const will_outbox& wills() const { return wills_; }
 
   /// Bounds the expiry of all sessions. O(sessions) if it changes.
-  void limit_absence(uint32_t seconds);
+  void limit_absence(uint32_t seconds, bool may_expire);
+  bool may_expire() const { return may_expire_; }
   std::optional<int64_t> expires_ms(const stored_session& session) const;
   /// Call it when one of its times may have changed.
   void schedule(stored_session& session);
@@ -66,6 +67,7 @@ private:
   will_outbox wills_{s_};
   std::set<std::pair<int64_t, reader_number>> due_;
   uint32_t longest_absence_s_ = never_expires;
+  bool may_expire_ = true;
 };
 
 /// Whether a filter that a peer or a record names can be subscribed.

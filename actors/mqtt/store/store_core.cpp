@@ -213,7 +213,7 @@ store_step store_core::work(const store_turn& turn) {
   }
   if (s_.next_write_ms() <= s_.now_ms) table_.wills().forget(turn.committed);
   step_budget for_time, for_inputs, for_feed, for_pool;
-  table_.limit_absence(turn.longest_absence_s);
+  table_.limit_absence(turn.longest_absence_s, turn.may_expire);
   table_.advance(for_time);
   table_.wills().repeat(for_time);
   take_inputs(for_inputs);
@@ -221,7 +221,7 @@ store_step store_core::work(const store_turn& turn) {
   detach_lost(for_time);
   if (!turn.is_reading) feed_.on_read();
   bool has_more = turn.takes_deliveries && feed_.run(for_feed);
-  has_more |= s_.messages.work(s_.now_ms, for_pool);
+  has_more |= s_.messages.work(turn.may_expire ? s_.now_ms : INT64_MIN, for_pool);
   end_turn();
   has_more |= s_.write_all(false);
   return {has_more || !inputs_.empty() || !lost_.empty(),
@@ -246,7 +246,7 @@ void store_core::flush(stream_seq committed) {
 
 int64_t store_core::next_due_ms() const {
   if (loader_) return INT64_MAX;
-  const int64_t expiry_ms = s_.messages.next_expiry_ms();
+  const int64_t expiry_ms = table_.may_expire() ? s_.messages.next_expiry_ms() : INT64_MAX;
   return std::min({s_.next_write_ms(), table_.next_due_ms(), table_.wills().next_due_ms(),
                    expiry_ms == INT64_MAX ? expiry_ms : expiry_ms + 1,
                    s_.peers.empty() ? INT64_MAX : tick_ms_});

@@ -26,6 +26,7 @@ struct store_turn {
   uint32_t longest_absence_s = never_expires;
   bool takes_deliveries = true; // the stream has room for more output
   bool is_reading = false;      // the last `store_step::missing` is still being read
+  bool may_expire = true;       // the clock is trusted
 };
 
 struct store_step {
