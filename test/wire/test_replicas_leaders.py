@@ -1,7 +1,10 @@
 """Leaders spread out after restarts, and leave a server whose leaf remote is down."""
 
+import random
+
+from harness.client import pub
 from harness.leaf_case import remote
-from harness.replica_case import ON, ReplicaCase
+from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import Server, free_port, wait_until
 
 SPREAD = 'jetstream { leader_spread_delay: "%s" }\n'
@@ -26,6 +29,32 @@ class Leaders(ReplicaCase):
             node.reload(SPREAD % "1s")
         wait_until(lambda: sorted(self.leader(name).name for name in names) == sorted(3 * [n.name for n in nodes]), "even leaders")
         self.assertEqual([self.leader(name) for name in names[:3]], 3 * [first])
+
+    def test_they_stay_during_a_backup(self) -> None:
+        nodes = first, _, last = self.form(SPREAD % "0s")
+        for name in "ABC":
+            self.stream(name)
+            a = self.lead(last, name)
+            for _ in range(4):
+                a.store(name.lower() + ".x", random.randbytes(500_000).hex())
+        last.stop()
+        self.cluster.start(last)
+        leaders = {name: self.leader(name) for name in "ABC"}
+        busiest = max(nodes, key=list(leaders.values()).count)
+        *saved, free = [name for name in leaders if leaders[name] is busiest]
+        backups = [Caller(self, first.server) for _ in saved]
+        for name, b in zip(saved, backups, strict=True):
+            b.c.send(f"SUB chunks.{name} 2\r\n").fence()
+            self.at(first).api(f"STREAM.SNAPSHOT.{name}", {"deliver_subject": f"chunks.{name}", "chunk_size": 1024, "window_size": 1})
+        busiest.reload(SPREAD % "1s")
+
+        def has_moved() -> bool:
+            for b in backups:
+                b.c.send(pub(b.c.read_op().split()[3].decode(), ""))
+            return any(self.leader(name) is not busiest for name in (*saved, free))
+
+        wait_until(has_moved, "a move")
+        self.assertEqual({self.leader(name) for name in saved}, {busiest})
 
     def test_they_leave_a_server_without_its_hub(self) -> None:
         port = free_port()

@@ -100,10 +100,11 @@ private:
 
   result<void> inspect(const std::function<void(const stream_view&)>& call) {
     result<void> done = error{errc::unavailable, "stream closed"};
-    const inspect_stream order{[&](const stream_view& view) {
+    const auto look = [&](const stream_view& view) {
       call(view);
       done = {};
-    }};
+    };
+    const inspect_stream order{look, running_};
     ask_streams<order_done>(system_, {&stream_, 1}, order, caf::infinite,
                             [](std::size_t, order_done) {});
     return done;
@@ -195,6 +196,7 @@ private:
   const transfer& of_;
   std::string acks_; // the prefix of the chunks' reply subjects
   transfer_channel channel_;
+  const std::shared_ptr<void> running_ = std::make_shared<char>();
   stream_seq next_{}, last_{}, listed_{};
   storage::gap_writer gaps_;
   std::uint64_t ahead_ = 0, archived_ = 0, lost_ = 0;

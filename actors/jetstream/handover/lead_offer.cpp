@@ -36,7 +36,8 @@ void lead_offer::hand_over(raft::node_id to) {
   const std::vector<raft::peer_status> peers = member_.peers();
   const auto heir = std::ranges::find(peers, to, &raft::peer_status::node);
   if (heir == peers.end() || !heir->may_lead || heir->reluctant != raft::reluctance::none
-      || !std::ranges::all_of(peers, &raft::peer_status::is_current) || s_.service.is_in_mid_work())
+      || !std::ranges::all_of(peers, &raft::peer_status::is_current) || s_.service.is_in_mid_work()
+      || s_.service.sends_snapshot())
     return;
   log::info("{}: this replica hands the lead to {}, which leads fewer streams", label_of(s_.setup),
             s_.setup.tools->cluster->name_of(to));

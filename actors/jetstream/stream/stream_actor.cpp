@@ -62,6 +62,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         const consumer_set* consumers = service_.consumers();
         if (consumers == nullptr)
           return caf::make_error(caf::sec::runtime_error, "the stream is not served here");
+        service_.note_snapshot(what.snapshot);
         what.call({core_->store(), role_->committed(), [this] { return describe(); },
                    [consumers] { return consumers->stored(); }});
         return order_done{};
@@ -284,7 +285,9 @@ void stream_actor::check_clock() {
   if (!clock.is_trusted()) read_clock(clock, home());
   const clock_trust trust = clock.trust();
   if (std::exchange(watched_trust_, trust) != trust && trust < clock_trust::system)
-    cluster_clock::of_process().on_change(trust, [back = turns_.courier()] { back([] {}); });
+    cluster_clock::of_process().on_change(trust, [this, back = turns_.courier()] {
+      back([this] { watched_trust_ = clock_trust::system; }); // it may have changed back since
+    });
   if (!clock.has_misread_files() || !life_.is_sound() || !role_->give_up_files()) return;
   life_.on_deposed(home().now());
   upkeep_->on_failure();

@@ -59,6 +59,7 @@ struct stream_view {
 };
 struct inspect_stream {
   std::function<void(const stream_view&)> call;
+  std::weak_ptr<void> snapshot{}; // expires when the snapshot has ended
 };
 /// Continues a step of a part of the actor, after a read or a write of the log.
 struct work_done {

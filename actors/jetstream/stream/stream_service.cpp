@@ -256,6 +256,15 @@ bool stream_service::is_in_mid_work() const {
   return is_busy;
 }
 
+void stream_service::note_snapshot(std::weak_ptr<void> running) {
+  std::erase_if(snapshots_, [](const auto& one) { return one.expired(); });
+  snapshots_.insert(std::move(running));
+}
+
+bool stream_service::sends_snapshot() const {
+  return std::ranges::any_of(snapshots_, [](const auto& one) { return !one.expired(); });
+}
+
 std::set<std::string> stream_service::consumer_filters() const {
   std::set<std::string> all;
   supervisor_.for_each([&](const consumer_actor& one) { one.subscriptions().add_filters_to(all); });

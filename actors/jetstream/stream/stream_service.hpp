@@ -6,7 +6,9 @@
 #pragma once
 
 #include <exception>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -95,6 +97,9 @@ public:
 
   /// An end now would break an atomic batch, or drop acks. O(consumers).
   bool is_in_mid_work() const;
+  void note_snapshot(std::weak_ptr<void> running);
+  /// An end now would fail the snapshot of a large stream.
+  bool sends_snapshot() const;
   std::set<std::string> consumer_filters() const;
   void give_back_waiting(const std::function<void(const published_message&)>& take) {
     intake_->give_back_waiting(take);
@@ -172,6 +177,7 @@ private:
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;
+  std::set<std::weak_ptr<void>, std::owner_less<>> snapshots_;
   std::shared_ptr<carried_publishers> exported_;
   bus_subscriptions::handler divert_;
   std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
