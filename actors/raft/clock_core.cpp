@@ -14,6 +14,8 @@ constexpr std::chrono::seconds widest_bounds{10};
 constexpr std::chrono::milliseconds borrowed_slack{50};
 /// So many clocks suffice in a cluster of any size, or a region that is cut off would have no time.
 constexpr std::size_t enough_clocks = 3;
+/// Clocks within this span have only drifted: any of them is better than no expiry.
+constexpr std::chrono::minutes widest_drift{1};
 
 } // namespace
 
@@ -23,6 +25,8 @@ clock_core::clock_core(node_id self, incarnation start, std::vector<node_id> vot
                                                          : clock_trust::system) {}
 
 void clock_core::on_beat(const beat& from, nanos now) {
+  if (from.is_leaving) return; // it has no clock, like the beats of an older release
+  has_heard_hub_ = has_heard_hub_ || !from.facts.is_outpost || is_voter(from.sender);
   peer& known = peers_[from.sender];
   if (known.start != from.start) known = {.start = from.start};
   known.quiet_ticks = 0;
@@ -66,9 +70,20 @@ void clock_core::stamp(beat& own, nanos now) const {
 
 bool clock_core::is_voter(node_id node) const { return std::ranges::count(voters_, node) > 0; }
 
+/// It has started as a leaf node without its hub, and has only other leaf nodes to compare with.
+bool clock_core::lacks_hub() const {
+  return !has_heard_hub_ && ticks_ > awaited_ticks && !voters_.empty() && !is_voter(self_);
+}
+
+std::size_t clock_core::quorum_among(std::size_t clocks) const {
+  const std::size_t voters = lacks_hub() ? 0 : voters_.size();
+  return std::max(clocks / 2 + 1, std::min(voters / 2 + 1, enough_clocks));
+}
+
 /// The servers beyond leaf connections must not outvote their hub.
 bool clock_core::counts(node_id node, const peer& known) const {
-  return known.quiet_ticks < remembered_ticks && (!known.is_outpost || is_voter(node));
+  return known.quiet_ticks < remembered_ticks
+         && (!known.is_outpost || is_voter(node) || lacks_hub());
 }
 
 /// A wrong clock has to come closer than a right one may stray, so the verdict does not flap.
@@ -82,16 +97,15 @@ void clock_core::decide(nanos system) {
   std::vector<bounds> clocks;
   for (const auto& [node, known] : peers_)
     if (known.lead && counts(node, known)) clocks.push_back(*known.lead + known.system);
-  if (clocks.empty()) return decide_without_majority(true);
+  if (clocks.empty()) return decide_without_majority(clocks);
   clocks.push_back({system_, system_});
   if (const std::optional<nanos> epoch = epoch_of_majority(clocks)) go_by(*epoch);
-  else decide_without_majority(false);
+  else decide_without_majority(clocks);
 }
 
 std::optional<clock_core::nanos>
 clock_core::epoch_of_majority(const std::vector<bounds>& clocks) const {
-  const std::size_t needed =
-      std::max(clocks.size() / 2 + 1, std::min(voters_.size() / 2 + 1, enough_clocks));
+  const std::size_t needed = quorum_among(clocks.size());
   const auto has_majority = [&](auto agrees) {
     return std::cmp_greater_equal(std::ranges::count_if(clocks, agrees), needed);
   };
@@ -107,7 +121,22 @@ clock_core::epoch_of_majority(const std::vector<bounds>& clocks) const {
   return best != nullptr ? std::optional(best->middle()) : std::nullopt;
 }
 
-void clock_core::decide_without_majority(bool is_alone) {
+/// For clocks that nothing synchronizes. A wrong minority cannot move the median of all voters
+/// beyond the right clocks. Of two the earlier one counts, by which nothing expires too soon.
+std::optional<clock_core::bounds> clock_core::median_of(std::vector<bounds> clocks) const {
+  if (clocks.empty() || voters_.empty() || ticks_ <= awaited_ticks) return std::nullopt;
+  std::ranges::sort(clocks, {}, &bounds::middle);
+  const bounds median = clocks[(clocks.size() - 1) / 2];
+  const auto near = std::ranges::count_if(
+      clocks, [&](const bounds& one) { return one.is_near(median, widest_drift); });
+  if (clocks.size() < std::max(voters_.size(), enough_clocks)
+      && std::cmp_less(near, quorum_among(clocks.size())))
+    return std::nullopt;
+  return median;
+}
+
+void clock_core::decide_without_majority(const std::vector<bounds>& clocks) {
+  const bool is_alone = clocks.empty();
   const bool needs_no_peer = is_alone && voters_.size() <= (is_voter(self_) ? 1U : 0U);
   if (is_verified()) {
     if (!is_system_near({epoch_, epoch_})) return;
@@ -120,10 +149,9 @@ void clock_core::decide_without_majority(bool is_alone) {
   for (const auto& [node, known] : peers_) {
     if (!counts(node, known)) continue;
     hears_older_release = hears_older_release || !known.least_lead;
-    if (!known.lead || !known.agreed) continue;
-    const bounds theirs = *known.lead + *known.agreed;
-    return go_by(is_system_near(theirs) ? system_ : theirs.middle());
+    if (known.lead && known.agreed) return go_by(*known.lead + *known.agreed);
   }
+  if (const std::optional<bounds> median = median_of(clocks)) return go_by(*median);
   if (needs_no_peer || (is_alone && hears_older_release)) trust_ = clock_trust::system;
   else if (trust_ == clock_trust::awaited ? ticks_ > awaited_ticks : !is_alone)
     trust_ = is_alone && !is_voter(self_) ? clock_trust::system : clock_trust::unverified;

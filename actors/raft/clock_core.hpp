@@ -68,12 +68,16 @@ private:
   };
 
   bool is_voter(node_id node) const;
+  bool lacks_hub() const;
+  std::size_t quorum_among(std::size_t clocks) const;
   bool counts(node_id node, const peer& known) const;
   std::optional<nanos> epoch_of_majority(const std::vector<bounds>& clocks) const;
-  void decide_without_majority(bool is_alone);
+  std::optional<bounds> median_of(std::vector<bounds> clocks) const;
+  void decide_without_majority(const std::vector<bounds>& clocks);
   bool is_verified() const { return trust_ >= clock_trust::agreed; }
   bool is_system_near(const bounds& clock) const;
   void go_by(nanos epoch);
+  void go_by(const bounds& clock) { go_by(is_system_near(clock) ? system_ : clock.middle()); }
 
   node_id self_;
   incarnation start_;
@@ -83,6 +87,7 @@ private:
   nanos system_{}, epoch_{};
   std::optional<nanos> first_system_; // by which the streams were opened
   std::uint64_t ticks_ = 0, wrong_ticks_ = 0;
+  bool has_heard_hub_ = false;
 };
 
 } // namespace troupe::raft

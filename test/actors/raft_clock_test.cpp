@@ -123,6 +123,14 @@ TEST_CASE("clocks: a node starts without a majority", "[raft]") {
     b.hosts[1].is_old = true;
     CHECK(restart() == clock_trust::system);
   }
+  SECTION("and hears only a goodbye") {
+    beat last;
+    last.sender = node_id{2};
+    last.is_leaving = true;
+    b.hosts[0].core.on_beat(last, {});
+    b.tick(0);
+    CHECK(b.hosts[0].core.trust() == clock_trust::awaited);
+  }
   SECTION("alone, and is rescued") {
     b.hosts[1].is_up = false;
     CHECK(restart() == clock_trust::unverified);
@@ -132,11 +140,39 @@ TEST_CASE("clocks: a node starts without a majority", "[raft]") {
   }
 }
 
+TEST_CASE("clocks: the median counts if no two agree", "[raft]") {
+  clock_bench b = GENERATE(true, false) ? clock_bench({48h, 0s, -5min}) : clock_bench({30s, 0s}, 3);
+  b.run(20);
+  for (std::size_t n = 0; n < b.hosts.size(); ++n) {
+    CHECK(b.hosts[n].core.trust() >= clock_trust::agreed);
+    CHECK(b.hosts[n].core.error() == b.hosts[n].ahead);
+  }
+}
+
+TEST_CASE("clocks: two wrong nodes of five do not convince a third", "[raft]") {
+  clock_bench b({1h, 1h, 0s}, 5);
+  b.run(20);
+  for (const clock_bench::host& one : b.hosts)
+    CHECK(one.core.trust() == clock_trust::unverified);
+}
+
+TEST_CASE("clocks: leaf nodes that start without their hub compare their own", "[raft]") {
+  clock_bench b({0s, 0s, 1h, 0s, 0s}, 2);
+  b.hosts[0].is_up = b.hosts[1].is_up = false;
+  b.hosts[2].is_outpost = b.hosts[3].is_outpost = b.hosts[4].is_outpost = true;
+  for (int n = 0; n < 20 && b.hosts[2].core.trust() == clock_trust::awaited; ++n)
+    b.run(1);
+  CHECK(b.off(2) == 0s);
+}
+
 TEST_CASE("clocks: leaf nodes do not outvote their hub", "[raft]") {
   clock_bench b({0s, 0s, 1h, 1h, 1h}, 2);
   b.hosts[2].is_outpost = b.hosts[3].is_outpost = b.hosts[4].is_outpost = true;
   b.run(10);
   CHECK(b.off(0) == 0s);
+  CHECK(b.off(4) == 0s);
+  b.hosts[0].is_up = b.hosts[1].is_up = false;
+  b.run(30);
   CHECK(b.off(4) == 0s);
 }
 

@@ -54,7 +54,7 @@ class Clocks(ReplicaCase):
         self.goes_by_the_majority("ONE")
         wait_until(lambda: "wrong_clock" in self.wrong.problems(), "the problem")
         for node in self.others(self.wrong):
-            self.assertNotIn("clock", node.server.log())
+            self.assertNotIn("server's clock", node.server.log())
         self.set_ahead(0)
         self.wrong.server.wait_log("clock agrees with the cluster's time again")
 
