@@ -209,8 +209,9 @@ class HeldCreation(ConsumerCase):
             self.node.signal(signal.SIGTERM)
             wait_until(lambda: b.api("INFO").get("error", {}).get("err_code") == 10008, "the stop to begin")
         self.assertEqual(next_json(c)[1]["error"]["err_code"], 10008)
-        self.node.wait_log("Server Exiting")
+        self.assertEqual(self.node.wait_exit(), 0)
         self.assertEqual(list(pathlib.Path(self.store).glob("troupe/streams/*")), [])
+        self.boot()
 
 
 @unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
