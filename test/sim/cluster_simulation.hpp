@@ -79,7 +79,7 @@ public:
   /// The inboxes that crossed a gateway behind a `_GR_` prefix: in a request, in a reply.
   std::set<std::string, std::less<>> prefixed_requests, prefixed_replies;
   nanos last_dial{};
-  size_t stream_elections = 0;
+  std::map<std::string, size_t> stream_leaders; // by name: how often a replica began to serve
   path_counts paths;
   std::string fault;
 

@@ -38,7 +38,7 @@ struct simulated_end {
   int fd = -1;
 
   nanos shortest_delay{}, longest_delay{}, last_arrival{}; // a delay is up to their sum
-  size_t window = 0, unread = 0; // `unread`: written here, and not read by the other end
+  size_t window = 0, unread = 0;       // `unread`: written here, and not read by the other end
   nanos time_per_byte{}, slow_until{}; // of a slow route
   std::string input;
   std::string line;               // the start of the line that is being written

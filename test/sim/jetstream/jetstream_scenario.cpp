@@ -50,7 +50,10 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
       if (is_in_text(part)) ++world.paths[path];
     if (is_in_text("new stream leader for 'B > log'") && !elected.emplace(text).second)
       ++world.paths[rare_path::failover];
-    if (is_in_text("new stream leader")) ++world.stream_elections;
+    if (is_in_text("new stream leader")) {
+      const std::string_view name = text.substr(text.rfind(" > ") + 3);
+      ++world.stream_leaders[std::string(name.substr(0, name.find('\'')))];
+    }
     if (is_in_text("metadata leader") && !elected.emplace(text).second)
       ++world.paths[rare_path::meta_failover];
     if (is_in_text("is behind the log") || is_in_text("is being repaired"))

@@ -18,6 +18,13 @@ nanos next_in_line(event_queue& events, nanos& last_arrival) {
   return last_arrival - events.time;
 }
 
+constexpr std::string_view pull_call_prefix = "$JS.API.CONSUMER.MSG.NEXT.";
+
+size_t leaders_of_pulled_stream(cluster_simulation& world, std::string_view subject) {
+  subject.remove_prefix(pull_call_prefix.size());
+  return world.stream_leaders[std::string(subject.substr(0, subject.find('.')))];
+}
+
 } // namespace
 
 void simulated_connection::start(std::function<void()> program) {
@@ -65,7 +72,9 @@ void simulated_connection::to_server(std::function<void(routing::shard_actor&)> 
 void simulated_connection::send(const std::string& subject, const std::string& body,
                                 const std::string& headers, size_t most_answers) {
   const size_t number = requests_.size();
-  requests_.push_back({subject, most_answers, world_.stream_elections});
+  requests_.push_back({subject, most_answers});
+  if (subject.starts_with(pull_call_prefix))
+    requests_.back().pull.emplace(most_answers, leaders_of_pulled_stream(world_, subject));
   answers_.clear();
   if (!connect()) return answers_.push_back(std::nullopt);
   if (world_.is_logged)
@@ -103,14 +112,6 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
   if (places_.at(std::stoul(std::string(sub.sid()))).server->process.is_dead) return true;
   const size_t to = std::stoul(std::string(m.subject.substr(m.subject.rfind('.') + 1)));
   world_.add_to_digest(m.payload);
-  // A new leader wakes the pulls that it has heard of, also those that have ended since.
-  if (m.headers().find("409 Leadership Change") != std::string_view::npos)
-    ++requests_.at(to).answers_left;
-  // A leader that is cut off reports the expiry of a pull that its successor has resumed.
-  request& asked = requests_.at(to);
-  if (m.headers().find("408 Request Timeout") != std::string_view::npos) ++asked.expiries;
-  if (world_.stream_elections != asked.elections_before)
-    asked.answers_left += std::exchange(asked.expiries, 0);
   on_answer(to, received_message{std::string(m.shown_subject()), std::string(m.reply),
                                  std::string(m.payload.substr(m.headers().size())),
                                  parse_header_status(m.headers()).has_value(),
@@ -119,8 +120,14 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
 }
 
 void simulated_connection::on_answer(size_t to, std::optional<received_message> answer) {
-  if (answer && requests_.at(to).answers_left-- == 0)
-    world_.fail("a request got an answer too many: " + requests_[to].subject);
+  if (answer) {
+    request& asked = requests_.at(to);
+    const bool is_due =
+        asked.pull
+            ? asked.pull->take(answer->is_status, leaders_of_pulled_stream(world_, asked.subject))
+            : asked.answers_left-- != 0;
+    if (!is_due) world_.fail("a request got an answer too many: " + asked.subject);
+  }
   world_.after(next_in_line(world_, last_arrival_here_), [this, to, answer = std::move(answer)] {
     if (world_.is_logged)
       world_.trace(fmt::format("client{}", number_),

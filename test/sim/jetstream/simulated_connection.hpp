@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "test/sim/jetstream/pull_answers.hpp"
 #include "test/sim/simulated_clients.hpp"
 
 namespace troupe::test {
@@ -36,7 +37,7 @@ public:
   void stick_to(std::optional<size_t> node) { only_node_ = node; }
   /// The next request takes a new connection.
   void reconnect() { wants_reconnect_ = true; }
-  /// More than `most_answers` answers fail the run, whenever they come.
+  /// More than `most_answers` answers fail the run, whenever they come. A pull: `pull_answers`.
   void send(const std::string& subject, const std::string& body, const std::string& headers = {},
             size_t most_answers = 1);
   /// The next answer to the latest `send`. Nothing: a timeout, no responders or no server.
@@ -52,7 +53,7 @@ private:
   struct request {
     std::string subject;
     size_t answers_left = 0;
-    size_t elections_before = 0, expiries = 0;
+    std::optional<pull_answers> pull{};
     std::function<void(const received_message&)> watcher{};
   };
 
