@@ -161,6 +161,13 @@ void follower_progress::send_beat(member_context& context, const leader_facts& f
 bool follower_progress::send_entries(member_context& context, const leader_facts& facts) {
   const group_limits& limits = context.limits;
   if (is_probing_ || unacked_.size() >= most_unacked_appends) return false;
+  // Otherwise each turn would gather the backlog of a slow route in vain.
+  if (const log_index last = context.log.last().index; next_ < last) {
+    const log_tail& tail = context.log.tail();
+    const std::uint64_t backlog =
+        next_ <= tail.released() ? limits.message : tail.weight(next_ - 1, last);
+    if (!context.budgets.admits(node_, backlog)) return false;
+  }
   std::vector<log_entry> entries;
   std::uint64_t weight = 0;
   for (log_index index = next_;

@@ -30,8 +30,8 @@ struct peer_gauges {
 
   const incarnation start;
   const std::uint32_t reactors;
-  std::atomic<bool> is_heard{false};       // by a port, since the last tick
-  route_budget route;                      // to it, of all ports
+  std::atomic<bool> is_heard{false}; // by a port, since the last tick
+  route_budget route;                // to it, of all ports
 };
 
 /// From the liveness actor to the ports, with each change and each tick. Immutable.
