@@ -197,10 +197,10 @@ class Streams(ReplicaCase):
                 self.assertEqual(a.store(stream), n)
                 (one,) = r.drain(f"{stream}.C")
                 self.assertEqual((one.seq, a.ask(one.reply, "+ACK")), (n, (b"", b"")))
-                r.pull(f"{stream}.C", expires=LONG)
+                r.pull(f"{stream}.C", expires=LONG, idle_heartbeat=LONG // 2 if n == 1 else 0)
                 wait_until(lambda s=stream: a.api(f"CONSUMER.INFO.{s}.C")["num_waiting"] == 1, "the waiting pull")
                 fail(server, kind, stream)
-                self.assertEqual(r.next().status, "409 Leadership Change")
+                self.assertEqual(r.next().status, "408 Request Timeout" if n == 1 else "409 Leadership Change")
                 await_row(server, kind, min(n, BUDGET), "running" if n <= BUDGET else "failed")
             self.assertIn(REASON, a.api(f"CONSUMER.INFO.{stream}.C")["error"]["description"])
         a.consumer("D")  # has a budget of its own

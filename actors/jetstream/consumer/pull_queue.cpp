@@ -155,8 +155,12 @@ void pull_queue::end_no_wait(bool also_held) {
 }
 
 void pull_queue::end_all(const status_line& why) {
-  while (!waiting_.empty())
-    end(waiting_.begin(), why);
+  // A consume of nats.js, which has heartbeats, pulls again after a timeout but not after this 409.
+  const bool goes_on = why.text == pull_statuses::leadership_change.text;
+  while (!waiting_.empty()) {
+    const bool times_out = goes_on && waiting_.front().heartbeat != never;
+    end(waiting_.begin(), times_out ? pull_statuses::request_timeout : why);
+  }
 }
 
 } // namespace troupe::jetstream

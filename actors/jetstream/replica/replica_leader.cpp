@@ -54,6 +54,10 @@ void replica_leader::end_pulls(const std::string& reply, const pull_inbox& inbox
       consumer != nullptr && (consumer->config().max_batch > 0 || consumer->config().max_bytes > 0);
   for (std::string& status : statuses_to_end(inbox, has_limits))
     s_.bus.post({reply, std::move(status)});
+  if (inbox.batch <= 0) return;
+  // The status or the next pull may die with this leader too, and that pull may be a smaller one.
+  g_.pulls.on_pull({reply, inbox.consumer}, s_.turns.home().now());
+  g_.pulls.keep_awaited(reply, inbox);
 }
 
 replica_leader::~replica_leader() {
