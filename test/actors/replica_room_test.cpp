@@ -1,7 +1,11 @@
 // A replica on a node that is at its limit.
+#include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/manager/disk_job.hpp"
+#include "actors/jetstream/manager/node_storage.hpp"
 #include "actors/jetstream/replica/room_core.hpp"
 #include "storage/replica/entry_format.hpp"
 #include "test/catch.hpp"
@@ -130,6 +134,23 @@ TEST_CASE_METHOD(replica_at_limit, "room: a leader resigns over entries that no 
   CHECK_FALSE(lead(4s, 2));
   CHECK_FALSE(lead(5s, 1));
   CHECK(lead(5s, 2));
+}
+
+TEST_CASE("room: the volume sets the segment size of file streams only") {
+  config::server_options options;
+  options.jetstream = true;
+  options.server_name = "n1";
+  options.cluster.port = 6222;
+  options.store_dir = (std::filesystem::temp_directory_path() / "troupe-room-XXXXXX").string();
+  REQUIRE(::mkdtemp(options.store_dir.data()) != nullptr);
+  const auto node = node_storage::open(options, {});
+  REQUIRE(node);
+  storage::stream_meta in_memory, in_files;
+  in_files.id = 1;
+  CHECK(place_of(**node, in_memory, {})->store.segment_bytes == 0);
+  CHECK(place_of(**node, in_files, {})->store.segment_bytes > 0);
+  (*node)->close();
+  std::filesystem::remove_all(options.store_dir);
 }
 
 } // namespace troupe::jetstream

@@ -166,6 +166,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
   out.store.recent_bytes = node.setup.recent_bytes;
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
+    if (out.store.segment_bytes == 0) out.store.segment_bytes = node.setup.file_segment_bytes;
     out.store.directory = node.directory->directory_of(meta.id);
     out.store.on_lost = node.watch->listener(meta, out.store.directory);
     return out;

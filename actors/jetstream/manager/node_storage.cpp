@@ -47,7 +47,7 @@ void fit_to_volume(node_storage& node, storage::log_options& log) {
   if (failure || size == 0) return;
   storage_setup& sizes = node.setup;
   log.part_bytes = std::clamp(size / 128, least, most);
-  sizes.segment_bytes = std::clamp(size / 32, least, most);
+  sizes.file_segment_bytes = std::clamp(size / 32, least, most);
   sizes.journal_bytes = std::min(sizes.journal_bytes, std::max(size / 64, least));
   sizes.spare_step_bytes =
       std::min(sizes.spare_step_bytes, std::max(size / 512 / page * page, least / 16));
@@ -149,8 +149,8 @@ void node_storage::close() {
   readers->stop();
   compactors->stop();
   memory_compactors->stop();
+  if (log) log->stop(); // a full log calls the commit thread
   commits->stop();
-  if (log) log->stop();
   if (lineage) lineage->close();
   watch->close();
   descriptors.reset();

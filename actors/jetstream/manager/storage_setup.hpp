@@ -15,6 +15,7 @@ namespace troupe::jetstream {
 struct storage_setup {
   std::shared_ptr<storage::file_system> disk; // nullptr: the kernel's
   std::size_t segment_bytes = 0;              // see store_options
+  std::size_t file_segment_bytes = 0;         // of file streams, if `segment_bytes` is 0
   std::size_t recent_bytes = storage::store_options{}.recent_bytes;
   std::uint64_t journal_bytes = storage::journal::usual_file_bytes;
   std::uint64_t spare_step_bytes = storage::disk_reserve::usual_step_bytes;
