@@ -51,6 +51,21 @@ class Volumes(RoomCase):
             self.at(n0).store("s.a", BODY)
         self.await_recovery(n0)
 
+    def test_a_burst_that_fits_is_stored(self) -> None:
+        self.on_volumes(48, 48, 48)
+        leader = self.stream()
+        self.at(leader).c.send(pub("s.a", BODY) * 223)
+        self.assertEqual(self.at(leader).store("s.a", BODY), 224)
+
+    def test_two_of_five_drop_a_message_that_only_they_can_store(self) -> None:
+        n0, *_ = self.on_volumes(128, 128, 12, 12, 12, config=BEYOND_THE_VOLUME + "max_payload: 8MB\n")
+        self.stream(replicas=5)
+        self.lead(n0).c.send(pub("s.a", bytes(7 * MB)))
+        n0.server.wait_log("a majority has no room for its last messages")
+        wait_until(lambda: self.held(n0)["messages"] == 0 and not n0.trouble(), "a leader without the message")
+        self.await_recovery(n0)
+        self.assertEqual(self.held(n0)["messages"], 1)
+
     def test_a_message_that_no_majority_can_store_is_dropped(self) -> None:
         n0, n1, _ = self.on_volumes(128, 12, 12, config=BEYOND_THE_VOLUME + "max_payload: 8MB\n")
         self.stream()

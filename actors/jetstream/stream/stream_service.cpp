@@ -216,6 +216,16 @@ std::optional<api_error> stream_service::refusal_of(const routing::producer_ref&
   return std::nullopt;
 }
 
+/// Unwritten messages count twice against the volume, for the log and for a segment. A burst would
+/// use up a room that it fits into.
+bool stream_service::outruns_volume() const {
+  constexpr std::int64_t least = 128 << 10;
+  const auto unwritten = static_cast<std::int64_t>(core_->unwritten());
+  if (unwritten <= least) return false;
+  const auto& volume = core_->usage().server().volume;
+  return volume && unwritten > volume->room() / 16;
+}
+
 void stream_service::take_message(const routing::message& m, const publish_stamp& stamp) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
@@ -382,8 +392,7 @@ void stream_service::run_consumers(std::int64_t now) {
 void stream_service::on_committed(std::uint64_t taken, std::uint64_t finished) {
   const stream_seq committed = commits_->committed(), last = core_->store().totals().last;
   if (waiting_messages_ > 0) waiting_messages_ = last - committed;
-  if (!held_.empty() && life_.releases_publishers(backlog()) && !host_.holds_publishers())
-    held_.release();
+  if (!held_.empty() && life_.releases_publishers(backlog()) && has_room()) held_.release();
   supervisor_.on_answered(taken, finished);
   const stream_seq readable = commits_->holds_output() ? last : committed;
   if (std::exchange(announced_, readable) == readable) return;

@@ -110,7 +110,9 @@ public:
   /// Published messages go there instead; nullptr ends that.
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.
-  bool has_room() const { return !life_.holds_publisher(backlog()) && !host_.holds_publishers(); }
+  bool has_room() const {
+    return !life_.holds_publisher(backlog()) && !host_.holds_publishers() && !outruns_volume();
+  }
   void take_diverted(const routing::message& m, const publish_stamp& stamp);
   /// Another actor follows. `close` fills the result.
   std::shared_ptr<carried_publishers> export_publishers() {
@@ -146,6 +148,7 @@ private:
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
   stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
+  bool outruns_volume() const;
 
   /// `blocked` is set while the step's message is being read.
   void follow(const request_step& step, bool& blocked);
