@@ -70,6 +70,7 @@ struct jetstream_snapshot {
   std::vector<jetstream_account_snapshot> accounts;
   std::uint64_t memory = 0, storage = 0, reserved_memory = 0, reserved_storage = 0; // bytes
   std::uint64_t account_count = 0, replicated_streams = 0;
+  std::uint64_t headroom = 0;        // bytes of a cluster node's volume that take no messages
   config::jetstream_options options; // with the limits in force, without keys
   std::string directory;
   api_statistics api;

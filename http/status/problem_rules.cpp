@@ -317,7 +317,7 @@ private:
     const process_facts& p = node_.process;
     for (const observe::jetstream_peer& peer : node_.jetstream_peers)
       check_jetstream_peer(peer);
-    if (p.disk_free_bytes < p.disk_bytes / 20)
+    if (p.disk_bytes > 0 && p.disk_free_bytes < std::max(p.disk_bytes / 20, all.headroom * 3 / 2))
       add(kind::storage_low, "The disk of the store is nearly full",
           all.directory + " has " + format_bytes(static_cast<double>(p.disk_free_bytes))
               + " free of " + format_bytes(static_cast<double>(p.disk_bytes)));

@@ -51,6 +51,12 @@ class Volumes(RoomCase):
             self.at(n0).store("s.a", BODY)
         self.await_recovery(n0)
 
+    def test_a_volume_at_its_headroom_is_a_problem(self) -> None:
+        self.on_volumes(96, 96, 96, config=BEYOND_THE_VOLUME)
+        leader = self.stream(replicas=1)
+        self.fill(leader)
+        wait_until(lambda: "storage_low" in leader.problems(), "the problem")
+
     def test_a_burst_that_fits_is_stored(self) -> None:
         self.on_volumes(48, 48, 48)
         leader = self.stream()

@@ -143,6 +143,7 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   all.options.key = all.options.prev_key = "";
   all.memory = as_bytes(usage->memory.used);
   all.storage = as_bytes(usage->disk.used);
+  if (usage->disk.volume) all.headroom = as_bytes(usage->disk.volume->headroom());
   constexpr std::size_t streams_of_a_large_node = 200;
   std::size_t streams = 0;
   for (const auto& [name, account] : accounts)
