@@ -329,6 +329,12 @@ void fault_injector::exceed_limits(size_t node, nanos duration) {
     note(rare_path::node_at_limit, one);
     filled_.insert(one);
     const int64_t excess = excesses.at(world_.below(excesses.size()));
+    if (const auto volume = usage->disk.volume; volume && world_.below(3) == 0) {
+      const int64_t ballast = std::max<int64_t>(volume->room() + excess, 0);
+      volume->owed += ballast;
+      end_after(duration, [volume, ballast] { volume->owed -= ballast; });
+      continue;
+    }
     for (jetstream::storage_meter* meter : {&usage->disk, &usage->memory}) {
       const int64_t ballast = std::max<int64_t>(meter->limit - meter->used + excess, 0);
       meter->used += ballast;
