@@ -143,12 +143,12 @@ bool liveness_actor::wants(std::string_view subject, std::string_view payload) c
 void liveness_actor::on_payload(std::string_view payload) {
   const std::optional<beat> from = read_beat(payload);
   if (!from) return bus_.refuse("a malformed beat");
-  // Before the ports take messages of that peer.
-  if (const auto& lineage = network_->setup.lineage) lineage->on_beat(*from, core_.own());
   if (!core_.on_beat(*from, has_route_to(from->sender), home().now()))
     return bus_.refuse("the beat of a node beyond the first " + std::to_string(most_peers));
   const auto known = core_.peers().find(from->sender);
   if (known == core_.peers().end() || known->second.state.start != from->start) return;
+  // Before the ports take messages of that peer.
+  if (const auto& lineage = network_->setup.lineage) lineage->on_beat(*from, core_.own());
   clocks_.on_beat(*from, steady_now());
   // Before the ports hear of this peer, so that a new leader has its time.
   if (clocks_.trust() < clock_trust::agreed) check_clock();

@@ -71,10 +71,12 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
   return true;
 }
 
-/// Of two live processes with one id the one that was heard first is ignored.
+/// Of two live processes with one id the one that was heard first is ignored. But a later one with
+/// another name runs on a copy of the store, and stays out.
 bool liveness_core::is_superseded(peer& known, const beat& from) {
-  if (from.start != known.replaced || !known.is_heard || known.quiet_ticks >= ticks_of_a_straggler)
-    return false;
+  const bool is_former = from.start == known.replaced && known.quiet_ticks < ticks_of_a_straggler;
+  if (!known.is_heard || (!is_former && from.facts.name == known.state.facts.name)) return false;
+  if (known.quiet_ticks >= ticks_of_a_straggler) return true; // it may have been renamed
   if (std::exchange(known.duplicate_seen, ticks_) != ticks_
       && ++known.duplicate_ticks >= ticks_of_a_duplicate)
     report_duplicate(from.facts.name);

@@ -103,21 +103,20 @@ TEST_CASE("dispute: a member yields to a quorum, and to a rival only at last", "
   CHECK_FALSE(core.has_rivals());
 }
 
-TEST_CASE("server names: a member that 0.1.0 has renamed starts, and its empty store is named") {
+TEST_CASE("server names: a store starts under any name but that of another member") {
   using jetstream::catalog_node;
   jetstream::meta_catalog catalog;
-  const node_id former = node_id_of("old"), empty = node_id_of("new");
-  REQUIRE(catalog.apply(log_index{1}, catalog_node{former, "new", "c", {}}));
-  CHECK(foreign_store_text(catalog, former, "new").empty());
-  CHECK(foreign_store_text(catalog, former, "old").empty());
-  CHECK(foreign_store_text(catalog, former, "n3").starts_with("belongs to the server \"new\""));
-  REQUIRE(catalog.apply(log_index{2}, catalog_node{empty, "new", "c", {}}));
-  CHECK(namesake_text(catalog, empty).ends_with("peer-remove " + to_text(former)));
-  CHECK(namesake_text(catalog, former).empty());
+  const node_id renamed = node_id_of("old"), peer = node_id_of("peer");
+  REQUIRE(catalog.apply(log_index{1}, catalog_node{peer, "peer", "c", {}}));
+  CHECK(foreign_store_text(catalog, renamed, "new").empty());
+  REQUIRE(catalog.apply(log_index{2}, catalog_node{renamed, "new", "c", {}}));
+  for (const char* name : {"old", "new", "newer"})
+    CHECK(foreign_store_text(catalog, renamed, name).empty());
+  CHECK(foreign_store_text(catalog, renamed, "peer").starts_with("belongs to the server \"new\""));
   jetstream::domain_state removal = catalog.domain();
-  removal.departures.push_back({former, jetstream::node_role::removed});
+  removal.departures.push_back({peer, jetstream::node_role::removed});
   REQUIRE(catalog.apply(log_index{3}, removal));
-  CHECK(namesake_text(catalog, empty).empty());
+  CHECK(foreign_store_text(catalog, renamed, "peer").empty());
 }
 
 } // namespace troupe::raft

@@ -146,6 +146,22 @@ TEST_CASE("liveness: a late first beat of an ended process displaces its success
   CHECK(here.peer().start == here.theirs.start);
 }
 
+TEST_CASE("liveness: a process with another name gets an id only when its owner is gone",
+          "[raft]") {
+  watching_node here;
+  beat other = beat_of(2, 21);
+  other.facts.name = "other";
+  const bool lives = GENERATE(false, true);
+  std::size_t reports = 0;
+  for (int tick = 0; tick < 10; ++tick) {
+    if (lives) here.hear();
+    here.core.on_beat(other, true, {});
+    reports += here.ticks(1).duplicates.size();
+  }
+  CHECK(here.peer().facts.name == (lives ? "n2" : "other"));
+  CHECK(reports == (lives ? 1U : 0U));
+}
+
 TEST_CASE("liveness: the number of peers is bounded", "[raft]") {
   liveness_core core(beat_of(1, 10));
   for (std::uint64_t node = 2; node < 2 + most_peers; ++node)

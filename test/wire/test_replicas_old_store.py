@@ -1,4 +1,4 @@
-"""Starts on an old copy of a store, and on that of another server."""
+"""Starts on an old copy of a store, on that of another server, and under a new name."""
 
 import shutil
 from pathlib import Path
@@ -109,7 +109,7 @@ class OldStore(ReplicaCase):
 
     def test_a_copy_of_a_peer_stays_out(self) -> None:
         _, peer, newcomer = self.begin()
-        wait_until(lambda: (file := Path(peer.store, "troupe/catalog")).exists() and b"n1" in file.read_bytes(), "the catalog")
+        wait_until(lambda: (file := Path(peer.store, "troupe/catalog")).exists() and b"s.>" in file.read_bytes(), "the catalog")
         self.cluster.stop()
         put_back(peer.store, newcomer)
         done = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-n", newcomer.name, "-sd", newcomer.store,
@@ -120,3 +120,45 @@ class OldStore(ReplicaCase):
         self.cluster.start()
         self.assertEqual(self.content(newcomer)[1], {1: b"one"})
         self.assertNotIn(OLD, self.cluster.log())
+
+    def test_a_copy_under_a_new_name_does_not_displace_its_running_owner(self) -> None:
+        first, peer, _ = nodes = self.begin()
+        peer.stop()
+        clone = Node("clone", self.copy(peer), ON)
+        clone.routes = nodes
+        self.cluster.start(peer)
+        clone.start()
+        self.addCleanup(clone.stop)
+        first.server.wait_log('two running servers have the node id of "clone"')
+        self.assertEqual(self.content(peer)[1], {1: b"one"})
+        self.assertNotEqual(clone.trouble(), "")
+        self.assertNotIn(OLD, self.cluster.log())
+
+    def test_a_renamed_server_keeps_its_replicas_and_gets_them_back_on_a_new_disk(self) -> None:
+        first, _, renamed = self.begin()
+        renamed.stop()
+        renamed.name = "renamed"
+        self.cluster.start(renamed)
+        self.assertEqual(self.content(renamed)[1], {1: b"one"})
+        wait_until(lambda: (file := Path(first.store, "troupe/catalog")).exists() and b"renamed" in file.read_bytes(), "the catalog")
+        renamed.stop()
+        shutil.rmtree(renamed.store)
+        self.cluster.start(renamed)
+        self.assertEqual(renamed.server.json("/jsz")["messages"], 1)
+        wait_until(lambda: renamed.meta()["cluster_size"] == 3, "three voters")
+        first.stop()
+        self.cluster.await_health()
+        self.assertEqual(self.at(renamed).store("s.a", "two"), 2)
+        self.assertNotIn(OLD, self.cluster.log())
+
+    def test_a_false_alarm_on_a_majority_loses_nothing(self) -> None:
+        nodes = self.begin()
+        self.at(self.stream("ONE", replicas=1)).store("one.a", "kept")
+        self.cluster.stop()
+        for node in nodes[1:]:
+            Path(node.store, "troupe/peers").unlink()
+        self.cluster.start()
+        nodes[1].server.wait_log(OLD)
+        self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one"}] * 3)
+        self.assertEqual(self.at(nodes[0]).bodies("ONE"), {1: b"kept"})
+        self.assertNotIn("quarantine", self.cluster.log())

@@ -43,13 +43,13 @@ result<found_catalog> read_catalog_file(node_storage& store, raft::domain_id dom
 
 result<void> check_store_owner(node_storage& store, const std::string& server_name) {
   const storage::store_identity identity = store.directory->identity();
-  const raft::node_id owner{identity.node};
-  if (identity.node == 0 || owner == raft::node_id_of(server_name)) return {};
+  if (identity.node == 0 || identity.node == value(raft::node_id_of(server_name))) return {};
   const auto file = read_catalog_file(store, raft::domain_id{identity.domain});
-  if (!file) return error{file.error().code, "JetStream: " + file.error().context};
-  const meta_catalog none{};
+  if (!file) return {}; // the meta member reports that
   const found_catalog& found = *file;
-  const std::string fault = foreign_store_text(found ? found->catalog : none, owner, server_name);
+  if (!found) return {};
+  const std::string fault =
+      foreign_store_text(found->catalog, raft::node_id{identity.node}, server_name);
   if (fault.empty()) return {};
   return error{errc::unavailable, "JetStream: the store in " + go_quote(store.path) + ' ' + fault};
 }

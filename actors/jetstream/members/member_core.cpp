@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/jetstream/members/peer_steps.hpp"
+#include "actors/jetstream/members/server_names.hpp"
 
 namespace troupe::jetstream {
 
@@ -139,6 +140,19 @@ void member_core::on_view() {
         && (load.leaving == 0 || !has_node(up_, one.node)))
       set_role(one.node, node_role::removed);
   }
+}
+
+std::optional<catalog_node> member_core::remove_predecessor() {
+  for (const auto& [id, former] : catalog_.nodes()) {
+    const auto heir = catalog_.nodes().find(raft::node_id_of(former.name));
+    if (heir == catalog_.nodes().end() || !is_successor_of(heir->second, former)
+        || catalog_.role_of(heir->first) != node_role::member || !has_node(up_, heir->first)
+        || catalog_.is_gone(id) || has_node(up_, id))
+      continue;
+    set_role(id, node_role::removed);
+    return former;
+  }
+  return std::nullopt;
 }
 
 void member_core::set_role(raft::node_id node, node_role role) {

@@ -36,6 +36,8 @@ public:
   /// A removed server is up. With an empty store it joins anew; otherwise it first hands over the
   /// streams that wait for it.
   void on_return(raft::node_id node, bool is_empty);
+  /// A renamed server has got an empty store: removes the member that it was, and returns that.
+  std::optional<catalog_node> remove_predecessor();
   /// Proposes the entry, with the servers that it lacks.
   void propose_mended(stream_assignment stream);
 

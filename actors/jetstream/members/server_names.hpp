@@ -1,7 +1,7 @@
-// A node's id comes from its `server_name` at the first start, so a member keeps its name. Release
-// 0.1.0 allowed a new one; the catalog has the last.
+// A node's id comes from its `server_name` at its store's first start, and outlasts a renaming. The
+// catalog has the last name. So a renamed server gets another id with an empty store.
 //
-// Pure. Each function returns the fault with its remedy, or nothing.
+// Pure.
 #pragma once
 
 #include <string>
@@ -12,31 +12,39 @@
 
 namespace troupe::jetstream {
 
-/// For a start under `name` on the store of `owner`, which has that catalog.
+/// The objection to a start under `name` on the store of `owner`, which has that catalog; or empty.
 inline std::string foreign_store_text(const meta_catalog& catalog, raft::node_id owner,
                                       const std::string& name) {
-  const auto known = catalog.nodes().find(owner);
-  const bool is_known = known != catalog.nodes().end();
-  if (owner == raft::node_id_of(name) || (is_known && known->second.name == name)) return {};
-  return "belongs to the server "
-         + (is_known ? go_quote(known->second.name) : "with the peer id " + raft::to_text(owner))
-         + ", and this one is " + go_quote(name)
-         + ". Start it with its own store or an empty one. A member of a JetStream cluster keeps "
-           "its server_name";
+  const auto own = catalog.nodes().find(owner);
+  const catalog_node* other = catalog.find_node(name);
+  if (own == catalog.nodes().end() || own->second.name == name || other == nullptr
+      || other->id == owner || catalog.is_gone(other->id))
+    return {};
+  return "belongs to the server " + go_quote(own->second.name) + ", and this one is "
+         + go_quote(name)
+         + ", another member of its cluster. Start it with its own store or an empty one";
 }
 
-/// A renamed server has got an empty store: its replicas still belong to its former id.
-inline std::string namesake_text(const meta_catalog& catalog, raft::node_id self) {
+/// The node has begun with an empty store under the last name of `former`.
+inline bool is_successor_of(const catalog_node& node, const catalog_node& former) {
+  return node.id != former.id && node.name == former.name && node.cluster == former.cluster
+         && node.id == raft::node_id_of(node.name);
+}
+
+/// This node is such a successor, and replicas have yet to move to it. Streams that have lost their
+/// quorum with the former store do not count: they wait for an operator.
+inline bool awaits_former_replicas(const meta_catalog& catalog, raft::node_id self) {
   const auto own = catalog.nodes().find(self);
-  if (own == catalog.nodes().end()) return {};
-  for (const auto& [id, node] : catalog.nodes())
-    if (id != self && node.name == own->second.name && node.cluster == own->second.cluster
-        && !catalog.is_gone(id) && self == raft::node_id_of(node.name))
-      return "the replicas of " + go_quote(node.name)
-             + " belong to its former store, which began under another server_name. Run: nats "
-               "server cluster peer-remove "
-             + raft::to_text(id);
-  return {};
+  if (own == catalog.nodes().end()) return false;
+  for (const auto& [id, former] : catalog.nodes()) {
+    if (!is_successor_of(own->second, former) || catalog.load_of(id).streams == 0) continue;
+    for (const auto& [account, in] : catalog.accounts())
+      for (const auto& [name, stream] : in.streams) {
+        const auto& peers = stream->is_changing() ? stream->moves.change.origin : stream->peers;
+        if (peers.size() >= 3 && has_node(peers, id)) return true;
+      }
+  }
+  return false;
 }
 
 } // namespace troupe::jetstream

@@ -487,12 +487,12 @@ void meta_actor::report() {
     describe_members({member, context_.port, context_.tools}, out.group);
     if (member.leader() != raft::node_id{}) out.leader_id = raft::to_text(member.leader());
     out.is_leader = member.is_leader();
-    if (out.failure.empty()) out.failure = namesake_text(meta_->catalog(), member.self());
     out.voters = member.members().voters.size();
     out.is_voter = member.members().is_voter(member.self())
                    || (own_.is_outpost && member.members().contains(member.self()));
     out.is_current = member.is_current();
-    out.has_applied_catalog = reconciler_->has_applied_catalog();
+    out.has_applied_catalog = reconciler_->has_applied_catalog()
+                              && !awaits_former_replicas(meta_->catalog(), member.self());
     out.pending = member.last().index - std::min(member.last().index, meta_->applied());
     out.releases = releases_of(meta_->catalog(), meta_->view());
     domain_report_->on_meta_group(member, out);

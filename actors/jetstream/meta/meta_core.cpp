@@ -11,6 +11,7 @@
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/level_rules.hpp"
+#include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -78,6 +79,11 @@ void meta_core::on_view(domain_view view) {
   end_waits();
   end_restores_of_absent_nodes();
   members_.on_view();
+  if (const auto former = members_.remove_predecessor())
+    warnings_.push_back(
+        "The renamed server " + go_quote(former->name) + " has a new store. Its former peer id "
+        + raft::to_text(former->id)
+        + " is removed; streams with one or two replicas there need `troupe cluster rescue`");
 }
 
 void meta_core::set_level(level_number level) {
