@@ -173,8 +173,11 @@ void group_member::check_lineage() {
 
 void group_member::on_contradiction(node_id from, bool is_established) {
   if (leader() == from) core_.on_leader_restart();
+  // Memory has no quarantine, so such a replica gives way to a quorum only.
   const bool are_voters_up =
-      std::ranges::all_of(members().voters, [this](node_id voter) { return port_.is_up(voter); });
+      has_log() && std::ranges::all_of(members().voters, [this](node_id voter) {
+        return port_.is_up(voter);
+      });
   const dispute_core::verdict verdict =
       disputes_.on_contradiction(from, {is_established, is_current(), are_voters_up}, now());
   const std::string evidence =

@@ -51,8 +51,7 @@ finding quarantine_finding(const std::string& path) {
   finding f = store_finding(problem_kind::stream_quarantined,
                             "A stream is in the quarantine and is not served",
                             "a start could not read it, or the cluster has another stream of its "
-                            "name, another history of "
-                            "it, or has deleted it; it is in "
+                            "name, another history of it, or has deleted it; it is in "
                                 + path);
   f.variant = path;
   return f;

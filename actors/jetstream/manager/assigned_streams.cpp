@@ -205,7 +205,8 @@ void assigned_streams::offer(std::uint64_t number, const offer_streams& order) {
   if (parts_.storage->lineage->must_doubt(folders))
     for (const auto& [account, of] : catalog_.accounts)
       for (const auto& [name, stream] : of.streams)
-        if (stream.meta.domain == value(order.domain) && is_offered(stream, order.domain))
+        if (stream.meta.id != 0 && stream.meta.domain == value(order.domain)
+            && is_offered(stream, order.domain))
           deleted.push_back(stream.meta);
   const continuation one_done = after_calls(deleted.size(), [this, number, order] {
     parts_.storage->lineage->settle(raft::store_lineage::stream_folders);

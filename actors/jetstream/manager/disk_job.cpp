@@ -13,6 +13,7 @@
 #include "actors/jetstream/stream/single_role.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "protocol/invariant.hpp"
 #include "storage/files/memory_file_system.hpp"
 
@@ -102,6 +103,16 @@ result<void> quarantine_stream(node_storage& node, const disk_job& job) {
   return {};
 }
 
+/// It may have ended before its member was in doubt, and the next start would count as old again.
+void settle_removed_group(const node_storage& node, const disk_job& job) {
+  const step_kind kind = job.step.kind;
+  const bool is_removed = kind == step_kind::remove_folder || kind == step_kind::quarantine
+                          || kind == step_kind::regroup;
+  if (node.lineage && is_removed && job.stream.meta.group != 0
+      && job.step.meta.id == job.stream.meta.id)
+    node.lineage->settle(raft::group_id{job.stream.meta.group});
+}
+
 template <class T, class Place>
 result<void> keep_value(result<T> made, Place& in) {
   if (!made) return made.error();
@@ -150,6 +161,7 @@ void carry_out(const manager_parts& parts, disk_job& job) {
   try {
     if (job.follows_failure) parts.storage->commits->drain();
     job.done.how = run_step(parts, job);
+    if (job.done.how) settle_removed_group(*parts.storage, job);
     job.done.has_more_consumers = job.consumers.has_more;
   } catch (const std::exception& e) {
     job.done.how = error{errc::unavailable, e.what()};

@@ -34,9 +34,12 @@ result<void> replace_forked_folder(node_storage& node, const storage::stream_met
   const auto present = node.disk->open(options.directory + "/meta");
   if (!present && present.error().code != errc::not_found) return present.error();
   if (present) {
-    if (auto ok = complete_forked_files(node, group, options); !ok)
+    if (auto ok = complete_forked_files(node, group, options); !ok) {
+      if (ok.error().code == errc::limit_exceeded)
+        return ok; // the log keeps them for a later start
       log::warn("Stream '{} > {}': its copy in the quarantine may lack the last messages: {}",
                 meta.account, meta.name, ok.error().context);
+    }
     if (auto ok = drop_forked_entries(*node.log, group); !ok) return ok;
     const auto moved = node.directory->quarantine(
         meta.id, "this replica has forked, and may have confirmed messages that the stream lacks");
