@@ -28,6 +28,14 @@ fault_target_list& fault_targets() {
   return list;
 }
 
+auto targets_by_home(const std::vector<std::string_view>& kinds) {
+  std::map<reactor*, std::vector<fault_target>> out;
+  const std::lock_guard lock(fault_targets().mutex);
+  for (const fault_target& one : fault_targets().all)
+    if (std::ranges::count(kinds, one.kind) != 0) out[one.home].push_back(one);
+  return out;
+}
+
 /// Makes one call on its reactor, and ends.
 class fault_errand final : public pinned<caf::event_based_actor> {
 public:
@@ -87,6 +95,13 @@ bool inject_into(const fault_target& target) {
 
 void allow_actor_failures() { fault_targets().is_allowed = true; }
 
+void forbid_actor_failures() {
+  fault_target_list& list = fault_targets();
+  const std::lock_guard lock(list.mutex);
+  list.is_allowed = false;
+  list.all.clear();
+}
+
 bool are_actor_failures_allowed() { return fault_targets().is_allowed; }
 
 void add_fault_target(fault_target target) {
@@ -106,14 +121,8 @@ void add_fault_target(fault_target target) {
 result<std::string> fail_actor(const std::vector<std::string_view>& kinds, std::string_view name) {
   using by_label = std::map<std::string, fault_target>;
   const error silent{errc::io_failed, "a reactor does not answer: see the server's log"};
-  std::map<reactor*, std::vector<fault_target>> by_home;
-  {
-    const std::lock_guard lock(fault_targets().mutex);
-    for (const fault_target& one : fault_targets().all)
-      if (std::ranges::count(kinds, one.kind) != 0) by_home[one.home].push_back(one);
-  }
   by_label fitting;
-  for (auto& at : by_home) {
+  for (auto& at : targets_by_home(kinds)) {
     auto found = call_at_home(at.first, [all = std::move(at.second), words = std::string(name)] {
       by_label out;
       for (const fault_target& one : all)
@@ -130,6 +139,14 @@ result<std::string> fail_actor(const std::vector<std::string_view>& kinds, std::
     if (*done) return at.first;
   }
   return error{errc::not_found, "no such actor runs on this server: /actorz lists them"};
+}
+
+std::size_t fail_actors_here(std::string_view kind, const std::function<bool()>& is_chosen) {
+  auto all = targets_by_home({kind});
+  std::size_t failed = 0;
+  for (const fault_target& one : all[reactor::current()])
+    if (!label_if_serving(one).empty() && is_chosen() && inject_into(one)) ++failed;
+  return failed;
 }
 
 } // namespace troupe

@@ -8,6 +8,7 @@
 
 #include <caf/actor_addr.hpp>
 
+#include <functional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -33,6 +34,8 @@ struct fault_target {
 
 /// Call it before the node starts.
 void allow_actor_failures();
+/// Empties the list, for a process that outlives its nodes.
+void forbid_actor_failures();
 bool are_actor_failures_allowed();
 /// Any thread. Does nothing unless failures are allowed.
 void add_fault_target(fault_target target);
@@ -50,5 +53,7 @@ fault_target fault_target_of(Actor& actor, reactor& home) {
 /// Fails one running actor of these kinds whose label has `name` as whole words: the first in the
 /// order of the labels. Returns its label. Waits for reactors, so call it on another thread.
 result<std::string> fail_actor(const std::vector<std::string_view>& kinds, std::string_view name);
+/// On a reactor: fails those of its running actors that `is_chosen` picks. Returns their number.
+std::size_t fail_actors_here(std::string_view kind, const std::function<bool()>& is_chosen);
 
 } // namespace troupe

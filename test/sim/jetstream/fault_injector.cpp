@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/jetstream/stream/usage_meter.hpp"
+#include "actors/reactor/fault_targets.hpp"
 #include "test/sim/jetstream/old_stores.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -20,6 +21,8 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
                              clean_restart, pause,     clock_step,         slow_disk};
   if (world.servers.size() > 1)
     all.insert(all.end(), {partition, partition, one_way_partition, slow_route});
+  all.insert(all.end(), {failed_stream, failed_consumer});
+  if (shape.jetstream_nodes > 1) all.push_back(failed_meta);
   if (shape.regions > 1) all.insert(all.end(), {region_cut_off, region_cut_off});
   if (shape.replicas >= 3) all.insert(all.end(), {empty_disk, damaged_log, shifting_majority});
   if (shape.replicas >= 3 && shape.changes == member_changes::none) all.push_back(old_store);
@@ -38,7 +41,10 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
   if (!shape.faults.empty()) kinds_ = shape.faults;
+  allow_actor_failures();
 }
+
+fault_injector::~fault_injector() { forbid_actor_failures(); }
 
 void fault_injector::strike() { strike(world_.below(world_.servers.size())); }
 
@@ -105,6 +111,8 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   if (kind == rare_path::damaged_log) return damage_log(node, duration);
   if (kind >= rare_path::flipped_stream && kind <= rare_path::damaged_catalog)
     return damage_files(kind, node, duration);
+  if (kind >= rare_path::failed_stream && kind <= rare_path::failed_meta)
+    return server.process.after(0ns, [this, kind, &server] { fail_actors(kind, server); });
   if (kind == rare_path::full_disk) return fill_disk(node, duration);
   if (kind == rare_path::node_at_limit) return exceed_limits(node, 2 * duration);
   if (kind == rare_path::shifting_majority) return shift_majority(node, duration);
@@ -173,6 +181,24 @@ void fault_injector::crash_in_disk_call(size_t node, nanos duration) {
     if (world_.below(3) == 0) world_.kill(node);
     else world_.cut_power(node);
   });
+}
+
+/// Most of that kind on this server, within their budgets of restarts.
+void fault_injector::fail_actors(rare_path kind, simulated_server& server) {
+  constexpr size_t most_per_node = 4;
+  const bool is_stream = kind == rare_path::failed_stream;
+  if (has_ended_ || !server.is_up() || (is_stream && !may_restart(server.node))
+      || ++failures_[{server.node, kind}] > most_per_node)
+    return;
+  // The node looks healthy until its manager has heard of the failure.
+  if (is_stream && shape_.is_in_memory) restarted_by_ = std::max(restarted_by_, world_.time + 5s);
+  const char* name = is_stream ? "stream" : kind == rare_path::failed_meta ? "meta" : "consumer";
+  for (reactor_index r = 0; r < server.reactors.drivers.size(); ++r)
+    server.reactors.on_input(r, [&] {
+      if (fail_actors_here(name, [this] { return world_.below(4) != 0; }) > 0)
+        note(kind, server.node);
+    });
+  end_after(kind == rare_path::failed_meta ? 1s : 0s, [] {});
 }
 
 void fault_injector::stop_cleanly(simulated_server& server) {
@@ -345,6 +371,7 @@ void fault_injector::exceed_limits(size_t node, nanos duration) {
 
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
+  if (!failures_.empty() && says(injected_failure().what())) return true;
   if (restored_.contains(node) && !says("has forked")
       && (says("on an old copy of its store:") || says("/quarantine/")))
     return true;

@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "test/sim/cluster_simulation.hpp"
@@ -15,6 +17,9 @@ class fault_injector {
 public:
   /// A seed has some of the kinds of faults only, so that each kind also meets itself.
   fault_injector(cluster_simulation& world, const jetstream_shape& shape);
+  ~fault_injector();
+  fault_injector(const fault_injector&) = delete;
+  fault_injector& operator=(const fault_injector&) = delete;
 
   /// Begins a fault, or none.
   void strike();
@@ -27,7 +32,7 @@ public:
   /// All faults so far are over by then, and all servers run.
   nanos calm_from() const { return calm_from_; }
   bool is_any_restarting() const { return world_.time <= restarted_by_; }
-  /// That line of its log follows from a fault of its disk.
+  /// That line of its log follows from a fault of its disk or of an actor.
   bool explains(size_t node, std::string_view text) const;
   /// How often the node has lost its streams.
   size_t losses_of(size_t node) const { return losses_.at(node); }
@@ -54,6 +59,7 @@ private:
   void begin(rare_path kind, size_t node, nanos duration);
   void cut_power(size_t node, nanos duration);
   void crash_in_disk_call(size_t node, nanos duration);
+  void fail_actors(rare_path kind, simulated_server& server);
   void stop_cleanly(simulated_server& server);
   void part(rare_path kind, size_t node, nanos duration);
   void slow_down_routes(const simulated_server& server, nanos duration);
@@ -70,6 +76,7 @@ private:
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
   std::set<size_t> restored_; // on an old copy
+  std::map<std::pair<size_t, rare_path>, size_t> failures_; // of actors, by node and kind
   nanos calm_from_{}, restarted_by_{};
   size_t transfer_faults_left_ = 3;
   bool was_healthy_ = false, has_ended_ = false;

@@ -56,7 +56,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
                                stream_created_again};
   if (!shape.is_in_memory) paths.push_back(second_segment);
   // Otherwise too few faults hit a disk for a short search.
-  if (shape.nodes == 1) paths.push_back(torn_write);
+  if (shape.nodes == 1) paths.insert(paths.end(), {torn_write, failed_stream, failed_consumer});
   if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition, slow_route});
   if (shape.jetstream_nodes > 1) paths.insert(paths.end(), {meta_step_down, meta_failover});
   if (shape.replicas >= 3)
@@ -140,6 +140,13 @@ TEST_CASE("simulated JetStream: nodes at their limits", "[jetstream][replicas][s
   using enum rare_path;
   jetstream_shape shape = three_replicas;
   shape.faults = {node_at_limit, node_at_limit, node_at_limit, full_disk, kill, partition};
+  search_seeds(shape, TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: actors fail", "[jetstream][replicas][search]") {
+  using enum rare_path;
+  jetstream_shape shape = three_replicas;
+  shape.faults = {failed_stream, failed_stream, failed_consumer, failed_meta, slow_disk, power_cut};
   search_seeds(shape, TROUPE_SIM_SEEDS / 8);
 }
 
