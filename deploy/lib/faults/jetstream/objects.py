@@ -97,7 +97,7 @@ class ObjectTrial(Trial):
 
     def read(self, session: Session, server: str) -> None:
         content = defaultdict(list)
-        for _, subject, body in messages_of(session, self.name, last_sequence(session, self.name, len(self.clients))):
+        for _, subject, body in messages_of(session, self.name, last_sequence(session, self.name, len(self.clients) * (CHUNKS + 1))):
             content[subject].append(hash(body))
         self.compare(content)
 
