@@ -59,6 +59,7 @@ result<void> apply_effect(stream_store& store, const format::effect& effect,
   case effect_kind::message:
     if (message.sequence > next) return lacks_sequences(next, message.sequence);
     if (message.sequence < next) return {};
+    if (listener.before_message) listener.before_message(message);
     store.append(message.subject, message.headers, message.body, message.time);
     if (listener.on_message) listener.on_message(message);
     return {};

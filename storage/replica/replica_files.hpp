@@ -34,6 +34,8 @@ struct apply_listener {
   std::function<void(const message_view&)> on_message;
   /// Each `note_id` of the leader, and all ids in slices and in entries that the store has already.
   std::function<void(std::string_view id, stream_seq sequence, std::int64_t time)> on_id;
+  /// Each message of an entry, before the store has it.
+  std::function<void(const message_view&)> before_message{};
 };
 
 /// A part of a transfer: all that the leader has of the sequences from `from` to before `next`.

@@ -72,6 +72,35 @@ class OneCluster(Steady, MemberCase):
 
         self.publish_during(nodes, pause)
 
+    def test_republish_leaves_nothing_out(self) -> None:
+        nodes = self.begin("", "", "")
+        leader = self.stream(republish={"src": "s.>", "dest": "again.>"}, max_msgs_per_subject=1)
+        home = self.others(leader)[0]
+        reader = self.reader(home, "again.>")
+        for node in nodes:
+            wait_until(lambda node=node: self.at(node).c.send(pub("again.probe", node.name)) and
+                       any(op.endswith(f"{node.name}\r\n".encode()) for op in reader.c.read_to_fence()), "the interest")
+        seen: list[int] = []
+
+        def read_all() -> None:
+            missing = set(range(1, self.at(home).store("s.a") + 1)) - set(seen)
+            while missing:
+                if headers := reader.next().headers:
+                    seen.append(int(headers["Nats-Sequence"]))
+                    self.assertEqual(int(headers["Nats-Last-Sequence"]), seen[-1] - 1)
+                    missing.discard(seen[-1])
+
+        def pause() -> None:
+            leader.server.signal(signal.SIGSTOP)
+            wait_until(lambda: self.leader(via=home) is not leader, "another leader")
+            leader.server.signal(signal.SIGCONT)
+
+        self.publish_during(nodes, lambda: self.lead(home), lambda: self.lead(leader))
+        read_all()
+        self.assertEqual(len(seen), len(set(seen)), "a step-down has repeated a message")
+        self.publish_during(nodes, pause)
+        read_all()
+
     def test_scaling_from_and_to_one_replica(self) -> None:
         nodes = self.begin("", "", "")
         self.stream(replicas=1)

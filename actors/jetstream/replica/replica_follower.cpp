@@ -56,18 +56,18 @@ bool replica_follower::is_consistent() const {
 
 bool replica_follower::is_behind_disk() const { return p_.core.unwritten() > most_unwritten_bytes; }
 
-result<void> replica_follower::advance() {
+result<void> replica_follower::advance(raft::log_index republished) {
   raft::group_member& member = p_.member;
   const bool copies =
       member.needs_transfer() || (hole_ >= storage::hole_kind::consumers && !member.is_leader());
   if (!copies) transfer_.reset();
-  if (auto ok = copies ? receive() : apply_entries(); !ok) return ok;
+  if (auto ok = copies ? receive() : apply_entries(republished); !ok) return ok;
   const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
   p_.alarm.not_after(p_.core.tidy(now), now);
   return {};
 }
 
-result<void> replica_follower::apply_entries() {
+result<void> replica_follower::apply_entries(raft::log_index republished) {
   for (std::size_t bytes = 0; !is_behind_disk();) {
     if (bytes >= applied_bytes_per_turn) {
       p_.turns.next_turn();
@@ -77,7 +77,13 @@ result<void> replica_follower::apply_entries() {
     if (entry == nullptr) break;
     const std::string_view body = entry->body ? std::string_view(*entry->body) : std::string_view();
     const bool compares = !has_hole() && entry->at.index > compares_after_;
-    if (auto ok = p_.files.apply(entry->at, body, compares, listener_); !ok)
+    if (entry->at.index > republished)
+      listener_.before_message = [this](const storage::message_view& m) {
+        p_.core.republish_followed(m, republishes_);
+      };
+    const result<void> ok = p_.files.apply(entry->at, body, compares, listener_);
+    listener_.before_message = nullptr;
+    if (!ok)
       return error{ok.error().code, "entry " + std::to_string(value(entry->at.index))
                                         + " cannot be applied: " + ok.error().context};
     bytes += body.size() + applied_bytes_of_entry;

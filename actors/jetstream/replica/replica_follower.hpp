@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 #include "actors/jetstream/commit/commit_core.hpp"
 #include "actors/jetstream/replica/held_units.hpp"
@@ -33,8 +34,10 @@ public:
   replica_follower(follower_parts parts, storage::hole_kind hole);
 
   /// A bounded part of the entries or of the transfer. `io_failed`: the files differ from the
-  /// leader's. After any error they must not be written.
-  result<void> advance();
+  /// leader's. After any error they must not be written. The messages of the entries behind
+  /// `republished` go to `take_republishes`.
+  result<void> advance(raft::log_index republished);
+  held_answers take_republishes() { return std::exchange(republishes_, {}); }
   void on_note(raft::node_id from, replica_note note);
   /// The files have just the entries that the member counts as applied.
   bool is_consistent() const;
@@ -63,14 +66,15 @@ public:
   bool has_copied() const { return has_copied_; }
 
 private:
-  result<void> apply_entries();
+  result<void> apply_entries(raft::log_index republished);
   result<void> receive();
   result<void> apply_transfer();
   result<storage::search_result> advance_transfer();
   bool is_behind_disk() const;
 
   follower_parts p_;
-  const storage::apply_listener listener_;
+  storage::apply_listener listener_;
+  held_answers republishes_;
   held_units units_;
   std::optional<transfer_receiver> transfer_;
   raft::log_index compares_after_{};

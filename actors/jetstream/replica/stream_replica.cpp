@@ -168,6 +168,8 @@ void stream_replica::begin_turn() {
   check_files();
   check_leader();
   read_notes();
+  // A leader of 0.1.0 hands over without naming its last commit.
+  if (!member_.is_leader() || member_.level() == first_level) republished_ = member_.committed();
   admit_slices();
   if (files_ && !is_finishing_) follow();
   relay_.advance(!leader_ ? role::other : leader_->is_draining() ? role::draining : role::serving);
@@ -188,7 +190,7 @@ void stream_replica::begin_turn() {
 void stream_replica::follow() {
   if (!follower_) return repair_.mend();
   follower_->set_blocked(room_.decided().is_blocked());
-  if (const auto ok = leader_ ? result<void>() : follower_->advance(); !ok) {
+  if (const auto ok = leader_ ? result<void>() : catch_up(); !ok) {
     repair_.look_at_reads();
     if (!repair_.order() && ok.error().code != errc::io_failed)
       throw std::runtime_error(ok.error().context);
@@ -199,10 +201,33 @@ void stream_replica::follow() {
   if (!leader_ && is_whole() && member_.may_serve()) lead();
 }
 
+/// An elected replica republishes the messages whose commit no earlier leader has named.
+result<void> stream_replica::catch_up() {
+  result<void> ok = follower_->advance(republished_);
+  republished_ = std::max(republished_, member_.applied().index);
+  follower_->take_republishes().for_each(
+      [this](answer_kind, std::string_view to, std::string_view headers, std::string_view body) {
+        s_.bus.answer(to, headers, body);
+      });
+  return ok;
+}
+
+/// At once, or the successor would republish the last messages again.
+void stream_replica::announce_commit() {
+  if (!s_.core.config().republish) return;
+  const std::string note =
+      encode_note(commit_note{0, member_.last_committed(), member_.committed()}, member_.level());
+  for (const raft::node_id peer : member_.members().voters)
+    if (peer != member_.self()) member_.send_note(peer, note);
+}
+
 void stream_replica::end_turn() {
   member_.set_reluctance(reluctance());
   member_.advance();
-  if (leader_ && leader_->still_leads()) leader_->release();
+  if (leader_ && leader_->still_leads()) {
+    leader_->release();
+    republished_ = member_.committed();
+  }
   if (!leader_ || leader_->still_leads()) {
     if (member_.is_leader())
       for (const auto& [to, note] : sender_.take_ready(member_.committed(), member_.level()))
@@ -372,6 +397,7 @@ void stream_replica::check_leader() {
   if (leader_->is_drained() || now() >= handover_.drained_by()) {
     const std::optional<raft::node_id> successor = handover_.successor();
     if (leader_->is_drained()) relay_.keep_batches();
+    announce_commit();
     stop_leading();
     if (successor) hand_over(*successor);
     return;

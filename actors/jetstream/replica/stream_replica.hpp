@@ -92,6 +92,8 @@ private:
   void follow_wish();
   void stop_leading();
   void drop_files();
+  result<void> catch_up();
+  void announce_commit();
   void admit_slices();
   void answer_transfers();
   std::optional<api_error> step_down(const stream_placement& wanted);
@@ -101,6 +103,7 @@ private:
   const cluster_tools& tools_;
   raft::raft_port& port_;
   raft::group_member member_;
+  raft::log_index republished_{}; // by this or an earlier leader
   waiting_pulls pulls_;
   slice_gate slices_{member_.budgets()};
   transfer_sender sender_;

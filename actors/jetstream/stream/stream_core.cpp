@@ -77,6 +77,11 @@ void stream_core::on_followed(const storage::message_view& m) {
   if (!id.empty()) note_id(id, m.sequence, m.time, true);
 }
 
+void stream_core::republish_followed(const storage::message_view& m, held_answers& out) {
+  if (transforms_.republishes())
+    transforms_.republish(config_, m, store_->last_of(m.subject).value_or(stream_seq{}), out);
+}
+
 void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time) {
   const stream_seq last = store_->totals().last;
   if (seq > last) return;

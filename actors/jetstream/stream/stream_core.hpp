@@ -75,6 +75,8 @@ public:
   /// The configuration for deduplication and compression; limits are not applied.
   void follow(stream_config config);
   void on_followed(const storage::message_view& m);
+  /// Call it before the store has the message.
+  void republish_followed(const storage::message_view& m, held_answers& out);
   /// An id that comes without its message.
   void add_id(std::string_view id, stream_seq seq, std::int64_t time);
   /// Of a committed message; a leader may take it too.
