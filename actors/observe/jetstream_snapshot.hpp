@@ -28,9 +28,9 @@ struct oldest_message {
 struct stream_snapshot {
   stream_info info;
   std::vector<consumer_info> consumers;
-  std::shared_ptr<const group_snapshot> member{};         // nullptr: it has one replica
-  oldest_message oldest{};                                // of the consumer that a query names
-  std::map<std::string, std::string> offline_consumers{}; // the first few, with their reasons
+  std::shared_ptr<const group_snapshot> member{};              // nullptr: it has one replica
+  oldest_message oldest{};                                     // of the consumer that a query names
+  std::map<std::string, std::string> offline_consumers{};      // the first few, with their reasons
   std::map<std::string, restart_record> restarted_consumers{}; // the first few
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
@@ -78,6 +78,8 @@ struct jetstream_snapshot {
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
   std::shared_ptr<const replication_snapshot> replication; // with `meta`
   std::chrono::nanoseconds uptime{};
+  /// The number of stored streams of each account that is unknown or has no JetStream.
+  std::map<std::string, std::size_t> closed_streams{};
 
   /// It is in a JetStream cluster, or waits to form one.
   bool is_clustered() const { return meta && !meta->is_single; }

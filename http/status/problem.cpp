@@ -84,6 +84,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"too_few_replicas", "warning", "",
      "Add a server that fits its placement and has room for it, or lower its replicas with `nats "
      "stream edit`."},
+    {"streams_closed", "warning", "",
+     "Give the account JetStream again and reload, or delete its streams with `nats server account "
+     "purge`."},
     {"subjects_overlap", "warning", "",
      "Take the subject from one of the two with `nats stream edit --subjects`; it keeps its "
      "messages."},

@@ -42,6 +42,7 @@ enum class problem_kind : uint8_t {
   replica_repaired,
   replica_behind,
   too_few_replicas,
+  streams_closed,
   subjects_overlap,
   handover_failed,
   server_removed,

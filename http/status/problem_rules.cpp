@@ -326,6 +326,10 @@ private:
     if (all.meta && all.meta->restarted.restarts > 0)
       add_counter(kind::actor_restarted, all.meta->restarted.restarts,
                   "The member of the meta group was restarted", all.meta->restarted.last_error);
+    for (const auto& [account, streams] : all.closed_streams)
+      add(kind::streams_closed, "The streams of account " + go_quote(account) + " stay closed",
+          fmt::format("the account is unknown or has no JetStream; stored here: {}", streams))
+          .account = account;
     for (const auto& account : all.accounts) {
       const size_t first = found_.size();
       const std::string owner = "account " + go_quote(account.name);

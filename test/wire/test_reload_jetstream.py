@@ -147,7 +147,13 @@ class RemovedAccount(AccountCase):
         server.reload(ON + accounts(B=ON))
         self.assertIn("1 stored streams of account A stay closed", server.log())
         self.assertEqual(server.json("/jsz")["streams"], 0)
+
+        def closed() -> list[str]:
+            return [one["account"] for one in server.json("/statusz")["problems"] if one["kind"] == "streams_closed"]
+
+        wait_until(lambda: closed() == ["A"], "the problem")
         server.reload(ON + accounts(A=ON, B=ON))
+        wait_until(lambda: not closed(), "the end of the problem")
         a = self.user(server, "A")
         if is_replicated():
             wait_until(lambda: a.api("STREAM.INFO.S").get("cluster", {}).get("leader"), "the election")

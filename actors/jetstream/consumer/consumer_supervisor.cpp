@@ -110,7 +110,8 @@ void consumer_supervisor::run(consumer_set& consumers, std::int64_t& budget, std
       if (!children_.contains(&core)) throw;
       const bool restarts = consumers.count_failure(core, e.what(), turns_.home().now());
       log::error("{} has failed and is {}: {}", label(core),
-                 restarts ? "restarted" : "offline until its stream restarts or gets another leader",
+                 restarts ? "restarted"
+                          : "offline until its stream restarts or gets another leader",
                  e.what());
       core.end_requests(pull_statuses::leadership_change); // clients then pull again
       consumers.restart(core, restarts ? "" : e.what());

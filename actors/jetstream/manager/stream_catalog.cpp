@@ -150,6 +150,8 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
     streams += account.streams.size();
   const bool spares_followers = query.is_survey && streams >= streams_of_a_large_node;
   for (const auto& [name, account] : accounts) {
+    if (account.share.empty() && !account.streams.empty())
+      all.closed_streams[name] = account.streams.size();
     if (account.share.empty()) continue;
     ++all.account_count;
     all.reserved_memory += as_bytes(account.registry.reserved(storage_type::memory));

@@ -75,7 +75,7 @@ private:
   std::set<size_t> forgetful_, filled_;
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
-  std::set<size_t> restored_; // on an old copy
+  std::set<size_t> restored_;                               // on an old copy
   std::map<std::pair<size_t, rare_path>, size_t> failures_; // of actors, by node and kind
   nanos calm_from_{}, restarted_by_{};
   size_t transfer_faults_left_ = 3;
