@@ -393,7 +393,12 @@ void api_router::pass(const routed_ptr& r, raft::node_id to, request_purpose pur
              to_stream(r);
              return true;
            },
-           [r] { r->refuse(api_errc::cluster_not_avail); }});
+           [r, name = context_.tools.name_of(to)] {
+             r->refuse(explained_error(api_errc::cluster_not_avail,
+                                       name
+                                           + " takes no requests of this account; check its "
+                                             "routes, and that the account has JetStream there"));
+           }});
 }
 
 } // namespace troupe::jetstream
