@@ -1,11 +1,13 @@
 """Message ids outlive their messages, and durable consumers the memory of their stream."""
 
+import json
 import pathlib
 import shutil
 import subprocess
 from typing import Any
 
 from harness import wait_until
+from harness.client import pub
 from harness.consumers import seqs
 from harness.jetstream import header
 from harness.jetstream_accounts import code
@@ -92,6 +94,16 @@ class Durable(ReplicaCase):
         self.a.api("STREAM.DELETE.M")
         self.stream("M", 1, storage="memory")
         self.assertEqual(self.consumers("M"), {})
+
+    def test_a_push_consumer_starts_after_its_response(self) -> None:
+        self.form()
+        for name, replicas in ("M", 1), ("R", 3):
+            reader = self.reader(self.stream(name, replicas, storage="memory"), f"to.{name}")
+            self.a.store(f"{name.lower()}.a", "first")
+            request = {"stream_name": name, "config": {"durable_name": "C", "deliver_subject": reader.inbox}}
+            reader.c.send(pub(f"$JS.API.CONSUMER.CREATE.{name}.C", json.dumps(request), reader.inbox))
+            self.assertIn(b'"num_pending":1', reader.next().body)
+            self.assertEqual(reader.next().body, b"first")
 
     def test_no_change_is_confirmed_without_the_catalog(self) -> None:
         self.form()

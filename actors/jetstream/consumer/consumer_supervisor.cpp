@@ -52,9 +52,11 @@ void consumer_supervisor::on_added(consumer_core& consumer) {
   unanswered_[actor] = UINT64_MAX;
 }
 
-void consumer_supervisor::on_answered(std::uint64_t taken, std::uint64_t finished) {
+void consumer_supervisor::on_answered(std::uint64_t taken, std::uint64_t finished,
+                                      const std::multiset<std::string>& parked) {
   for (auto& [actor, unit] : unanswered_) {
-    if (unit == UINT64_MAX && &actor->core() == delayed_) continue;
+    if (unit == UINT64_MAX && (&actor->core() == delayed_ || parked.contains(actor->core().name())))
+      continue;
     unit = std::min(unit, taken);
     if (unit <= finished) actor->release();
   }

@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -32,7 +33,9 @@ public:
   void on_committed();
   /// After each write and each commit, with the numbers of the last units. A new push consumer
   /// starts once its creation has been answered; clients rely on that order.
-  void on_answered(std::uint64_t taken, std::uint64_t finished);
+  /// `parked`: the consumers whose responses wait for the catalog.
+  void on_answered(std::uint64_t taken, std::uint64_t finished,
+                   const std::multiset<std::string>& parked);
   void stop_all();
   template <class F>
   void for_each(F visit) const {

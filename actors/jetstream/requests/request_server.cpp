@@ -224,6 +224,7 @@ bool request_server::park(const consumer_answer& said) {
   if (name.empty()) name = parse_api_subject(call->subject).consumer;
   if (call->reply.empty() || keeper_->is_kept(name, keeper_->last_change())) return false;
   waiting_bytes_ += said.body.size();
+  parked_consumers_.insert(name);
   parked_.push_back({call, std::move(name), said.headers, said.body, keeper_->last_change(),
                      turns_.home().now() + catalog_timeout});
   return true;
@@ -250,6 +251,7 @@ void request_server::unpark(bool is_kept) {
   note_response(one.call, one.body);
   commits_->after_consumers().add(answer_kind::only_if_committed, one.call->reply, one.headers,
                                   one.body, call);
+  parked_consumers_.erase(parked_consumers_.find(one.consumer));
   parked_.pop_front();
 }
 

@@ -8,6 +8,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -44,6 +45,7 @@ public:
   /// Responses about a consumer wait while the catalog lacks its change. nullptr ends that.
   void wait_for(const consumer_keeper* keeper) { keeper_ = keeper; }
   bool awaits_catalog() const { return !parked_.empty(); }
+  const std::multiset<std::string>& parked_consumers() const { return parked_consumers_; }
   /// Stages those that the catalog has confirmed, and refuses the overdue ones. Returns when the
   /// next one is overdue.
   nanos release_parked();
@@ -105,6 +107,7 @@ private:
   std::deque<api_request_ptr> held_calls_;
   const consumer_keeper* keeper_ = nullptr;
   std::list<parked_response> parked_; // their bodies count in `waiting_bytes_`
+  std::multiset<std::string> parked_consumers_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   std::shared_ptr<call_slices> slices_;

@@ -317,6 +317,7 @@ bool stream_service::work() {
   // A small request may have a large answer, which a leader has to hold.
   if (!blocked_.requests && commits_->takes_deliveries())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
+  if (keeper_) alarm_.not_after(requests_.release_parked());
   if (!blocked_.sources) {
     follow(sources_->advance(now), blocked_.sources);
     for (const auto& [inbox, is_wanted] : sources_->inbox_changes())
@@ -327,10 +328,7 @@ bool stream_service::work() {
   if (commits_->holds_output()) on_committed(0, 0); // answers leave before their turn's deliveries
   run_consumers(now);
   if (!blocked_.retention) follow(consumers_->clean(), blocked_.retention);
-  if (keeper_) {
-    keeper_->end_turn();
-    alarm_.not_after(requests_.release_parked());
-  }
+  if (keeper_) keeper_->end_turn();
   const bool has_checkpoint = sources_->checkpoint(now);
   if (has_checkpoint) commits_->tie_log();
   for (const std::string& text : core_->take_warnings(now))
@@ -393,7 +391,7 @@ void stream_service::on_committed(std::uint64_t taken, std::uint64_t finished) {
   const stream_seq committed = commits_->committed(), last = core_->store().totals().last;
   if (waiting_messages_ > 0) waiting_messages_ = last - committed;
   if (!held_.empty() && life_.releases_publishers(backlog()) && has_room()) held_.release();
-  supervisor_.on_answered(taken, finished);
+  supervisor_.on_answered(taken, finished, requests_.parked_consumers());
   const stream_seq readable = commits_->holds_output() ? last : committed;
   if (std::exchange(announced_, readable) == readable) return;
   consumers_->set_committed(readable);
