@@ -60,7 +60,7 @@ result<void> stream_store::recover(const message_visitor& known) {
   recovery_ = std::move(*report);
   if (options_.on_lost) std::ranges::for_each(recovery_.lost, options_.on_lost);
   if (options_.kind == medium::disk && (known.visit || options_.mode == open_mode::inspect)) {
-    const int64_t since = known.visit ? known.since : INT64_MAX;
+    const int64_t since = known.visit ? known.earliest(index_.marks.last_time) : INT64_MAX;
     if (auto done = ids_.open(*files_, since, index_.marks.next - 1, recovery_); !done) return done;
   }
   writer_.emplace(files_,

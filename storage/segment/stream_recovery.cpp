@@ -30,6 +30,7 @@ public:
         if (auto done = encrypt_segment(files_, file); !done) return done.error();
       if (auto done = add_segment(file); !done) return done.error();
     }
+    if (auto done = visit_segments(); !done) return done.error();
     builder_.finish(live_);
     report_.live = live_;
     join_ranges(erased_);
@@ -71,8 +72,8 @@ private:
     erased_.insert(erased_.end(), summary->erased.begin(), summary->erased.end());
     report_.needs_new_segment = summary->is_closed || file.is_compressed() || in->end != file.size;
     const int64_t newest = summary->newest_with_headers;
-    if (!known_.visit || newest == segment_summary::never || newest < known_.since) return {};
-    return visit_messages(file);
+    if (known_.visit && newest != segment_summary::never) with_headers_.emplace_back(&file, newest);
+    return {};
   }
 
   result<segment_summary> summary_of(const segment_file& file, segment& in) {
@@ -87,14 +88,26 @@ private:
     return scan_segment(*bytes, file, files_.key.get());
   }
 
-  result<void> visit_messages(const segment_file& file) {
+  result<void> visit_segments() {
+    constexpr uint64_t most_look_back_bytes = 32 << 20;
+    const int64_t since = known_.earliest(index_.marks.last_time);
+    uint64_t read = 0;
+    for (const auto& [file, newest] : std::exchange(with_headers_, {})) {
+      if (newest < (read < most_look_back_bytes ? since : known_.since)) continue;
+      read += file->size;
+      if (auto done = visit_messages(*file, since); !done) return done;
+    }
+    return {};
+  }
+
+  result<void> visit_messages(const segment_file& file, int64_t since) {
     auto bytes = load_segment(files_, file);
     if (!bytes) return bytes.error();
     const data_key* const key = file.has_encrypted_records() ? files_.key.get() : nullptr;
     for (segment_walk walk{*bytes, file.header}; walk.next();) {
       const message_view& message = walk.record.message;
       if (walk.what == segment_walk::item::record && !message.headers.empty()
-          && message.time >= known_.since
+          && message.time >= since
           && format::open_message(walk.record, &(*bytes)[walk.offset], key))
         known_.visit(message);
       if (walk.what == segment_walk::item::record && walk.record.kind == format::record_kind::ids)
@@ -152,6 +165,7 @@ private:
   stream_seq first_{}; // of the first segment
   stream_seq live_{};
   std::vector<std::pair<segment*, segment_damage>> damage_;
+  std::vector<std::pair<const segment_file*, int64_t>> with_headers_; // and their newest time
   std::vector<sequence_range> removed_; // wherever messages may be missing: these are not lost
   std::vector<sequence_range> erased_;
   std::vector<message_bytes> unerased_;

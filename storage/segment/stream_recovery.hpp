@@ -6,8 +6,10 @@
 // Waits for the disk. Safe on any bytes.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,6 +40,13 @@ struct recovery_report {
 struct message_visitor {
   int64_t since = 0;
   std::function<void(const message_view&)> visit;
+  /// For a `since` from a clock that may be fast: this span before the stream's last time is
+  /// visited too, in its oldest 32 MiB, which the next jobs may delete.
+  std::optional<int64_t> look_back{};
+
+  int64_t earliest(int64_t last_time) const {
+    return look_back ? std::min(since, std::max<int64_t>(last_time, 0) - *look_back) : since;
+  }
 };
 
 enum class open_mode : uint8_t {

@@ -374,6 +374,24 @@ TEST_CASE(
   CHECK_FALSE(table.find("0", 10));
 }
 
+TEST_CASE("ids: an unconfirmed clock lets the store forget only after its own stamps") {
+  constexpr std::int64_t day = 86'400'000'000'000;
+  stream_copy copy;
+  stream_core& core = *copy.core;
+  core.clock().set_trust(clock_trust::unverified);
+  core.store().skip(1, 1);
+  core.add_id("followed", stream_seq{1}, 1);
+  core.tidy(day);
+  CHECK(core.store().ids().ledger().forgotten() == stream_seq{});
+  incoming_message own(message_origin::client, "a", {}, {});
+  own.said.msg_id = "own";
+  own.is_wanted = false;
+  held_answers none;
+  core.append(own, day, none);
+  core.tidy(2 * day);
+  CHECK(core.store().ids().ledger().forgotten() == stream_seq{2});
+}
+
 TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {
   constexpr std::uint64_t applied = 8000;
   stream_copy leader, follower;

@@ -20,14 +20,15 @@ struct store_with_ids {
 
   static std::string id_of(uint64_t n) { return "order-" + std::to_string(n) + "."; }
   void add_key() { key = std::make_shared<data_key>("secret", cipher_kind::chacha); }
-  void open(int64_t since = 0) {
+  void open(int64_t since = 0, std::optional<int64_t> look_back = {}) {
     store_options options;
     options.directory = "/s";
     options.segment_bytes = 2048;
     options.key = key;
     std::vector<uint64_t> seen;
     auto opened = stream_store::open(
-        disk, options, {since, [&](const message_view& m) { seen.push_back(value(m.sequence)); }});
+        disk, options,
+        {since, [&](const message_view& m) { seen.push_back(value(m.sequence)); }, look_back});
     REQUIRE(opened);
     store = std::move(*opened);
     for (const uint64_t n : seen)
@@ -136,6 +137,15 @@ TEST_CASE("ids: files go with their window, and any loss of one is noticed") {
   }
   f.open();
   CHECK_FALSE(f.store->ids().has_losses());
+}
+
+TEST_CASE("ids: segments that go after an opening by a fast clock leave their ids") {
+  store_with_ids f;
+  REQUIRE(f.publish(100));
+  f.open(5000, 59);
+  REQUIRE(f.purge());
+  f.open();
+  CHECK(f.known() == 60);
 }
 
 TEST_CASE("ids: a purge frees a disk that has no room for them") {

@@ -28,13 +28,16 @@ void merge_stored_ids(opened_store& opened) {
 } // namespace
 
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
-                                std::chrono::nanoseconds window, std::int64_t now) {
+                                std::chrono::nanoseconds window, std::int64_t now,
+                                clock_trust trust) {
   opened_store out;
-  const storage::message_visitor ids{
+  storage::message_visitor ids{
       now - window.count(), [&out](const storage::message_view& message) {
         const std::string_view id = read_publish_headers(message.headers).msg_id;
         if (!id.empty()) out.ids.push_back({std::string(id), message.sequence, message.time});
       }};
+  if (options.kind == storage::medium::disk) out.trust = trust;
+  if (out.trust < clock_trust::system && window.count() > 0) ids.look_back = window.count();
   auto store = storage::stream_store::open(files, std::move(options), ids);
   if (!store) return store.error();
   out.store = std::move(*store);

@@ -29,13 +29,14 @@ struct id_page {
 
 struct opened_store {
   std::unique_ptr<storage::stream_store> store;
-  std::vector<known_id> ids; // in the order of the messages
-  std::string last_id;       // of the last message, however old
+  std::vector<known_id> ids;               // in the order of the messages
+  std::string last_id;                     // of the last message, however old
   clock_trust trust = clock_trust::system; // in the time by which `ids` were chosen
 };
 
 /// Opens or begins it. Waits for the disk. `window`: of how long ids count, before `now`.
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
-                                std::chrono::nanoseconds window, std::int64_t now);
+                                std::chrono::nanoseconds window, std::int64_t now,
+                                clock_trust trust = clock_trust::system);
 
 } // namespace troupe::jetstream

@@ -26,6 +26,7 @@ stream_core::stream_core(stream_config config, opened_store store,
 void stream_core::replace(opened_store store, bool keeps_ids) {
   if (keeps_ids) store.store->ids().inherit(store_->ids(), store.store->totals().last);
   store_ = std::move(store.store);
+  last_unstamped_ = store_->totals().last;
   ++generation_;
   if (keeps_ids && !clock_.has_misread_files()) {
     ids_.forget_after(store_->totals().last);
@@ -74,6 +75,7 @@ void stream_core::on_followed(const storage::message_view& m) {
   if (m.headers.empty()) return;
   const std::string_view id = read_publish_headers(m.headers).msg_id;
   last_id_ = id;
+  last_unstamped_ = m.sequence;
   if (!id.empty()) note_id(id, m.sequence, m.time, true);
 }
 
@@ -85,6 +87,7 @@ void stream_core::republish_followed(const storage::message_view& m, held_answer
 void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time) {
   const stream_seq last = store_->totals().last;
   if (seq > last) return;
+  last_unstamped_ = last;
   if (seq == last && (!storage::is_hashed_id(id) || !store_->contains(seq))) last_id_ = id;
   note_id(id, seq, time, false);
 }
@@ -99,7 +102,8 @@ void stream_core::note_id(std::string_view id, stream_seq seq, std::int64_t time
 }
 
 void stream_core::forget_stored_ids() {
-  if (!clock_.is_trusted()) return;
+  // A wrong clock still measures the age of its own stamps.
+  if (!clock_.is_trusted() && ids_.expired() <= last_unstamped_) return;
   storage::stream_ids& stored = store_->ids();
   stored.forget_through(ids_.expired());
   // The table has never had the ids that were too old at the opening.

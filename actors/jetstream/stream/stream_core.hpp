@@ -159,7 +159,8 @@ private:
   stream_transforms transforms_;
   stream_clock clock_;
   dedupe_table ids_;
-  std::string last_id_; // of the newest message, empty: it had none
+  std::string last_id_;         // of the newest message, empty: it had none
+  stream_seq last_unstamped_{}; // the later ones have their times from `clock_`
   bool disk_is_full_ = false, drops_markers_ = false;
   bool server_refused_ = false, account_refused_ = false;
   std::vector<std::string> warnings_;

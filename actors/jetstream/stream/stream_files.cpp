@@ -16,9 +16,8 @@ result<stream_files> open_stream_files(storage::file_system& files,
   storage::store_options of_store = options;
   if (is_replica) of_store.on_lost = nullptr; // a peer may have them
   const auto [trust, now] = cluster_clock::of_process().read();
-  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now);
+  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust);
   if (!messages) return messages.error();
-  if (options.kind == storage::medium::disk) messages->trust = trust;
   if (const auto why = check_stream_lines(config))
     log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "
                "edit`",
