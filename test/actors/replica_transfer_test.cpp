@@ -392,6 +392,19 @@ TEST_CASE("ids: an unconfirmed clock lets the store forget only after its own st
   CHECK(core.store().ids().ledger().forgotten() == stream_seq{2});
 }
 
+TEST_CASE("recall: the last id goes out as a text if that is known") {
+  constexpr stream_seq last{1};
+  const std::string hashed = storage::hashed_id(storage::hash_of_id("order"));
+  stream_copy copy;
+  copy.core->store().skip(1, 1);
+  for (const std::string& id : {hashed, std::string("order"), hashed})
+    copy.core->add_older_id({id, last, 1});
+  const id_page page = copy.core->ids_without_message(last, UINT64_MAX, SIZE_MAX);
+  REQUIRE_FALSE(page.ids.empty());
+  for (const known_id& one : page.ids)
+    CHECK(one.id == "order");
+}
+
 TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {
   constexpr std::uint64_t applied = 8000;
   stream_copy leader, follower;

@@ -14,6 +14,10 @@ bool rolls_up_many(const incoming_message& m) {
   return m.said.rollup == rollup_kind::subject && has_wildcard(m.subject);
 }
 
+bool is_hash_of(std::string_view id, std::string_view text) {
+  return storage::is_hashed_id(id) && storage::hash_of_id(id) == storage::hash_of_id(text);
+}
+
 } // namespace
 
 stream_core::stream_core(stream_config config, opened_store store,
@@ -88,7 +92,7 @@ void stream_core::add_id(std::string_view id, stream_seq seq, std::int64_t time)
   const stream_seq last = store_->totals().last;
   if (seq > last) return;
   last_unstamped_ = last;
-  if (seq == last && (!storage::is_hashed_id(id) || !store_->contains(seq))) last_id_ = id;
+  if (seq == last && !is_hash_of(id, last_id_)) last_id_ = id;
   note_id(id, seq, time, false);
 }
 
@@ -111,7 +115,7 @@ void stream_core::forget_stored_ids() {
 }
 
 void stream_core::add_older_id(const known_id& one) {
-  if (one.seq == store_->totals().last) last_id_ = one.id;
+  if (one.seq == store_->totals().last && !is_hash_of(one.id, last_id_)) last_id_ = one.id;
   if (one.seq <= store_->totals().last) store_->ids().keep(one.id, one.seq, one.time);
   ids_.add_older(one.id, one.seq, clock_.steady(one.time));
 }
@@ -138,7 +142,10 @@ id_page stream_core::ids_without_message(stream_seq last, std::uint64_t before,
                                          std::size_t bytes) const {
   id_page out;
   const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
-    if (seq <= last && !store_->contains(seq)) out.ids.push_back({id, seq, clock_.wall(time)});
+    if (seq > last || store_->contains(seq)) return;
+    // Release 0.1.0 would take the hash for the text of the last id.
+    out.ids.push_back(
+        {seq == last && is_hash_of(id, last_id_) ? last_id_ : id, seq, clock_.wall(time)});
   };
   out.begin = ids_.for_page(before, bytes, take);
   return out;

@@ -76,7 +76,7 @@ public:
   void save_progress();
   void add_pseudo_consumers_to(std::vector<storage::stored_consumer>& out) {
     sources_->add_checkpoint_to(out);
-    if (keeper_) out.push_back(keeper_->marker());
+    if (keeper_ && keeper_->marker().config != "0") out.push_back(keeper_->marker());
   }
 
   /// Throws what a message has thrown in the middle of a match.
