@@ -29,6 +29,7 @@ enum class incident_kind : uint8_t {
   tag_ignored,
   replication_refused,
   old_store,
+  ids_lost,
   duplicate_server,
   reload_failed,
 };

@@ -185,6 +185,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Another server of the JetStream cluster is out of reach"
           runbook_url: docs/troubleshooting.md#jetstream_peer_down
+      - alert: TroupeIdsLost
+        expr: troupe_problems{kind="ids_lost"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream has lost the ids of removed messages"
+          runbook_url: docs/troubleshooting.md#ids_lost
       - alert: TroupeReplicaDamaged
         expr: troupe_problems{kind="replica_damaged"} > 0
         for: 1m

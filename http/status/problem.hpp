@@ -38,6 +38,7 @@ enum class problem_kind : uint8_t {
   foreign_jetstream,
   wrong_clock,
   jetstream_peer_down,
+  ids_lost,
   replica_damaged,
   replica_repaired,
   replica_behind,

@@ -75,6 +75,19 @@ class Durable(ReplicaCase):
                 self.lead(node, stream)
                 self.send_orders(stream)
 
+    def test_lost_ids_without_a_peer_are_a_problem(self) -> None:
+        (node,) = self.plan([ON])
+        node.cluster = ""
+        node.start()
+        self.a.create("S", subjects=["s.>"])
+        self.send_orders("S")
+        self.a.api("STREAM.PURGE.S")
+        (path,) = wait_until(lambda: self.id_files(node), "the deletion of the segment")
+        node.stop()
+        path.unlink()
+        node.start()
+        wait_until(lambda: "ids_lost" in node.problems(), "the problem")
+
     def test_durable_consumers_return_as_last_confirmed(self) -> None:
         self.form()
         expected = {}
