@@ -8,6 +8,7 @@
 #include "actors/auth/signature.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/peer/publish_group.hpp"
 #include "protocol/subject/private_subject.hpp"
 
 namespace troupe::cluster {
@@ -22,6 +23,9 @@ public:
 
   bool is_restricted() const override { return rules_ || border_ != api_border::open; }
   bool may_announce(std::string_view filter) const override {
+    // A sender must not stamp its publishes unless the receipts get back to it.
+    if (rules_ && filter.starts_with(probe_prefix) && !rules_->exports(receipt_subject(1)))
+      return false;
     return links::may_cross_inward(border_, filter) && (!rules_ || rules_->imports(filter));
   }
   bool may_send(std::string_view account, std::string_view subject,
@@ -36,6 +40,8 @@ public:
   bool keeps_interest(std::string_view filter, std::string_view) const override {
     // A route brings only the interest of its own server: here that of a client or a leaf node.
     if (!is_troupe_ && is_private_subject(filter)) return false;
+    if (rules_ && filter.starts_with(probe_prefix) && !rules_->imports(receipt_subject(1)))
+      return false;
     return links::may_cross_outward(border_, filter, {}) && (!rules_ || rules_->exports(filter));
   }
   bool takes_interest(peer_op& change) override {

@@ -502,7 +502,10 @@ bool link_shard::route(const passage& p) {
   }
   if (!reply_prefix_.empty() && forecast_core::may_create(p.m.subject)) [[unlikely]]
     expect_interest(p, targets);
-  return standby_.park(p.m, p.how.queues) || !targets.empty();
+  const auto has_group = [](const delivery_target& to) { return !to.queues.empty(); };
+  return (!p.how.queues.empty() && std::ranges::none_of(targets, has_group)
+          && standby_.park(p.m, p.how.queues))
+         || !targets.empty();
 }
 
 void link_shard::send(const delivery_target& to, const passage& p) {

@@ -47,8 +47,8 @@ void standby_core::advance(nanos now) {
     } else if (!is_publish_group(filter.second)) {
       interest_.set(here_, filter.first, filter.second, wanted == nullptr ? 1 : 0, now);
       if (wanted != nullptr) cancel_end(filter);
-      else if (vacant_.emplace(filter, now + pulls_wait_for).second)
-        ends_.emplace(now + pulls_wait_for, filter);
+      else if (vacant_.emplace(filter, now + lasts_for).second)
+        ends_.emplace(now + lasts_for, filter);
     } else if (wanted != nullptr) {
       cancel_end(filter);
       interest_.set(*wanted, filter.first, filter.second, 1, now);
@@ -90,7 +90,7 @@ bool standby_core::park_if_vacant(const routing::message& m,
     if (is_publish_group(group) || !vacant_.contains(filter)) continue;
     std::vector<parked_pull>& all = parked_[filter];
     all.push_back({filter.first, filter.second, std::string(m.reply), std::string(m.payload),
-                   m.header_bytes, m.producer, m.wants_untaken});
+                   m.header_bytes, m.producer, m.wants_untaken || m.watch != nullptr});
     parked_bytes_ += parked_bytes_of(all.back());
     return true;
   }

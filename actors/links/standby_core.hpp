@@ -28,8 +28,6 @@ struct parked_pull {
 class standby_core {
 public:
   static constexpr nanos lasts_for = std::chrono::seconds(4);
-  /// A request that waits longer may have expired at its client.
-  static constexpr nanos pulls_wait_for = std::chrono::seconds(2);
   static constexpr size_t most_parked_bytes = 4 << 20;
 
   explicit standby_core(interest_core& interest);

@@ -9,7 +9,7 @@ namespace troupe::routing {
 namespace {
 
 /// Probes arrive and the message does not: a route's permissions deny its subject.
-constexpr unsigned most_vain_repeats = 5;
+constexpr unsigned most_vain_repeats = 20;
 constexpr std::size_t few_outcomes = 16;
 
 } // namespace
@@ -51,7 +51,7 @@ void hold_core::pop() {
 }
 
 void hold_core::fail_front(hold_failure why) {
-  if (!held_.front().is_shared) port_.fail(held_.front().view(), why);
+  port_.fail(held_.front().view(), why, held_.front().is_shared);
   pop();
 }
 

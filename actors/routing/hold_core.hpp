@@ -29,7 +29,7 @@ public:
   virtual void answer(std::string_view to, std::string_view payload,
                       std::uint32_t header_bytes) = 0;
   /// It may have been stored.
-  virtual void fail(const message& m, hold_failure why) = 0;
+  virtual void fail(const message& m, hold_failure why, bool is_shared) = 0;
   /// To the group alone. False: that does not want the subject any more.
   virtual bool repeat(const message& m, const publish_stamp& stamp) = 0;
   virtual void probe(const publish_stamp& stamp) = 0;
@@ -51,7 +51,7 @@ public:
   hold_core(hold_port& port, std::uint64_t sender, std::uint64_t first)
       : port_(port), sender_(sender), floor_(first), previous_(first - 1) {}
 
-  /// `is_shared`: another stream gets it too, so a failure is not reported.
+  /// `is_shared`: another stream gets it too, and may confirm it.
   publish_stamp add(const message& m, bool is_shared, nanos now);
   /// Undoes `add`: the message has gone nowhere.
   void retract(const publish_stamp& stamp);

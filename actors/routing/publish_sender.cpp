@@ -22,6 +22,8 @@ namespace {
 
 constexpr std::chrono::milliseconds sender_tick{50};
 constexpr std::chrono::seconds sender_idle_after{1}, sender_report_interval{1};
+/// For the receipt that tells of a move, which the end of the interest overtakes.
+constexpr std::chrono::seconds wait_for_last_receipt{1};
 constexpr std::size_t sender_pauses_from_bytes = 16 << 20, sender_pauses_from_count = 50'000;
 constexpr std::size_t most_bytes_of_sender = 128 << 20, most_bytes_of_senders = 256 << 20;
 /// The budget counts in whole steps, so a busy stream cannot shut out the quiet ones.
@@ -38,6 +40,11 @@ std::string_view text_of_failure(hold_failure why) {
   return "the subject does not reach the stream any more";
 }
 
+/// `$O.<bucket>.C.<id of the put>`
+bool is_object_chunk(std::string_view subject) {
+  return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
+}
+
 bool may_be_stamped(const message& m) {
   return m.stream_subject.empty() && (m.trace == nullptr || !m.trace->only())
          && !mqtt::is_channel_subject(m.subject);
@@ -51,6 +58,12 @@ publish_sender::publish_sender(shard_actor& shard)
 
 publish_sender::~publish_sender() {
   bytes_of_senders -= counted_bytes_;
+  std::size_t left = 0;
+  for (const auto& [group, one] : streams_)
+    left += one.core.count();
+  if (left > 0)
+    log::warn("JetStream stops waiting for the confirmation of {} publishes of account '{}'", left,
+              shard_.account().name);
   if (receipts_ != nullptr) shard_.core().unsubscribe(receipts_);
 }
 
@@ -62,7 +75,9 @@ publish_sender::stream::stream(publish_sender& owner, std::string_view name)
     : all(owner), group(name), probe_to(probe_subject(name)), stamped(name),
       core(*this, owner.id_, owner.admitted_ + 1),
       takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)),
-      has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {}
+      has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {
+  if (owner.interest_in(*this) == leader_interest::member) led_at = owner.now();
+}
 
 publish_sender::stream& publish_sender::stream_of(std::string_view group) {
   if (latest_ != nullptr && latest_->group == group) return *latest_;
@@ -83,7 +98,9 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
     refuse(to, m, "an earlier chunk of this object has found no leader; put the object again");
     return {true};
   }
-  if (!to.takes_stamps) return {};
+  if (!to.takes_stamps
+      && (to.core.count() == 0 || now() >= to.stamps_ended_at + wait_for_last_receipt))
+    return {};
   if (to.counted_bytes > 0
       && (counted_bytes_ >= most_bytes_of_sender || bytes_of_senders >= most_bytes_of_senders)) {
     refuse(to, m, "too many publishes wait for their streams", true);
@@ -111,10 +128,12 @@ void publish_sender::refuse_late(std::string_view group, const message& m) {
   refuse(stream_of(group), m, "the stream's leader has changed while the message was under way");
 }
 
-void publish_sender::on_untaken_chunk(std::string_view subject) {
-  if (std::ranges::find(broken_objects_, subject) != broken_objects_.end()) return;
-  if (broken_objects_.size() == most_broken_objects) broken_objects_.pop_front();
-  broken_objects_.emplace_back(subject);
+void publish_sender::on_no_responders(shard_actor& shard, std::string_view subject) {
+  if (!is_object_chunk(subject) || !shard.peers_) return;
+  std::deque<std::string>& broken = shard.sender().broken_objects_;
+  if (std::ranges::find(broken, subject) != broken.end()) return;
+  if (broken.size() == most_broken_objects) broken.pop_front();
+  broken.emplace_back(subject);
 }
 
 void publish_sender::count_bytes(stream& one) {
@@ -138,7 +157,10 @@ leader_interest publish_sender::interest_in(const stream& one) const {
 }
 
 void publish_sender::advance(stream& one) {
-  one.core.advance(interest_in(one), now());
+  if (one.core.count() == 0 && one.paused.empty()) return count_bytes(one);
+  const leader_interest interest = interest_in(one);
+  if (interest == leader_interest::member) one.led_at = now();
+  one.core.advance(interest, now());
   count_bytes(one);
   if (one.core.bytes() > sender_pauses_from_bytes / 2
       || one.core.count() > sender_pauses_from_count / 2 || is_short_of_room(one))
@@ -167,7 +189,13 @@ void publish_sender::on_interest(std::string_view group) {
   const auto at = streams_.find(group);
   if (at == streams_.end()) return;
   stream& one = at->second;
-  one.takes_stamps = shard_.core().has_interest(one.probe_to);
+  const bool takes_stamps = shard_.core().has_interest(one.probe_to);
+  if (std::exchange(one.takes_stamps, takes_stamps) != takes_stamps) {
+    one.stamps_ended_at = now();
+    one.has_ended =
+        !takes_stamps
+        && now() < std::max(one.led_at, one.core.heard_at()) + hold_core::wait_for_leader / 2;
+  }
   if (one.takes_stamps) one.has_no_ack = shard_.core().has_interest(no_ack_subject(one.probe_to));
   one.core.on_interest();
   due_.push_back(&one);
@@ -200,15 +228,26 @@ void publish_sender::stream::answer(std::string_view to, std::string_view payloa
   all.shard_.has_answers_ = true;
 }
 
-void publish_sender::stream::fail(const message& m, hold_failure why) {
-  all.refuse(*this, m, text_of_failure(why));
+void publish_sender::stream::fail(const message& m, hold_failure why, bool is_shared) {
+  const auto is_unwanted = [&] {
+    return why == hold_failure::unreachable
+           && all.shard_.core().num_interest(m.subject).second == 0;
+  };
+  // A stream that was deleted, or has dropped the subject, is no problem for /statusz.
+  if (is_shared || ((m.reply.empty() || has_no_ack) && (has_ended || is_unwanted())))
+    all.count_failure(m, text_of_failure(why));
+  else all.refuse(*this, m, text_of_failure(why));
+}
+
+void publish_sender::count_failure(const message& m, std::string_view reason) {
+  ++failed_.count;
+  failed_.subject = m.subject;
+  failed_.reason = reason;
 }
 
 void publish_sender::refuse(stream& to, const message& m, std::string_view reason,
                             bool is_overload) {
-  ++failed_.count;
-  failed_.subject = m.subject;
-  failed_.reason = reason;
+  count_failure(m, reason);
   if (m.reply.empty() || to.has_no_ack) {
     ++failed_.unanswered;
     return;

@@ -39,8 +39,8 @@ public:
   /// Undoes the last `admit`.
   void retract(const publish_stamp& stamp);
   void refuse_late(std::string_view group, const message& m);
-  /// A chunk of an object has found no responders. Its client would repeat it behind later ones.
-  void on_untaken_chunk(std::string_view subject);
+  /// Refuses the rest of an object from now on: its client repeats this chunk behind later ones.
+  static void on_no_responders(shard_actor& shard, std::string_view subject);
 
   // Outside of matches.
 
@@ -54,7 +54,7 @@ private:
   struct stream final : hold_port {
     stream(publish_sender& owner, std::string_view name);
     void answer(std::string_view to, std::string_view payload, std::uint32_t header_bytes) override;
-    void fail(const message& m, hold_failure why) override;
+    void fail(const message& m, hold_failure why, bool is_shared) override;
     bool repeat(const message& m, const publish_stamp& stamp) override;
     void probe(const publish_stamp& stamp) override;
 
@@ -64,6 +64,8 @@ private:
     hold_core core;
     std::vector<producer_ref> paused;
     std::size_t counted_bytes = 0; // in the node's budget
+    nanos led_at{}, stamps_ended_at{};
+    bool has_ended = false; // by an order: its interest has gone without a standby
     bool takes_stamps = false, has_no_ack = false;
   };
   struct waiting_answer {
@@ -84,6 +86,7 @@ private:
 
   stream& stream_of(std::string_view group);
   void refuse(stream& to, const message& m, std::string_view reason, bool is_overload = false);
+  void count_failure(const message& m, std::string_view reason);
   void count_bytes(stream& one);
   bool is_short_of_room(const stream& one) const;
   leader_interest interest_in(const stream& one) const;

@@ -41,11 +41,6 @@ uint64_t pick_below(uint64_t& state, uint64_t bound) {
   return static_cast<uint64_t>((static_cast<unsigned __int128>(next_random(state)) * bound) >> 64);
 }
 
-/// `$O.<bucket>.C.<id of the put>`
-bool is_object_chunk(std::string_view subject) {
-  return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
-}
-
 } // namespace
 
 shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_info> account,
@@ -180,8 +175,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)
     delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
-  if (!delivered && !m.reply.empty() && r.empty() && peers_ && is_object_chunk(m.subject)) [[unlikely]]
-    sender().on_untaken_chunk(m.subject);
+  if (!delivered && !m.reply.empty() && r.empty()) [[unlikely]]
+    publish_sender::on_no_responders(*this, m.subject);
   if (m.hurry != haste::none) [[unlikely]]
     report_kept_up(r, m);
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {

@@ -11,6 +11,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/routing/exchange.hpp"
+#include "actors/routing/publish_sender.hpp"
 #include "actors/session/client_connection.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -56,8 +57,10 @@ client_hub::behavior_type client_hub::make_behavior() {
     [this](const routing::untaken_request& what) {
       if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
         e->give_up_untaken(what.waiting);
-      if (hub_client* c = find(what.producer.id); c && c->is_open())
+      if (hub_client* c = find(what.producer.id); c && c->is_open()) {
+        routing::publish_sender::on_no_responders(c->access.shard(), what.subject);
         c->protocol().nobody_took(what.subject, what.reply);
+      }
     },
     [this](const cluster_view_ptr& view) { announce_cluster(view); },
     [this](const lame_duck_notice&) {

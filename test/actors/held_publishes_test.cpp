@@ -34,7 +34,7 @@ struct hold_bench : routing::hold_port {
   void answer(std::string_view to, std::string_view payload, std::uint32_t) override {
     answers.push_back(std::string(to).append(payload));
   }
-  void fail(const routing::message& m, routing::hold_failure why) override {
+  void fail(const routing::message& m, routing::hold_failure why, bool) override {
     answer(m.reply, texts{" no leader", " lost", " unreachable"}.at(static_cast<size_t>(why)), 0);
   }
   bool repeat(const routing::message& m, const publish_stamp& stamp) override {
@@ -77,7 +77,7 @@ struct hold_bench : routing::hold_port {
     core.advance(interest, now += later);
   }
   void settle() {
-    for (int n = 0; n < 20; ++n) {
+    for (int n = 0; n < 40; ++n) {
       leader_turn();
       sender_turn();
     }

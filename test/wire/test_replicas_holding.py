@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.client import pub
 from harness.jetstream_accounts import code
 from harness.jetstream_cluster import Node
-from harness.member_case import MemberCase
+from harness.member_case import CONFIG, MemberCase
 from harness.regions import ACCOUNTS, RegionCase
 from harness.replica_case import Caller, ReplicaCase
 from harness.server import wait_until
@@ -18,7 +18,7 @@ WINDOW = 10
 
 
 class Steady(ReplicaCase):
-    def publish(self, a: Caller, stored: list[int], done: threading.Event) -> None:
+    def publish(self, a: Caller, stored: dict[int, int], done: threading.Event) -> None:
         """Keeps a window of publishes without ids under way, and repeats none."""
         sent = 0
         while not done.wait(0.002) or len(stored) < sent:
@@ -27,12 +27,13 @@ class Steady(ReplicaCase):
                 sent += 1
                 continue
             op = a.c.read_op()
-            self.assertIn(f" {a.inbox}.{len(stored)} ".encode(), op)
             self.assertIn(b'{"stream":"S"', op)
-            stored.append(json.loads(a.parts(op)[1])["seq"])
+            number = int(op.split()[1].rsplit(b".", 1)[1])
+            self.assertNotIn(number, stored)
+            stored[number] = json.loads(a.parts(op)[1])["seq"]
 
     def publish_during(self, clients: list[Node], *steps: Callable[[], object]) -> None:
-        done, stored = threading.Event(), [[] for _ in clients]
+        done, stored = threading.Event(), [{} for _ in clients]
         for node in clients:
             before = self.at(node).store("s.a")
         with ThreadPoolExecutor(len(clients)) as pool:
@@ -48,9 +49,9 @@ class Steady(ReplicaCase):
             for one in running:
                 one.result()
         for own in stored:
-            self.assertTrue(own == sorted(own), "a publisher's messages were reordered")
+            self.assertTrue(sorted(own, key=own.get) == sorted(own), "a publisher's messages were reordered")
         expected = list(range(before + 1, self.at(clients[0]).store("s.a")))
-        self.assertTrue(sorted(seq for own in stored for seq in own) == expected, "a message was lost or stored twice")
+        self.assertTrue(sorted(seq for own in stored for seq in own.values()) == expected, "a message was lost or stored twice")
 
 
 class OneCluster(Steady, MemberCase):
@@ -128,6 +129,18 @@ class OneCluster(Steady, MemberCase):
         other.server.signal(signal.SIGCONT)
         self.assertEqual(a.parts(a.c.read_op())[1], b"job")
 
+    def test_more_publishes_wait_than_the_next_leader_buffers(self) -> None:
+        self.form(CONFIG.replace("jetstream: enabled", "jetstream { max_buffered_msgs: 500 }", 1), 4)
+        leader = self.stream()
+        self.await_current()
+        (entry,) = self.others(leader, *(self.named(peer["name"]) for peer in self.group()["replicas"]))
+        a = self.at(entry)
+        a.store("s.a")
+        leader.server.signal(signal.SIGSTOP)
+        a.c.send(pub("s.a", "x") * 3000).fence()
+        leader.kill()
+        self.assertEqual(a.publish("s.a")["seq"], 3002)
+
     def test_subjects_that_are_gone_have_no_responders_at_once(self) -> None:
         nodes = self.begin("", "", "")
         for replicas in 1, 3:
@@ -146,7 +159,8 @@ class OneCluster(Steady, MemberCase):
         self.lead(others[0], "AUDIT")
         self.lead(others[0])
         self.a.store("$O.B.C.first")
-        self.kill(*others)
+        self.kill(others[1])
+        self.kill(others[0])
         asker = Caller(self, entry.server, **self.login)
         asker.c.send(pub("audit.request", "for a service", asker.inbox + ".1")).fence()
         self.assertEqual(code(self.a.publish("$O.B.C.first")), 10008)
@@ -170,6 +184,13 @@ class Elsewhere(Steady, RegionCase):
         self.start_regions(hub[:3])
         self.make(hub[0], "S")
         self.publish_during([leaf, plain], lambda: self.lead(hub[1]), lambda: self.lead(hub[2]), hub[2].kill)
+
+    def test_a_move_across_a_leaf_connection(self) -> None:
+        hub, edge = self.regions(hub=3, edge=3)
+        self.add_leaf(hub, edge, "SYS", "A")
+        self.start_regions(hub, edge)
+        self.make(hub[0], "S")
+        self.publish_during(hub[:2], lambda: self.send_to(self.at(hub[0]), "S", edge))
 
     def test_a_move_across_gateways(self) -> None:
         east, west = self.regions(east=3, west=3)

@@ -67,6 +67,9 @@ void sender_log::forget(std::uint64_t sender) {
   const auto gone = senders_.extract(sender);
   while (gone && !gone.mapped().used.empty())
     free_oldest(gone.mapped());
+  // Any free slot may have an old record of that sender, which none outdates now.
+  for (slot& one : free_)
+    if (std::exchange(one.bytes, 0) != 0) log_.update(one.number, {});
 }
 
 } // namespace troupe::jetstream

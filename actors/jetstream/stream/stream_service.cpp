@@ -229,12 +229,22 @@ bool stream_service::outruns_volume() const {
 void stream_service::take_message(const routing::message& m, const publish_stamp& stamp) {
   held_answers& out = commits_->after_messages();
   turns_.soon();
-  if (m.subject.starts_with(probe_prefix)) return inlet_.on_probe(stamp);
+  if (m.subject.starts_with(probe_prefix)) {
+    // The answer would bring repeats, for which there is no room.
+    const std::optional<api_error> why = refusal_of(m.producer);
+    if (!why || !is(*why, api_errc::stream_too_many_requests)) inlet_.on_probe(stamp);
+    return;
+  }
   if (life_.is_sound() && !has_room()) held_.hold(m.producer);
   const std::optional<api_error> why = refusal_of(m.producer);
   published_message taken = published(m);
   if (stamp.number != 0) {
-    if ((why && intake_->has_backlog()) || !inlet_.accept(stamp)) return; // its sender repeats it
+    // Its sender repeats it. Repeats come all at once, and no pause of a publisher slows them.
+    const bool is_put_off =
+        why
+        && (intake_->has_backlog()
+            || (stamp.tag != 0 && is(*why, api_errc::stream_too_many_requests)));
+    if (is_put_off || !inlet_.accept(stamp)) return;
     taken.senders = inlet_.senders().get();
     taken.stamp = stamp;
   } else {
