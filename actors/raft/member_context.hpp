@@ -95,7 +95,7 @@ struct member_context {
   std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`
   reluctance reluctant = reluctance::none;
   std::function<bool(std::string_view)> admits; // see `group_member::set_admission`
-  std::vector<node_id> holders; // see `group_member::set_holders`
+  std::vector<node_id> holders;                 // see `group_member::set_holders`
 };
 
 } // namespace troupe::raft

@@ -1,7 +1,6 @@
 """A JetStream cluster loses nodes and gets them back: what was confirmed stays, and replicas end up equal."""
 
 import glob
-import json
 import pathlib
 import random
 import shutil

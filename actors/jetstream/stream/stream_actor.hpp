@@ -114,7 +114,7 @@ private:
   std::optional<commit_core> commits_;
   std::optional<stream_upkeep> upkeep_;
   std::shared_ptr<write_lane> lane_;
-  std::uint64_t units_under_way_ = 0; // at the commit thread
+  std::uint64_t units_under_way_ = 0;               // at the commit thread
   clock_trust watched_trust_ = clock_trust::system; // a turn follows its end
 
   std::vector<caf::typed_response_promise<stream_info_ptr>> awaiting_info_;
