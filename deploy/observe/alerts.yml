@@ -220,6 +220,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream has fewer replicas than it asks for"
           runbook_url: docs/troubleshooting.md#too_few_replicas
+      - alert: TroupeStreamsClosed
+        expr: troupe_problems{kind="streams_closed"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Stored streams stay closed, since their account has no JetStream"
+          runbook_url: docs/troubleshooting.md#streams_closed
       - alert: TroupeSubjectsOverlap
         expr: troupe_problems{kind="subjects_overlap"} > 0
         for: 0m
