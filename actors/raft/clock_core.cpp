@@ -124,13 +124,13 @@ clock_core::epoch_of_majority(const std::vector<bounds>& clocks) const {
 /// For clocks that nothing synchronizes. A wrong minority cannot move the median of all voters
 /// beyond the right clocks. Of two the earlier one counts, by which nothing expires too soon.
 std::optional<clock_core::bounds> clock_core::median_of(std::vector<bounds> clocks) const {
-  if (clocks.empty() || voters_.empty() || ticks_ <= awaited_ticks) return std::nullopt;
+  if (clocks.empty() || voters_.empty()) return std::nullopt;
   std::ranges::sort(clocks, {}, &bounds::middle);
   const bounds median = clocks[(clocks.size() - 1) / 2];
   const auto near = std::ranges::count_if(
       clocks, [&](const bounds& one) { return one.is_near(median, widest_drift); });
   if (clocks.size() < std::max(voters_.size(), enough_clocks)
-      && std::cmp_less(near, quorum_among(clocks.size())))
+      && (ticks_ <= awaited_ticks || std::cmp_less(near, quorum_among(clocks.size()))))
     return std::nullopt;
   return median;
 }

@@ -142,7 +142,9 @@ TEST_CASE("clocks: a node starts without a majority", "[raft]") {
 
 TEST_CASE("clocks: the median counts if no two agree", "[raft]") {
   clock_bench b = GENERATE(true, false) ? clock_bench({48h, 0s, -5min}) : clock_bench({30s, 0s}, 3);
-  b.run(20);
+  b.run(4);
+  CHECK((b.hosts[0].core.trust() == clock_trust::awaited) == (b.hosts.size() == 2));
+  b.run(16);
   for (std::size_t n = 0; n < b.hosts.size(); ++n) {
     CHECK(b.hosts[n].core.trust() >= clock_trust::agreed);
     CHECK(b.hosts[n].core.error() == b.hosts[n].ahead);
