@@ -209,13 +209,14 @@ TEST_CASE("transfer: large consumers travel in pieces of one state") {
   CHECK(f.receiver.head().at == entry_at(entry));
 }
 
-TEST_CASE("transfer: a stream without messages ends with its head") {
+TEST_CASE("transfer: a stream without messages takes one slice, for its ids") {
   transfer_pair f;
   for (std::size_t index = 1; index <= 6; ++index)
     REQUIRE(f.follower.files->apply(entry_at(index), f.entries[index - 1], true, f.listener));
   for (stream_copy* one : {&f.leader, &f.follower})
     one->core->store().remove_before(stream_seq{7});
   f.seal();
+  f.receive(f.exchange());
   f.receive(f.exchange());
   CHECK(f.receiver.is_installed());
   CHECK_FALSE(f.ask());
@@ -270,7 +271,7 @@ TEST_CASE("transfer: after a change of the leader only the missing messages trav
   f.sent_bytes = 0;
   f.receive(late);
   f.catch_up();
-  CHECK(f.sent_bytes / half_a_slice == 4);
+  CHECK(f.sent_bytes / half_a_slice == 4 + 1); // and message 1, for the comparison
 }
 
 TEST_CASE("transfer: no note leaves before the state that it shows is committed") {
