@@ -107,16 +107,19 @@ TEST_CASE("server names: a store starts under any name but that of another membe
   using jetstream::catalog_node;
   jetstream::meta_catalog catalog;
   const node_id renamed = node_id_of("old"), peer = node_id_of("peer");
+  const membership members{{peer}, {renamed}};
+  CHECK_FALSE(foreign_store_text(catalog, members, renamed, "peer").empty());
   REQUIRE(catalog.apply(log_index{1}, catalog_node{peer, "peer", "c", {}}));
-  CHECK(foreign_store_text(catalog, renamed, "new").empty());
+  CHECK(foreign_store_text(catalog, members, renamed, "new").empty());
   REQUIRE(catalog.apply(log_index{2}, catalog_node{renamed, "new", "c", {}}));
   for (const char* name : {"old", "new", "newer"})
-    CHECK(foreign_store_text(catalog, renamed, name).empty());
-  CHECK(foreign_store_text(catalog, renamed, "peer").starts_with("belongs to the server \"new\""));
+    CHECK(foreign_store_text(catalog, members, renamed, name).empty());
+  CHECK(foreign_store_text(catalog, members, renamed, "peer")
+            .starts_with("belongs to the server \"new\""));
   jetstream::domain_state removal = catalog.domain();
   removal.departures.push_back({peer, jetstream::node_role::removed});
   REQUIRE(catalog.apply(log_index{3}, removal));
-  CHECK(foreign_store_text(catalog, renamed, "peer").empty());
+  CHECK(foreign_store_text(catalog, members, renamed, "peer").empty());
 }
 
 } // namespace troupe::raft

@@ -109,13 +109,12 @@ class OldStore(ReplicaCase):
 
     def test_a_copy_of_a_peer_stays_out(self) -> None:
         _, peer, newcomer = self.begin()
-        wait_until(lambda: (file := Path(peer.store, "troupe/catalog")).exists() and b"s.>" in file.read_bytes(), "the catalog")
         self.cluster.stop()
         put_back(peer.store, newcomer)
         done = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-n", newcomer.name, "-sd", newcomer.store,
                           "--cluster_name", newcomer.cluster, "--cluster", newcomer.url, "--routes", peer.url)
         self.assertEqual(done.returncode, 1)
-        self.assertIn('belongs to the server "n1", and this one is "n2"', done.stderr.decode())
+        self.assertRegex(done.stderr.decode(), 'belongs to the server ("n1"|with the peer id fjFyEjc1), and this one is "n2"')
         shutil.rmtree(newcomer.store)
         self.cluster.start()
         self.assertEqual(self.content(newcomer)[1], {1: b"one"})

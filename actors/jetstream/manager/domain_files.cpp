@@ -47,9 +47,9 @@ result<void> check_store_owner(node_storage& store, const std::string& server_na
   const auto file = read_catalog_file(store, raft::domain_id{identity.domain});
   if (!file) return {}; // the meta member reports that
   const found_catalog& found = *file;
-  if (!found) return {};
-  const std::string fault =
-      foreign_store_text(found->catalog, raft::node_id{identity.node}, server_name);
+  const meta_catalog none{};
+  const std::string fault = foreign_store_text(found ? found->catalog : none, store.members,
+                                               raft::node_id{identity.node}, server_name);
   if (fault.empty()) return {};
   return error{errc::unavailable, "JetStream: the store in " + go_quote(store.path) + ' ' + fault};
 }

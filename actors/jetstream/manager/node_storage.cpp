@@ -118,12 +118,12 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
-  if (can_replicate(options))
-    if (auto ok = check_store_owner(*out, options.server_name); !ok) return ok.error();
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
       return error{ok.error().code, "JetStream: " + ok.error().context};
+  if (can_replicate(options))
+    if (auto ok = check_store_owner(*out, options.server_name); !ok) return ok.error();
   out->journal = std::make_unique<storage::journal>(*out->disk, out->directory->path(),
                                                     out->setup.journal_bytes);
   out->reserve = std::make_unique<storage::disk_reserve>(*out->disk, out->directory->path(),

@@ -13,15 +13,20 @@
 namespace troupe::jetstream {
 
 /// The objection to a start under `name` on the store of `owner`, which has that catalog; or empty.
-inline std::string foreign_store_text(const meta_catalog& catalog, raft::node_id owner,
-                                      const std::string& name) {
+/// `members` come from its log, and may be newer.
+inline std::string foreign_store_text(const meta_catalog& catalog, const raft::membership& members,
+                                      raft::node_id owner, const std::string& name) {
   const auto own = catalog.nodes().find(owner);
-  const catalog_node* other = catalog.find_node(name);
-  if (own == catalog.nodes().end() || own->second.name == name || other == nullptr
-      || other->id == owner || catalog.is_gone(other->id))
-    return {};
-  return "belongs to the server " + go_quote(own->second.name) + ", and this one is "
-         + go_quote(name)
+  const bool is_known = own != catalog.nodes().end();
+  const catalog_node* named = catalog.find_node(name);
+  const raft::node_id other = named != nullptr ? named->id : raft::node_id_of(name);
+  const bool is_taken = named != nullptr
+                            ? !catalog.is_gone(other)
+                            : members.contains(other) && !catalog.nodes().contains(other);
+  if (!is_taken || other == owner || (is_known && own->second.name == name)) return {};
+  return "belongs to the server "
+         + (is_known ? go_quote(own->second.name) : "with the peer id " + raft::to_text(owner))
+         + ", and this one is " + go_quote(name)
          + ", another member of its cluster. Start it with its own store or an empty one";
 }
 
