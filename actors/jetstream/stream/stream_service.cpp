@@ -217,13 +217,16 @@ std::optional<api_error> stream_service::refusal_of(const routing::producer_ref&
 }
 
 /// Unwritten messages count twice against the volume, for the log and for a segment. A burst would
-/// use up a room that it fits into.
-bool stream_service::outruns_volume() const {
+/// use up a room that it fits into. Leaders on other nodes do not see them yet, and would together
+/// overrun a small limit.
+bool stream_service::outruns_budget() const {
   constexpr std::int64_t least = 128 << 10;
   const auto unwritten = static_cast<std::int64_t>(core_->unwritten());
   if (unwritten <= least) return false;
-  const auto& volume = core_->usage().server().volume;
-  return volume && unwritten > volume->room() / 16;
+  const storage_meter& node = core_->usage().server();
+  const std::int64_t limit = node.limit.load(std::memory_order_relaxed);
+  return (node.volume && unwritten > node.volume->room() / 16)
+         || (setup_.group && limit >= 0 && unwritten > limit / 16);
 }
 
 void stream_service::take_message(const routing::message& m, const publish_stamp& stamp) {

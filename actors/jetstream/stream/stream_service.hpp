@@ -111,7 +111,7 @@ public:
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.
   bool has_room() const {
-    return !life_.holds_publisher(backlog()) && !host_.holds_publishers() && !outruns_volume();
+    return !life_.holds_publisher(backlog()) && !host_.holds_publishers() && !outruns_budget();
   }
   void take_diverted(const routing::message& m, const publish_stamp& stamp);
   /// Another actor follows. `close` fills the result.
@@ -148,7 +148,7 @@ private:
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
   stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
-  bool outruns_volume() const;
+  bool outruns_budget() const;
 
   /// `blocked` is set while the step's message is being read.
   void follow(const request_step& step, bool& blocked);
