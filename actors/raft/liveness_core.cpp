@@ -20,6 +20,14 @@ liveness_status status_of(const liveness_core::peer& known) {
   return known.hears_us ? liveness_status::up : liveness_status::does_not_hear;
 }
 
+/// A slow route delivers the beats of a process long after its end. Release 0.1.0 tells no times.
+bool may_be_sent_before(const beat& from, incarnation own, std::chrono::nanoseconds time) {
+  if (!from.clock) return false;
+  const auto at = static_cast<std::size_t>(std::ranges::find(from.hears, own) - from.hears.begin());
+  return at >= from.clock->leads.size()
+         || from.clock->steady + from.clock->leads[at] <= time.count();
+}
+
 bool differ_beyond_rooms(node_facts a, const node_facts& b) {
   a.memory_room = b.memory_room;
   a.disk_room = b.disk_room;
@@ -51,7 +59,8 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
     if (is_superseded(known, from)) return true;
     known = {.state = {from.sender, {}, from.start, known.state.is_up, now},
              .reactors = from.reactors,
-             .replaced = known.state.start};
+             .replaced = known.state.start,
+             .replaced_at = now};
     effects_.has_changed = true;
   }
   if (known.has_left) return true;
@@ -77,6 +86,8 @@ bool liveness_core::is_superseded(peer& known, const beat& from) {
   const bool is_former = from.start == known.replaced && known.quiet_ticks < ticks_of_a_straggler;
   if (!known.is_heard || (!is_former && from.facts.name == known.state.facts.name)) return false;
   if (known.quiet_ticks >= ticks_of_a_straggler) return true; // it may have been renamed
+  if (from.start == known.replaced && may_be_sent_before(from, own_.start, known.replaced_at))
+    return true;
   if (std::exchange(known.duplicate_seen, ticks_) != ticks_
       && ++known.duplicate_ticks >= ticks_of_a_duplicate)
     report_duplicate(from.facts.name);

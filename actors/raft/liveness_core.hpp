@@ -50,6 +50,7 @@ public:
     peer_state state;
     std::uint32_t reactors = 1;
     incarnation replaced{}; // the start before `state.start`
+    std::chrono::nanoseconds replaced_at{};
     std::uint32_t quiet_ticks = 0;
     std::uint32_t duplicate_ticks = 0; // in which `replaced` has beaten
     std::uint64_t duplicate_seen = 0;  // the last of them

@@ -132,6 +132,21 @@ TEST_CASE("liveness: two live processes with one id are reported, a late beat is
   CHECK(twin.core.peers().size() == 1);
 }
 
+TEST_CASE("liveness: old beats on a slow route are no second process", "[raft]") {
+  watching_node here;
+  const std::int64_t sent_at = GENERATE(99, 101);
+  beat former = here.theirs;
+  former.clock = clock_reading{.steady = 5000 + sent_at, .leads = {-5000}};
+  here.theirs.start = incarnation{21};
+  std::size_t reports = 0;
+  for (int tick = 0; tick < 20; ++tick) {
+    here.core.on_beat(here.theirs, true, std::chrono::nanoseconds(100 + tick));
+    here.core.on_beat(former, true, std::chrono::nanoseconds(100 + tick));
+    reports += here.ticks(1).duplicates.size();
+  }
+  CHECK(reports == (sent_at > 100 ? 1U : 0U));
+}
+
 TEST_CASE("liveness: a late first beat of an ended process displaces its successor briefly",
           "[raft]") {
   watching_node here;
