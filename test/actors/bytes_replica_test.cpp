@@ -67,7 +67,7 @@ struct effect_codec {
 
 } // namespace
 
-static_assert(std::variant_size_v<replica_note> == 13, "record the new note");
+static_assert(std::variant_size_v<replica_note> == 14, "record the new note");
 
 TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]") {
   recording r("transfer_notes.txt");
