@@ -29,8 +29,11 @@ lineage_record read_lineage(storage::file_system& disk, const std::string& path,
   return empty;
 }
 
-std::set<group_id> groups_in_store(const storage::store_directory& store) {
+/// A replica that has lost its folder goes on with its votes and entries in the log.
+std::set<group_id> groups_in_store(const storage::store_directory& store,
+                                   const std::vector<group_id>& logged) {
   std::set<group_id> all{meta_group, store_lineage::stream_folders};
+  all.insert(logged.begin(), logged.end());
   for (const storage::stream_meta& stream : store.streams())
     if (stream.group != 0) all.insert(group_id{stream.group});
   return all;
@@ -49,12 +52,13 @@ void record_old_store(std::string title, const std::string& detail) {
 // A damaged log may have lost frames, and has put its groups in doubt already.
 store_lineage::store_lineage(std::shared_ptr<storage::file_system> disk,
                              const storage::store_directory& store,
-                             std::shared_ptr<const log_writer> log, bool was_log_damaged)
+                             std::shared_ptr<const log_writer> log,
+                             const std::vector<group_id>& logged, bool was_log_damaged)
     : disk_(std::move(disk)), path_(store.path() + "/peers"), log_(std::move(log)),
       core_(read_lineage(*disk_, path_, store.identity().domain != 0),
             {static_cast<std::uint64_t>(observe::wall_nanoseconds() / 1000),
              was_log_damaged ? UINT64_MAX : log_->frames()},
-            groups_in_store(store)) {
+            groups_in_store(store, logged)) {
   save();
 }
 

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/raft/lineage_core.hpp"
@@ -23,7 +24,8 @@ public:
   static constexpr group_id stream_folders{};
 
   store_lineage(std::shared_ptr<storage::file_system> disk, const storage::store_directory& store,
-                std::shared_ptr<const log_writer> log, bool was_log_damaged);
+                std::shared_ptr<const log_writer> log, const std::vector<group_id>& logged,
+                bool was_log_damaged);
 
   void on_beat(const beat& from, const beat& own);
   /// Adds the marks to a beat of this node, and has the file written when that is due.

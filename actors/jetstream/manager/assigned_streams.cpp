@@ -121,9 +121,11 @@ void assigned_streams::drop_leftover_groups(const apply_plan& plan) {
     kept.insert(stream->group());
   for (const storage::stream_meta& meta : parts_.storage->directory->streams())
     kept.insert(meta.group);
-  for (const raft::group_id group : std::exchange(logged_groups_, {}))
-    if (!kept.contains(value(group)))
-      parts_.storage->log->write({.group = group, .drops_group = true}, nullptr);
+  for (const raft::group_id group : std::exchange(logged_groups_, {})) {
+    if (kept.contains(value(group))) continue;
+    parts_.storage->log->write({.group = group, .drops_group = true}, nullptr);
+    parts_.storage->lineage->settle(group);
+  }
 }
 
 // Plans.

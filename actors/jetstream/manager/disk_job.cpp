@@ -106,11 +106,12 @@ result<void> quarantine_stream(node_storage& node, const disk_job& job) {
 /// It may have ended before its member was in doubt, and the next start would count as old again.
 void settle_removed_group(const node_storage& node, const disk_job& job) {
   const step_kind kind = job.step.kind;
-  const bool is_removed = kind == step_kind::remove_folder || kind == step_kind::quarantine
-                          || kind == step_kind::regroup;
-  if (node.lineage && is_removed && job.stream.meta.group != 0
-      && job.step.meta.id == job.stream.meta.id)
-    node.lineage->settle(raft::group_id{job.stream.meta.group});
+  const std::uint64_t group =
+      (kind == step_kind::drop_group ? job.step.meta : job.stream.meta).group;
+  if (node.lineage && group != 0
+      && (kind == step_kind::drop_group || kind == step_kind::regroup
+          || std::holds_alternative<slot_orders::quarantine>(job.order)))
+    node.lineage->settle(raft::group_id{group});
 }
 
 template <class T, class Place>

@@ -84,9 +84,10 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
   const bool was_damaged = (*opened)->was_damaged();
   if (was_damaged) node.watch->on_quarantined();
   node.members = (*opened)->load(raft::meta_group).newest_members.value_or(raft::membership{});
+  const std::vector<raft::group_id> groups = (*opened)->groups();
   node.log = std::make_shared<raft::log_writer>(std::move(*opened));
-  node.lineage =
-      std::make_shared<raft::store_lineage>(node.disk, *node.directory, node.log, was_damaged);
+  node.lineage = std::make_shared<raft::store_lineage>(node.disk, *node.directory, node.log, groups,
+                                                       was_damaged);
   return {};
 }
 

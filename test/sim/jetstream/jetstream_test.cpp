@@ -164,7 +164,8 @@ TEST_CASE("simulated JetStream: servers change their release and the level rises
 
 TEST_CASE("simulated JetStream: starts on old copies of a store", "[jetstream][replicas][search]") {
   jetstream_shape shape = three_replicas;
-  shape.faults = {rare_path::old_store, rare_path::old_store, rare_path::power_cut};
+  shape.faults = {rare_path::old_store, rare_path::old_store, rare_path::power_cut,
+                  rare_path::cut_stream};
   search_seeds(shape, TROUPE_SIM_SEEDS / 4);
 }
 
