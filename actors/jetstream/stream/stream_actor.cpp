@@ -123,7 +123,10 @@ void stream_actor::change(const change_stream& what) {
 void stream_actor::bequeath(stream_legacy& out) {
   consumer_set* consumers = service_.consumers();
   if (consumers == nullptr || !life_.is_sound()) return;
-  out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
+  // The files have the hashes, unless they lack room. Release 0.1.0 needs the texts.
+  const auto& cluster = setup_.tools->cluster;
+  if (is_in_memory() || is_own_disk_full() || !cluster || cluster->level.get() < copied_ids.since)
+    out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
   out.batches = service_.take_atomic_batches();
   out.publishers = service_.export_publishers();
   service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
