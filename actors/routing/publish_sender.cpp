@@ -72,7 +72,7 @@ nanos publish_sender::now() const { return shard_.home().now(); }
 // Publishes.
 
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
-    : all(owner), group(name), probe_to(probe_subject(name)), stamped(name),
+    : all(owner), group(name), probe_to(publish_probe_subject(name)), stamped(name),
       core(*this, owner.id_, owner.admitted_ + 1),
       takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)),
       has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {

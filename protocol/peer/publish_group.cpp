@@ -22,7 +22,9 @@ std::string publish_group_of(std::string_view group) {
   return with_stream_of(publish_group_prefix, group);
 }
 std::string end_group_of(std::string_view group) { return with_stream_of(end_group_prefix, group); }
-std::string probe_subject(std::string_view group) { return with_stream_of(probe_prefix, group); }
+std::string publish_probe_subject(std::string_view group) {
+  return with_stream_of(probe_prefix, group);
+}
 std::string receipt_subject(std::uint64_t sender) { return "$NRG.T.R." + std::to_string(sender); }
 
 void append_stamp(std::string& name, const publish_stamp& stamp) {

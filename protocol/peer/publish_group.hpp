@@ -27,7 +27,7 @@ std::string publish_group(std::uint64_t stream);
 std::string publish_group_of(std::string_view group);
 std::string end_group_of(std::string_view group);
 /// The leader subscribes to it in the group. Senders stamp while they see that.
-std::string probe_subject(std::string_view group);
+std::string publish_probe_subject(std::string_view group);
 std::string receipt_subject(std::uint64_t sender);
 
 struct publish_stamp {

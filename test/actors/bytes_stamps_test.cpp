@@ -8,8 +8,8 @@ TEST_CASE("bytes: stamps, receipts and the records of senders are as recorded", 
   const publish_stamp stamp{.sender = 0xab, .number = 32, .previous = 30, .floor = 29, .tag = 5};
   std::string name = publish_group(42);
   CHECK(end_group_of(name) == "_sys_.e.42");
-  CHECK(probe_subject(name) == "$NRG.T.P.42");
-  CHECK(no_ack_subject(probe_subject(name)) == "$NRG.T.P.42.N");
+  CHECK(publish_probe_subject(name) == "$NRG.T.P.42");
+  CHECK(no_ack_subject(publish_probe_subject(name)) == "$NRG.T.P.42.N");
   CHECK(receipt_subject(43) == "$NRG.T.R.43");
   append_stamp(name, stamp);
   CHECK(name == "_sys_.p.42:ab:20:2:3:5");

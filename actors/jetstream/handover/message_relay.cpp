@@ -64,7 +64,8 @@ void message_relay::begin(const std::function<void()>& close_service) {
   subjects_.move_to(group);
   probes_.move_to(group);
   // A probe must not find the successor while the messages still come here.
-  if (is_publish_group(group) && !subjects.empty()) probes_.set_private({probe_subject(group)});
+  if (is_publish_group(group) && !subjects.empty())
+    probes_.set_private({publish_probe_subject(group)});
   subjects_.set({subjects.begin(), subjects.end()});
   consumers_.set(of_consumers);
   close_service();

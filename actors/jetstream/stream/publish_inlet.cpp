@@ -48,7 +48,7 @@ void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
       carried && carried->senders && carried->senders->is_settled())
     return begin_stamps(carried->senders, false);
   if (had_stamps || (is_due_for_stamps() && !follows_relay)
-      || bus_.shard().core().has_interest(probe_subject(group_)))
+      || bus_.shard().core().has_interest(publish_probe_subject(group_)))
     begin_stamps(std::make_shared<sender_table>(commits.committed() == stream_seq{}, now()), false);
 }
 
@@ -84,7 +84,7 @@ nanos publish_inlet::advance() {
 void publish_inlet::subscribe(const std::set<std::string>& filters) {
   // First, so that no sender sees the subjects without it.
   if (table_ && !filters.empty()) {
-    const std::string probe = probe_subject(group_);
+    const std::string probe = publish_probe_subject(group_);
     probes_.set_private({probe, setup_.config.no_ack ? no_ack_subject(probe) : probe});
   }
   subjects_.set(filters);
@@ -106,7 +106,7 @@ void publish_inlet::announce_end(const std::set<std::string>& filters, bool is_l
   bus_subscriptions subjects(bus_, ignore, group), probes(bus_, ignore, group);
   bus_.shard().send_interest();
   subjects.set_without_imports(filters);
-  if (is_last) probes.set_private({probe_subject(group_)});
+  if (is_last) probes.set_private({publish_probe_subject(group_)});
   bus_.shard().send_interest();
   subjects.set({});
   probes.set({});
