@@ -99,6 +99,7 @@ class Count(unittest.TestCase):
         self.assertEqual((tally.lost, tally.came_again), ([], []))
         self.trials.api.retry(lambda session: session.request_all(publisher.subject, [publisher.body(1)]), 0)
         publisher.sequences.append(1 << 40)
+        publisher.connections.append(publisher.connection)
         tally = self.trials.tally()["work_queue"]
         self.assertEqual((tally.lost, tally.came_again), ([f"a/{len(publisher.sent)}"], ["a/1"]))
 
