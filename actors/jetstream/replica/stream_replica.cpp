@@ -51,6 +51,15 @@ raft::node_id source_of_ids(const raft::group_member& member) {
   return member.leader();
 }
 
+/// Whether a commit may depend on a replica that awaits a transfer. That of a change of members can
+/// need a learner.
+bool may_need_receiver(const raft::group_member& member) {
+  return member.is_in_doubt() || member.members_at(member.committed()) != member.members()
+         || std::ranges::any_of(member.peers(), [](const raft::peer_status& peer) {
+              return peer.is_voter && !peer.is_following;
+            });
+}
+
 } // namespace
 
 stream_replica::stream_replica(const replica_parts& parts)
@@ -406,9 +415,11 @@ void stream_replica::check_leader() {
     return since == nanos::max() ? since : since + span;
   };
   const nanos stalled = leader_->stalled_since();
+  nanos transfer_since = sender_.held_since();
+  if (transfer_since != nanos::max() && !may_need_receiver(member_)) transfer_since = nanos::max();
   const nanos give_up_at =
       std::min(later(stalled, longest_stall),
-               later(std::max(stalled, std::min(sender_.held_since(), patches_.held_since())),
+               later(std::max(stalled, std::min(transfer_since, patches_.held_since())),
                      longest_stall_of_transfer));
   if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, handover_.drained_by()));
   log::warn("{}: no quorum confirms its entries; it takes no messages until one does",
