@@ -64,6 +64,8 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
     effects_.has_changed = true;
   }
   if (known.has_left) return true;
+  // This may be the ended process, whose late beats have displaced the live one.
+  if (may_be_sent_before(from, own_.start, known.replaced_at)) known.duplicate_ticks = 0;
   if (differ_beyond_rooms(known.state.facts, from.facts)) effects_.has_changed = true;
   known.state.facts = from.facts;
   known.state.level = from.level;

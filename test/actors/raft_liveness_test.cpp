@@ -137,6 +137,7 @@ TEST_CASE("liveness: old beats on a slow route are no second process", "[raft]")
   const std::int64_t sent_at = GENERATE(99, 101);
   beat former = here.theirs;
   former.clock = clock_reading{.steady = 5000 + sent_at, .leads = {-5000}};
+  if (GENERATE(false, true)) former.start = incarnation{19}; // from two restarts ago
   here.theirs.start = incarnation{21};
   std::size_t reports = 0;
   for (int tick = 0; tick < 20; ++tick) {
