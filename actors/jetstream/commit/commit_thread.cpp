@@ -31,7 +31,7 @@ void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
 }
 
 void commit_thread::drain() {
-  if (on_machine_) yield_until([this, wanted = submitted_] { return done_ >= wanted; });
+  if (on_machine_) return yield_until([this, wanted = submitted_] { return done_ >= wanted; });
   std::unique_lock lock(mutex_);
   work_is_done_.wait(lock, [this, wanted = submitted_] { return done_ >= wanted; });
 }
