@@ -173,6 +173,7 @@ class DirectGets(ReplicaCase):
         self.at(leader).publish("s.key", "value")
         self.cluster.await_health()
         silent, follower = self.others(leader)
+        wait_until(lambda: follower.server.json("/jsz")["messages"] == 1, "the commit")
         silent.server.signal(signal.SIGSTOP)
         for node in [leader, follower] * 20:
             self.assertEqual(self.at(node).ask("$JS.API.DIRECT.GET.S.s.key")[1], b"value")
