@@ -18,6 +18,7 @@ class OneNode(ToolCase):
         """Returns the process id."""
         done = self.cluster("-n", "1", "--port", "0", "--server", server_binary())
         self.assertRegex(done.stdout, r"^n1  nats://127\.0\.0\.1:\d+\n$")
+        wait_until(lambda: "Server is ready" in self.cluster("logs", "n1").stdout, "the log, which may lag behind the greeting")
         return self.state()["nodes"][0]["process"]["pid"]
 
     def state(self) -> dict:
@@ -26,9 +27,7 @@ class OneNode(ToolCase):
 
     def test_from_start_to_stop(self) -> None:
         pid = self.start()
-        self.assertIn(f"pid {pid}", self.cluster("status").stdout)
-        self.assertRegex(self.cluster("status").stdout, "^n1  healthy  nats://.*  0 clients  reaches no other node\n$")
-        self.assertIn("Server is ready", self.cluster("logs", "n1").stdout)
+        self.assertRegex(self.cluster("status").stdout, f"^n1  healthy  nats://.*  pid {pid}  0 clients  reaches no other node\n$")
         self.assertIn("runs already", self.cluster("--server", server_binary(), code=2).stderr)
         self.assertIn("1 node ended", self.cluster("stop").stderr)
         with self.assertRaises(ConnectionRefusedError):
