@@ -53,6 +53,8 @@ void standby_core::advance(nanos now) {
       cancel_end(filter);
       interest_.set(*wanted, filter.first, filter.second, 1, now);
       withdraw_except(wanted, filter, now);
+    } else if (interest_.match(publish_probe_subject(filter.second)).queues.empty()) {
+      withdraw_except(nullptr, filter, now); // no shard here would hold the messages
     } else if (vacant_.emplace(filter, now + lasts_for).second) {
       ends_.emplace(now + lasts_for, filter);
     }

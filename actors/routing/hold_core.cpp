@@ -18,7 +18,9 @@ message hold_core::held::view() const {
   message m;
   m.subject = subject();
   m.reply = reply();
-  m.payload = std::string_view(text).substr(subject_bytes + reply_bytes);
+  const std::string_view rest = std::string_view(text).substr(subject_bytes + reply_bytes);
+  m.stream_subject = rest.substr(0, stream_subject_bytes);
+  m.payload = rest.substr(stream_subject_bytes);
   m.header_bytes = header_bytes;
   m.producer = producer;
   return m;
@@ -27,12 +29,13 @@ message hold_core::held::view() const {
 publish_stamp hold_core::add(const message& m, bool is_shared, nanos now) {
   if (held_.empty()) probe_at_ = now + probe_interval;
   std::string text;
-  text.reserve(m.subject.size() + m.reply.size() + m.payload.size());
-  text.append(m.subject).append(m.reply).append(m.payload);
+  text.reserve(m.subject.size() + m.reply.size() + m.stream_subject.size() + m.payload.size());
+  text.append(m.subject).append(m.reply).append(m.stream_subject).append(m.payload);
   const std::uint64_t number = next();
   held_.push_back({std::move(text), static_cast<std::uint32_t>(m.subject.size()),
-                   static_cast<std::uint32_t>(m.reply.size()), m.header_bytes, is_shared, false,
-                   m.producer, now});
+                   static_cast<std::uint32_t>(m.reply.size()),
+                   static_cast<std::uint32_t>(m.stream_subject.size()), m.header_bytes, is_shared,
+                   false, m.producer, now});
   bytes_ += sizeof(held) + held_.back().text.size();
   outcomes_ = 0;
   return {sender_, number, std::exchange(previous_, number), floor_, 0};

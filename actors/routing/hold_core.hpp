@@ -69,8 +69,8 @@ public:
 
 private:
   struct held {
-    std::string text; // subject, reply, payload
-    std::uint32_t subject_bytes = 0, reply_bytes = 0;
+    std::string text; // subject, reply, stream subject, payload
+    std::uint32_t subject_bytes = 0, reply_bytes = 0, stream_subject_bytes = 0;
     std::int32_t header_bytes = -1;
     bool is_shared = false, is_skipped = false;
     producer_ref producer;

@@ -46,9 +46,11 @@ bool is_object_chunk(std::string_view subject) {
 }
 
 bool may_be_stamped(const message& m) {
-  return m.stream_subject.empty() && (m.trace == nullptr || !m.trace->only())
-         && !mqtt::is_channel_subject(m.subject);
+  return (m.trace == nullptr || !m.trace->only()) && !mqtt::is_channel_subject(m.subject);
 }
+
+/// The reply subject of a consumer's delivery takes acks, and no errors.
+bool takes_errors(const message& m) { return !m.reply.empty() && m.stream_subject.empty(); }
 
 } // namespace
 
@@ -234,7 +236,7 @@ void publish_sender::stream::fail(const message& m, hold_failure why, bool is_sh
            && all.shard_.core().num_interest(m.subject).second == 0;
   };
   // A stream that was deleted, or has dropped the subject, is no problem for /statusz.
-  if (is_shared || ((m.reply.empty() || has_no_ack) && (has_ended || is_unwanted())))
+  if (is_shared || ((!takes_errors(m) || has_no_ack) && (has_ended || is_unwanted())))
     all.count_failure(m, text_of_failure(why));
   else all.refuse(*this, m, text_of_failure(why));
 }
@@ -248,7 +250,7 @@ void publish_sender::count_failure(const message& m, std::string_view reason) {
 void publish_sender::refuse(stream& to, const message& m, std::string_view reason,
                             bool is_overload) {
   count_failure(m, reason);
-  if (m.reply.empty() || to.has_no_ack) {
+  if (!takes_errors(m) || to.has_no_ack) {
     ++failed_.unanswered;
     return;
   }

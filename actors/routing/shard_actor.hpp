@@ -152,6 +152,8 @@ public:
   std::string_view stamp_for_link(const match_result& r, std::string_view group, const message& m);
   /// Answers a link's message that has come after its leader has handed over.
   void refuse_late(std::string_view group, const message& m);
+  /// Only streams want the subject, and each is between two leaders. Never within a match.
+  bool awaits_leader(std::string_view subject);
   shard_core& core() { return core_; }
   const shard_core& core() const { return core_; }
   /// Written on this reactor, read on any thread.

@@ -60,6 +60,19 @@ void shard_actor::refuse_late(std::string_view group, const message& m) {
   if (peers_) sender().refuse_late(group, m);
 }
 
+bool shard_actor::awaits_leader(std::string_view subject) {
+  if (!sender_) return false;
+  const match_result& r = core_.match(subject);
+  // With a probe subject the group has a standby, which counts as one distant member.
+  const auto is_vacant = [this](const queue_match& q) {
+    return is_publish_group(q.name) && q.total_weight == 1 && q.members.empty()
+           && q.remote.front().reactor > links_place_
+           && core_.has_interest(publish_probe_subject(q.name));
+  };
+  return r.plain.empty() && r.remote_plain == 0 && !r.queues.empty()
+         && std::ranges::all_of(r.queues, is_vacant);
+}
+
 bool shard_actor::send_to_group(std::string_view group, const message& m,
                                 const publish_stamp& stamp) {
   const match_result& r = core_.match(m.subject);

@@ -352,6 +352,8 @@ TEST_CASE_METHOD(routing_bench,
   standby_core standby(interest);
   recording_link &peer = connect(link_kind::route, "p"), &other = connect(link_kind::route, "o");
   recording_link& gateway = connect(link_kind::inbound_gateway, "g");
+  tell(peer, "$NRG.T.P.1", 1, "_sys_.p.1");
+  gateway.take();
   for (const int32_t weight : {1, 0}) {
     tell(peer, "s", weight, "_sys_.p.1");
     standby.advance(now);

@@ -17,6 +17,8 @@ constexpr unsigned worker_id_shift = 52;
 static_assert((std::uint64_t{worker_pacing::most_workers} << worker_id_shift)
               < routing::remote_producer / 2);
 
+constexpr std::chrono::milliseconds receiving_leader_poll{20};
+
 ack_path path_of(const routing::producer_ref& sender, const consumer_tools& tools) {
   if (tools.bus.has_leaf_connections()) return ack_path::by_leaf;
   return sender.is_remote() || !tools.settings.domain.empty() ? ack_path::near : ack_path::closed;
@@ -221,6 +223,12 @@ delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
 
 delivery_step consumer_actor::deliver_slice(std::int64_t& budget, std::int64_t now) {
   if (holds_ > 0 || full_links_ != 0 || workers_.subscribers().pacing.waits()) return {};
+  // Here the messages can wait for any time; the shard would give them up after seconds.
+  if (const consumer_config& config = core_->config();
+      config.is_push() && tools_.bus.shard().awaits_leader(config.deliver_subject)) {
+    alarm_.not_after(home().now() + receiving_leader_poll);
+    return {};
+  }
   const delivery_step step = core_->deliver(*this, budget, now);
   workers_.end_slice(home().now());
   return step;
