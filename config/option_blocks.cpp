@@ -381,7 +381,7 @@ constexpr option_row blocks[] = {
     {"jetstream", "unique_tag", text, "", live, built, "Tag that keeps replicas apart."},
     {"jetstream", "migrate", boolean, "false", live, built,
      "Troupe only: pass calls for unknown streams to nats-server, for `troupe migrate`."},
-    {"jetstream", "max_outstanding_catchup", bytes, "64MB", restart, built,
+    {"jetstream", "max_outstanding_catchup", bytes, "64MB", live, built,
      "Bytes on the way in a catch-up."},
     {"jetstream", "max_buffered_size", bytes, "128MB", restart, built, "Bytes waiting per stream."},
     {"jetstream", "max_buffered_msgs", integer, "100000", restart, built,

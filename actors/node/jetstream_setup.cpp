@@ -82,6 +82,12 @@ void apply_feature_flags(jetstream::subject_formats& formats,
   formats.scoped_replies = flags.at("js_api_reply_v2");
 }
 
+void apply_catchup_limit(raft::memory_budget& budget, const config::server_options& options) {
+  const std::int64_t most = options.js.max_outstanding_catchup;
+  budget.set_most_catchup(most > 0 ? static_cast<std::uint64_t>(most)
+                                   : raft::memory_budget::usual_bytes);
+}
+
 /// A leaf node without a cluster goes by its own name, as at its hub.
 std::string cluster_of(const node_context& node) {
   const node_policy_ptr policy = node.policy();
@@ -124,8 +130,7 @@ make_cluster_tools(const jetstream_service::environment& env,
   tools->is_lame_duck = {env.context, &node.lame_duck};
   tools->cut_off = {env.context, &node.roster.cut_off};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
-  if (const std::int64_t most = policy->options->js.max_outstanding_catchup; most > 0)
-    network.memory = std::make_shared<raft::memory_budget>(static_cast<std::uint64_t>(most));
+  apply_catchup_limit(*network.memory, *policy->options);
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
   network.self = tools->self;
@@ -409,6 +414,8 @@ void jetstream_service::apply(std::shared_ptr<node_storage> storage) {
   const auto now = running();
   if (!now) return;
   apply_feature_flags(*now->parts.tools->formats, *env_.context->policy()->options);
+  if (const auto& cluster = now->parts.tools->cluster; cluster && !now->finishing)
+    apply_catchup_limit(cluster->network->memory(), *env_.context->policy()->options);
   // Also after switching on: logins may have fetched accounts meanwhile.
   if (env_.context->policy()->options->jetstream)
     return order_manager(*env_.system, now->manager, jetstream::policy_changed{}, caf::infinite);

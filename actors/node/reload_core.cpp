@@ -288,7 +288,6 @@ result<void> check_jetstream(const server_options& before, const server_options&
     {"extension_hint", a.extension != b.extension},
     {"strict", a.strict != b.strict},
     {"max_buffered_msgs", a.max_buffered_msgs != b.max_buffered_msgs},
-    {"max_outstanding_catchup", a.max_outstanding_catchup != b.max_outstanding_catchup},
     {"max_buffered_size", a.max_buffered_size != b.max_buffered_size},
     {"limits.batch", a.batch != b.batch},
     {"key, prev_key and cipher", a.key != b.key || a.prev_key != b.prev_key || a.cipher != b.cipher},

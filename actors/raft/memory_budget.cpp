@@ -5,6 +5,12 @@
 
 namespace troupe::raft {
 
+void memory_budget::set_most_catchup(std::uint64_t bytes) {
+  std::unique_lock lock(mutex_);
+  most_catchup_ = bytes;
+  grant(lock, nullptr);
+}
+
 catchup_ticket* memory_budget::next_in_turn() const {
   catchup_ticket* oldest = nullptr;
   for (const auto& [id, node] : followers_) {

@@ -27,6 +27,8 @@ public:
       : most_catchup_(catchup), most_kept_(kept) {}
 
   std::uint64_t most_catchup() const { return most_catchup_; }
+  /// Granted tickets stay, also beyond a lower limit.
+  void set_most_catchup(std::uint64_t bytes);
 
 private:
   friend class budget_share;
@@ -42,7 +44,8 @@ private:
   void grant(std::unique_lock<std::mutex>& lock, const catchup_ticket* asker);
   catchup_ticket* next_in_turn() const;
 
-  const std::uint64_t most_catchup_, most_kept_;
+  std::atomic<std::uint64_t> most_catchup_;
+  const std::uint64_t most_kept_;
   std::atomic<std::uint64_t> kept_{0}, keepers_{0};
   std::mutex mutex_;
   std::map<node_id, follower_node> followers_;

@@ -33,6 +33,8 @@ raft_network::~raft_network() { stop(); }
 
 raft_port& raft_network::port(reactor_index r) const { return *parts_->ports[r].direct; }
 
+memory_budget& raft_network::memory() const { return *parts_->state->setup.memory; }
+
 void raft_network::set_facts(node_facts facts) {
   static_cast<liveness_actor*>(caf::actor_cast<caf::abstract_actor*>(parts_->liveness))
       ->set_facts(std::move(facts));

@@ -46,6 +46,7 @@ public:
 
   /// Valid while the network exists; after `stop` it sends and delivers nothing.
   raft_port& port(reactor_index r) const;
+  memory_budget& memory() const;
   /// On reactor 0. A change is announced at once.
   void set_facts(node_facts facts);
   /// On reactor 0.

@@ -94,6 +94,19 @@ TEST_CASE("raft budgets: catch-ups wait in their order, and not for another node
   CHECK(wakes == 2);
 }
 
+TEST_CASE("raft budgets: a new limit holds for the catch-ups that wait", "[raft]") {
+  int wakes = 0;
+  const budget_access access{.memory = std::make_shared<memory_budget>(100),
+                             .wake = [&wakes] { ++wakes; }};
+  ticket_ptr first = access.ask(node_id{1}, 80);
+  const ticket_ptr second = access.ask(node_id{1}, 80), third = access.ask(node_id{1}, 80);
+  access.memory->set_most_catchup(160);
+  CHECK(wakes == 1);
+  access.memory->set_most_catchup(1);
+  first.reset();
+  CHECK((second->is_granted() && !third->is_granted()));
+}
+
 TEST_CASE("raft budgets: a slice waits for its route and for other streams' slices", "[raft]") {
   bool has_room = false;
   const budget_access access{.memory = std::make_shared<memory_budget>(2 << 20),

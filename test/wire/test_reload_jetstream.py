@@ -83,6 +83,11 @@ class StreamReload(ReloadOptionCase, AccountCase):
         with self.running(ON, "-sd", self.folder()) as t:
             t.reload('jetstream { leader_spread_delay: "0s" }\n')  # test_replicas_leaders.py switches it in a cluster
 
+    def catches_up(self) -> None:
+        with self.running(ON, "-sd", self.folder()) as t:
+            t.reload("jetstream { max_outstanding_catchup: 1M }\n")  # test_replicas_routes.py changes it in a cluster
+            t.reload(ON)
+
     def default_domain(self) -> None:
         with self.running(IN_A + accounts(A="")) as t:
             c = self.listener(t.server, "A", "$JS.>")
@@ -95,7 +100,6 @@ MEMORY, SIZED = {"storage": "memory", "max_bytes": 2000}, {"max_bytes": 2000}
 WINDOW = (R.server_limit, 'duplicate_window: "1s"', {"duplicate_window": 2 * 10**9})
 FIXED = {"scrub_interval": '"1h"', "extension_hint": "no_extend", "request_size_factor": "2",
          "strict": "false", "sync_interval": '"1s"', "domain": "hub", "max_buffered_size": "1M", "max_buffered_msgs": "5",
-         "max_outstanding_catchup": "1M",
          "request_queue_limit": "5", "info_queue_limit": "5", "key": "new-store-key", "prev_key": "old-store-key", "cipher": "aes"}
 BATCH = {"max_inflight_per_stream": "5", "max_inflight_total": "5", "max_msgs": "5", "timeout": '"1s"'}
 # By block and option: the check and its arguments.
@@ -105,7 +109,7 @@ CASES: dict[str, dict[str, tuple[Any, ...]]] = {
     "account": {"jetstream": (R.switch, ON + IN_A + accounts(A=ON), ON + IN_A + accounts(A=""))},
     "jetstream": {"enabled": (R.switch, "jetstream { enabled: true }\n", "jetstream { enabled: false }\n"),
                   "store_dir": (R.moves_only_while_off, 'jetstream { store_dir: "%s" }\n'), "limits": WINDOW, "migrate": (R.migrates,),
-                  "leader_spread_delay": (R.spreads,),
+                  "leader_spread_delay": (R.spreads,), "max_outstanding_catchup": (R.catches_up,),
                   "max_memory_store": (R.grows, "max_mem", "memory"), "max_file_store": (R.grows, "max_file", "file"),
                   **{option: (R.needs_a_restart, f"{option}: {value}") for option, value in FIXED.items()}},
     "jetstream_limits": {"duplicate_window": WINDOW, "batch": (R.needs_a_restart, "limits { batch { max_msgs: 9 } }"),

@@ -37,7 +37,9 @@ class Routes(ReplicaCase):
         busy.take(14 - len(confirmed))
 
     def test_streams_take_turns_with_the_smallest_budget_for_catch_ups(self) -> None:
-        *_, away = self.form("jetstream { max_outstanding_catchup: 1 }\n")
+        *_, away = self.form("jetstream { max_outstanding_catchup: 1G }\n")
+        for node in self.others():
+            node.reload("jetstream { max_outstanding_catchup: 1 }\n")
         streams = {"A": "file", "B": "file", "C": "file", "D": "memory", "E": "memory", "F": "memory"}
         for name, storage in streams.items():
             self.stream(name, storage=storage)
