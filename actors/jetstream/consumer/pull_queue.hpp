@@ -4,9 +4,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
+#include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "actors/jetstream/consumer/worker_pacing.hpp"
 #include "actors/jetstream/stream/carried_pull.hpp"
@@ -16,13 +21,20 @@
 
 namespace troupe::jetstream {
 
+/// A reply subject of requests with heartbeats, as a `consume()` sends them.
+struct consuming_inbox {
+  std::int64_t batch = 1, max_bytes = 0; // of its largest request
+  std::int64_t busy_until = INT64_MIN;   // a message or status may make its client pull again
+};
+
 struct waiting_pull {
   std::string reply;
   pull_request left; // `batch` and `max_bytes` count down
   worker_ptr worker; // may be null
   std::int64_t expires = never, heartbeat = never;
   bool was_served = false;
-  std::uint64_t checked_in = 0; // the slice in which the reply had interest
+  std::uint64_t checked_in = 0;             // the slice in which the reply had interest
+  std::shared_ptr<consuming_inbox> inbox{}; // may be null
 
   pull_rest rest(std::int64_t now) const;
   bool is_held() const { return worker && worker->pacing.waits(); }
@@ -51,6 +63,11 @@ public:
                     std::int64_t now);
   /// Its first heartbeat is due at once: the client has waited for a part of the interval.
   void resume(std::string_view reply, const pull_rest& rest, worker_ptr worker, std::int64_t now);
+  /// By reply subject, for `resume` after a time in which requests find no responders. A busy inbox
+  /// may lose one then, so it gets a timeout for all that it may await. `has_limits`: the consumer
+  /// bounds the size of a request.
+  std::vector<std::pair<std::string, pull_rest>> export_requests(bool has_limits,
+                                                                 std::int64_t now) const;
   /// Interest may have changed since the last pick().
   void begin_slice() { ++slice_; }
   /// The request for a message, or nullptr. Ends requests that cannot be served any more.
@@ -74,11 +91,17 @@ private:
   using place = std::list<waiting_pull>::iterator;
 
   place end(place request, const status_line& why);
+  /// nullptr: it is beyond a bound.
+  std::shared_ptr<consuming_inbox> inbox_of(std::string_view reply, std::int64_t now);
+  /// As `end`, while the consumer goes on.
+  place end_at(std::int64_t now, place request, const status_line& why);
   void end_no_wait(bool also_held);
   void move_behind_equals(place request);
 
   stream_port& port_;
   std::list<waiting_pull> waiting_;
+  std::map<std::string, std::shared_ptr<consuming_inbox>, std::less<>> inboxes_;
+  std::size_t new_inboxes_ = 0; // since the last sweep
   place picked_;
   std::int64_t next_deadline_ = never;
   std::uint64_t slice_ = 1;

@@ -19,6 +19,7 @@ struct delivery_mark {
 struct pull_rest {
   pull_request left; // `batch`, `max_bytes` and `expires` are what remains
   bool was_served = false;
+  bool is_over = false; // only its timeout is left to send. Never in a note
 };
 
 struct carried_pull {

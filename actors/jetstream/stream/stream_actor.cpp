@@ -130,8 +130,7 @@ void stream_actor::bequeath(stream_legacy& out) {
   out.batches = service_.take_atomic_batches();
   out.publishers = service_.export_publishers();
   service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
-  out.pulls = service_.list_pulls();
-  consumers->drop_requests();
+  out.pulls = service_.take_pulls();
 }
 
 void stream_actor::finish(bool is_deleted) {

@@ -146,6 +146,18 @@ std::vector<carried_pull> stream_service::list_pulls() {
   return all;
 }
 
+std::vector<carried_pull> stream_service::take_pulls() {
+  const std::int64_t now = core_->clock().steady(read_time());
+  std::vector<carried_pull> all;
+  for (const auto& [name, consumer] : consumers_->all()) {
+    const bool has_limits = consumer.config().max_batch > 0 || consumer.config().max_bytes > 0;
+    for (auto& [reply, rest] : consumer.pulls().export_requests(has_limits, now))
+      all.push_back({consumer.name(), std::move(reply), consumer.mark(), std::move(rest)});
+  }
+  consumers_->drop_requests();
+  return all;
+}
+
 void stream_service::resume_pull(std::string_view consumer, std::string_view reply,
                                  const pull_rest& rest) {
   if (consumer_core* core = consumers_->find(consumer))

@@ -70,6 +70,8 @@ public:
   /// The stream ends: waiting clients hear why.
   void end_requests(bool is_deleted);
   std::vector<carried_pull> list_pulls();
+  /// For the stream's next actor.
+  std::vector<carried_pull> take_pulls();
   /// Lets a request wait that an earlier leader or actor has taken.
   void resume_pull(std::string_view consumer, std::string_view reply, const pull_rest& rest);
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.

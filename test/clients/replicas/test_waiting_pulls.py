@@ -55,3 +55,10 @@ class WaitingPulls(unittest.TestCase):
                 with nodes.fault("kill", "n2"):
                     wait_until(lambda: nodes.leader("S") != "n2", "another leader")
                     all_get(f"killed{backlog}")
+            nodes.wait_current("S")
+            for count in (1, 3):
+                writer.send(pub("S", f"busy{count}") * 1000)
+                wait_until(lambda word=f"busy{count}": word in client.said("single"), "deliveries", RECOVERY)
+                nodes.api("STREAM.UPDATE.S", name="S", num_replicas=count)
+                wait_until(lambda: "desired" not in nodes.api("STREAM.INFO.S")["cluster"], "the end of the scaling", 4 * RECOVERY)
+                all_get(f"scaled{count}")
