@@ -1,5 +1,6 @@
 """Seeded random publishes and requests for one stream, and the answers of a server to them."""
 
+import itertools
 import json
 import random
 import re
@@ -8,6 +9,7 @@ from typing import Any
 
 from .client import hpub, pub
 from .jetstream import Asker, header
+from .three_nodes import is_replicated
 
 SUBJECTS = ["s.a", "s.b", "s.c", "s.x.1", "s.x.2"]
 FILTERS = [*SUBJECTS, "s.*", "s.x.*", "s.>", ">", "s.none"]
@@ -112,6 +114,11 @@ class StreamScript:
         subject = self.r.choice(SUBJECTS)
         body = "x" * self.r.choice([0] * 15 + [1] if "allow_msg_counter" in self.config else [0, 5, 30])
         answers = self.a.effects(hpub(subject, header(**fields), body, reply) if fields else pub(subject, body, reply), "s.a")
+        if is_replicated() and reply.endswith(".$FI"):
+            # In a cluster all answers to a message come in one receipt, so a batch's flow control follows the republished copy.
+            early = list(itertools.takewhile(lambda answer: answer[1].startswith(b'{"type"'), answers))
+            if answers[len(early):] and b"Nats-Sequence" in answers[len(early)][0]:
+                answers.insert(0, answers.pop(len(early)))
         for _, text in answers:
             if text.startswith(b'{"stream"'):
                 self.last = max(self.last, json.loads(text)["seq"])
