@@ -371,3 +371,19 @@ TEST_CASE_METHOD(routing_bench,
   CHECK(gateway.take() == lines{"RS- A s _sys_.p.1"});
   CHECK(standby.deadline() == nanos::max());
 }
+
+TEST_CASE_METHOD(routing_bench, "links: only a stream that takes stamps from here has a standby") {
+  standby_core standby(interest);
+  recording_link& from =
+      connect(GENERATE(link_kind::route, link_kind::outbound_gateway, link_kind::leaf), "f");
+  const bool takes_stamps = GENERATE(false, true);
+  if (takes_stamps) tell(from, "$NRG.T.P.1", 1, "_sys_.p.1");
+  for (const int32_t weight : {1, 0}) {
+    tell(from, "s", weight, "_sys_.p.1");
+    standby.advance(now);
+  }
+  CHECK(interest.match("s").empty() != takes_stamps);
+  CHECK(from.take().empty());
+  standby.advance(now + standby_core::lasts_for);
+  CHECK(interest.match("s").empty());
+}

@@ -62,11 +62,10 @@ public:
   /// The group of its subscriptions.
   std::string_view queue() const { return table_ ? group_ : bus_.queue(); }
 
-  // After a clean handover to a replica that the senders cannot reach.
-
-  /// True: the caller passes the message on, and the successor answers it.
+  /// Uses up the number without an answer, for a message that goes elsewhere. False as `accept`.
   bool take_over(const publish_stamp& stamp);
-  /// Once the relay has unsubscribed.
+  /// After a clean handover to a replica that the senders cannot reach, once the relay has
+  /// unsubscribed.
   void announce_move();
 
 private:
