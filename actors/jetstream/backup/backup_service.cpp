@@ -166,8 +166,12 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
 void backup_service::end_restore(const restore_job_ptr& job,
                                  std::function<void(stream_info_ptr)> then) {
   job->usage.reset();
-  const slot_orders::end_restore order{job->id, !job->failure,
-                                       job->meta.id == 0 ? job->place.files : nullptr};
+  // A migration may have deleted the original, and holds its publishers only for a while.
+  const bool awaits_catalog = !job->failure && is_in_domain()
+                              && job->of.request->route.purpose != request_purpose::migration
+                              && parts_.tools->cluster->level.get() >= held_publishes.since;
+  const slot_orders::end_restore order{
+      job->id, !job->failure, job->meta.id == 0 ? job->place.files : nullptr, awaits_catalog};
   supervisor_.submit(job->meta.account, job->meta.name, order,
                      [job, then = std::move(then)](const slot_result& done) {
                        if (!done.how && !job->failure)

@@ -65,8 +65,10 @@ void join_group(const manager_parts& parts, const disk_job& job, stream_setup& s
 
 result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   stream_setup setup = std::move(job.setup);
-  if (const auto* restored = std::get_if<slot_orders::end_restore>(&job.order))
+  if (const auto* restored = std::get_if<slot_orders::end_restore>(&job.order)) {
     job.carried.files = restored->memory;
+    setup.awaits_catalog = restored->awaits_catalog;
+  }
   const auto place = place_of(*parts.storage, job.stream.meta, setup.config, job.carried.files);
   if (!place) return place.error();
   job.files = setup.files = place->files;

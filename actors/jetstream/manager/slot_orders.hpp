@@ -84,6 +84,7 @@ struct end_restore {
   std::uint64_t id = 0;
   bool is_complete = false;
   std::shared_ptr<storage::file_system> memory{}; // the files of a memory stream
+  bool awaits_catalog = false;                    // as in `stream_setup`
 };
 struct update {
   std::string config;

@@ -93,8 +93,15 @@ void publish_inlet::subscribe(const std::set<std::string>& filters) {
 }
 
 void publish_inlet::set_subjects(const std::vector<std::string>& subjects) {
+  if (setup_.awaits_catalog && setup_.place.id == 0) return;
+  const bool is_adopted = std::exchange(setup_.awaits_catalog, false) && !table_;
+  if (is_adopted) {
+    group_ = publish_group(setup_.place.id);
+    begin_stamps(std::make_shared<sender_table>(true, now()), false);
+  }
   std::set<std::string> ended = std::exchange(filters_, {subjects.begin(), subjects.end()});
   subscribe(filters_);
+  if (is_adopted) bus_.shard().send_interest(); // ahead of the restore's answer
   std::erase_if(ended, [this](const std::string& one) { return filters_.contains(one); });
   if (table_ || stamps_at_ != nanos::max()) announce_end(ended, filters_.empty());
 }
