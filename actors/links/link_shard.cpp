@@ -172,8 +172,9 @@ void link_shard::follow_account() {
   interest_.watch_leaf_interest(nullptr);
   if (rules.imports.streams().empty()) return;
   imports_ = std::make_unique<leaf_imports>(local_, [this] { publish_later(); });
-  interest_.watch_leaf_interest(
-      [this](const wanted_filter& filter, bool is_wanted) { imports_->set(filter, is_wanted); });
+  interest_.watch_leaf_interest([this](const wanted_filter& filter, bool is_wanted) {
+    if (!is_private_subject(filter.subject())) imports_->set(filter, is_wanted);
+  });
 }
 
 void link_shard::take_interest(const routing::interest_batch& batch) {

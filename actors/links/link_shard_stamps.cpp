@@ -40,7 +40,13 @@ void link_shard::skip_stamp(std::string_view group) {
 void link_shard::skip_stamps_at_border(std::string_view subject) {
   if (!subject.starts_with('$') || is_private_subject(subject)) return;
   const auto is_beyond = [&](const routing::subscription* indexed) {
-    return std::ranges::any_of(interest_.filter_of(*indexed).claims, [&](const claim& c) {
+    const std::vector<claim>& claims = interest_.filter_of(*indexed).claims;
+    // A stream that is served elsewhere has another kind of standby.
+    if (std::ranges::count(claims, source_kind::leaf_standby,
+                           [](const claim& c) { return c.by->kind; })
+        == 0)
+      return false;
+    return std::ranges::any_of(claims, [&](const claim& c) {
       const member* const leaf = c.by->kind == source_kind::leaf ? c.by->owner : nullptr;
       return leaf != nullptr && leaf->link != nullptr
              && !leaf->link->may_send(account_name(), subject, {});
@@ -49,7 +55,7 @@ void link_shard::skip_stamps_at_border(std::string_view subject) {
   for (const std::string_view group : stamps_.groups()) {
     const std::span<const routing::queue_match> all = interest_.match(subject).queues;
     const auto found = std::ranges::find(all, group, &routing::queue_match::name);
-    if (found != all.end() && std::ranges::any_of(found->members, is_beyond)) skip_stamp(group);
+    if (found != all.end() && std::ranges::all_of(found->members, is_beyond)) skip_stamp(group);
   }
 }
 
