@@ -32,8 +32,9 @@ bool came_by_leaf_connection(const routing::producer_ref& producer) {
 }
 
 /// It awaits a PubAck. nats-server draws among the members of a group, and keeps no order anyway.
+/// After a mapping this server has chosen the group, so the message is not late.
 bool expects_order(const reach& how, const routing::message& m) {
-  return !m.reply.empty() && m.stream_subject.empty() && how.sender != nullptr
+  return !how.all_queues && !m.reply.empty() && m.stream_subject.empty() && how.sender != nullptr
          && how.sender->link != nullptr && how.sender->link->role().is_troupe;
 }
 

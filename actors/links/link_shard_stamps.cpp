@@ -16,7 +16,10 @@ bool link_shard::brings_stamps(const server_link& by) {
 /// order. Returns whether the message has stamps.
 bool link_shard::stamp_on_entry(const passage& p) {
   const link_kind from = p.how.sender != nullptr ? p.how.sender->kind : link_kind::route;
-  if (from == link_kind::route || from == link_kind::hub || is_private_subject(p.m.subject)
+  // A hub cannot stamp a message that is mapped here, such as a put through a domain's API.
+  const bool is_mapped_for_cluster = p.how.all_queues && !p.how.all_handover_groups;
+  if (from == link_kind::route || (from == link_kind::hub && !is_mapped_for_cluster)
+      || is_private_subject(p.m.subject)
       || (!p.how.all_queues && std::ranges::none_of(p.how.queues, is_publish_group)))
     return p.has_stamps;
   if (!p.has_stamps) expect_reply(p); // ahead of the match, whose result it would end

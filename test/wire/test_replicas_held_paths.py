@@ -46,7 +46,7 @@ class FromHub(Steady, RegionCase):
         e.create("S", subjects=["s.*"], num_replicas=3)
         e.create("WIDE", subjects=["*.b.c"], no_ack=True)
         self.assertEqual(a.store("s.new"), 1)
-        self.assertEqual([a.publish(subject)["seq"] for subject in ("s.old", "s.new")], [2, 3])
+        self.assertEqual([a.publish(subject)["seq"] for subject in ["s.old", "s.new"] * 10], list(range(2, 22)))
         wait_until(lambda: a.c.send(pub("a.b.c", "first")) and e.bodies("WIDE"), "the interest")
         a.c.send(pub("$KV.b.c", "stays at the hub") + pub("a.b.c", "last"))
         wait_until(lambda: b"last" in e.bodies("WIDE").values(), "the last message")
