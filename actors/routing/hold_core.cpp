@@ -11,6 +11,7 @@ namespace {
 /// Probes arrive and the message does not: a route's permissions deny its subject.
 constexpr unsigned most_vain_repeats = 20;
 constexpr std::size_t few_outcomes = 16;
+constexpr std::size_t held_block_bytes = 16 << 10;
 
 } // namespace
 
@@ -18,7 +19,7 @@ message hold_core::held::view() const {
   message m;
   m.subject = subject();
   m.reply = reply();
-  const std::string_view rest = std::string_view(text).substr(subject_bytes + reply_bytes);
+  const std::string_view rest = text.substr(subject_bytes + reply_bytes);
   m.stream_subject = rest.substr(0, stream_subject_bytes);
   m.payload = rest.substr(stream_subject_bytes);
   m.header_bytes = header_bytes;
@@ -28,27 +29,40 @@ message hold_core::held::view() const {
 
 publish_stamp hold_core::add(const message& m, bool is_shared, nanos now) {
   if (held_.empty()) probe_at_ = now + probe_interval;
-  std::string text;
-  text.reserve(m.subject.size() + m.reply.size() + m.stream_subject.size() + m.payload.size());
-  text.append(m.subject).append(m.reply).append(m.stream_subject).append(m.payload);
+  const std::size_t size =
+      m.subject.size() + m.reply.size() + m.stream_subject.size() + m.payload.size();
+  std::vector<char>* const last = held_.empty() ? nullptr : &held_.back().block;
+  const bool fits = last != nullptr && last->capacity() - last->size() >= size;
+  std::vector<char> fresh;
+  // Blocks grow with the backlog, so a single message takes only its own size.
+  if (!fits) fresh.reserve(size * (1 + std::min(held_.size(), held_block_bytes / (size + 1))));
   const std::uint64_t number = next();
-  held_.push_back({std::move(text), static_cast<std::uint32_t>(m.subject.size()),
+  held_.push_back({std::move(fresh), std::string_view(),
+                   static_cast<std::uint32_t>(m.subject.size()),
                    static_cast<std::uint32_t>(m.reply.size()),
                    static_cast<std::uint32_t>(m.stream_subject.size()), m.header_bytes, is_shared,
                    false, m.producer, now});
-  bytes_ += sizeof(held) + held_.back().text.size();
+  std::vector<char>& block = held_.back().block;
+  bytes_ += sizeof(held) + block.capacity();
+  if (fits) block.swap(*last);
+  for (const std::string_view part : {m.subject, m.reply, m.stream_subject, m.payload})
+    block.insert(block.end(), part.begin(), part.end());
+  held_.back().text = {block.data() + block.size() - size, size};
   outcomes_ = 0;
   return {sender_, number, std::exchange(previous_, number), floor_, 0};
 }
 
 void hold_core::retract(const publish_stamp& stamp) {
-  bytes_ -= sizeof(held) + held_.back().text.size();
+  std::vector<char> block = std::move(held_.back().block);
+  block.erase(block.end() - std::ssize(held_.back().text), block.end());
   held_.pop_back();
+  if (!held_.empty() && held_.back().block.empty()) held_.back().block.swap(block);
+  bytes_ -= sizeof(held) + block.capacity();
   previous_ = stamp.previous;
 }
 
 void hold_core::pop() {
-  bytes_ -= sizeof(held) + held_.front().text.size();
+  bytes_ -= sizeof(held) + held_.front().block.capacity();
   held_.pop_front();
   ++floor_;
 }

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/routing/message.hpp"
 #include "protocol/peer/publish_group.hpp"
@@ -69,7 +70,9 @@ public:
 
 private:
   struct held {
-    std::string text; // subject, reply, stream subject, payload
+    /// Neighbours share a block, which keeps its capacity. The last of them owns it.
+    std::vector<char> block;
+    std::string_view text; // subject, reply, stream subject, payload
     std::uint32_t subject_bytes = 0, reply_bytes = 0, stream_subject_bytes = 0;
     std::int32_t header_bytes = -1;
     bool is_shared = false, is_skipped = false;

@@ -120,6 +120,29 @@ TEST_CASE_METHOD(hold_bench,
   CHECK(core.bytes() == 0);
 }
 
+TEST_CASE_METHOD(hold_bench, "held publishes: a copy outlasts the ends of its neighbours") {
+  std::minstd_rand random(1);
+  texts subjects, expected;
+  for (int n = 1; n <= 300; ++n) {
+    subjects.emplace_back(1 + random() % (n % 20 == 0 ? 20'000 : 600),
+                          static_cast<char>('A' + n % 26));
+    expected.push_back(subjects.back() + std::to_string(n) + "}");
+    publish({subjects.back()});
+    const std::size_t before = core.bytes();
+    routing::message retracted;
+    retracted.subject = subjects[random() % subjects.size()];
+    core.retract(core.add(retracted, false, now));
+    REQUIRE(core.bytes() == before);
+    if (n % 70 == 40) leader_turn();
+    if (n % 70 == 0) sender_turn(0ms);
+  }
+  sent.clear();
+  settle();
+  CHECK(stored == subjects);
+  CHECK(answers == expected);
+  CHECK(core.bytes() == 0);
+}
+
 TEST_CASE_METHOD(hold_bench, "held publishes: losses and disorder change no answer") {
   std::minstd_rand random(1);
   texts expected;
