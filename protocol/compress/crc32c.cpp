@@ -85,11 +85,11 @@ TROUPE_CRC_TARGET inline uint32_t crc_of_byte(uint32_t sum, uint8_t byte) {
 #endif
 
 /// The instruction takes up to three cycles and can begin anew in each: three lanes of this many
-/// bytes are summed side by side.
-constexpr size_t lane_bytes = 1024;
+/// bytes are summed side by side. Short lanes suit single records of half a KiB and more.
+constexpr size_t long_lane_bytes = 1024, short_lane_bytes = 168;
 
 /// [i][b]: what the byte b at place i of a sum becomes when a lane of zeros follows.
-constexpr std::array<byte_table, 4> make_lane_tables() {
+constexpr std::array<byte_table, 4> make_lane_tables(size_t lane_bytes) {
   std::array<uint32_t, 32> of_bit{};
   for (size_t bit = 0; bit < of_bit.size(); ++bit) {
     uint32_t sum = uint32_t{1} << bit;
@@ -104,24 +104,32 @@ constexpr std::array<byte_table, 4> make_lane_tables() {
         if ((b >> bit & 1) != 0) tables[i][b] ^= of_bit[8 * i + bit];
   return tables;
 }
-constexpr std::array<byte_table, 4> lane_tables = make_lane_tables();
 
+template <size_t LaneBytes>
 uint32_t past_lane(uint64_t sum) {
-  return lane_tables[0][sum & 0xff] ^ lane_tables[1][(sum >> 8) & 0xff]
-         ^ lane_tables[2][(sum >> 16) & 0xff] ^ lane_tables[3][(sum >> 24) & 0xff];
+  static constexpr std::array<byte_table, 4> tables = make_lane_tables(LaneBytes);
+  return tables[0][sum & 0xff] ^ tables[1][(sum >> 8) & 0xff] ^ tables[2][(sum >> 16) & 0xff]
+         ^ tables[3][(sum >> 24) & 0xff];
+}
+
+template <size_t LaneBytes>
+TROUPE_CRC_TARGET uint64_t crc_of_lanes(uint64_t sum, const char* at) {
+  static_assert(LaneBytes % 8 == 0);
+  uint64_t second = 0, third = 0;
+  for (size_t i = 0; i < LaneBytes; i += 8) {
+    sum = crc_of_word(sum, at + i);
+    second = crc_of_word(second, at + LaneBytes + i);
+    third = crc_of_word(third, at + 2 * LaneBytes + i);
+  }
+  return past_lane<LaneBytes>(past_lane<LaneBytes>(sum) ^ second) ^ third;
 }
 
 TROUPE_CRC_TARGET uint32_t crc_by_instruction(uint32_t begin, const char* at, size_t n) {
   uint64_t sum = begin;
-  for (; n >= 3 * lane_bytes; at += 3 * lane_bytes, n -= 3 * lane_bytes) {
-    uint64_t second = 0, third = 0;
-    for (size_t i = 0; i < lane_bytes; i += 8) {
-      sum = crc_of_word(sum, at + i);
-      second = crc_of_word(second, at + lane_bytes + i);
-      third = crc_of_word(third, at + 2 * lane_bytes + i);
-    }
-    sum = past_lane(past_lane(sum) ^ second) ^ third;
-  }
+  for (; n >= 3 * long_lane_bytes; at += 3 * long_lane_bytes, n -= 3 * long_lane_bytes)
+    sum = crc_of_lanes<long_lane_bytes>(sum, at);
+  for (; n >= 3 * short_lane_bytes; at += 3 * short_lane_bytes, n -= 3 * short_lane_bytes)
+    sum = crc_of_lanes<short_lane_bytes>(sum, at);
   for (; n >= 8; at += 8, n -= 8)
     sum = crc_of_word(sum, at);
   auto rest = static_cast<uint32_t>(sum);
