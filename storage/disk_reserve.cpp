@@ -1,7 +1,6 @@
 #include "storage/disk_reserve.hpp"
 
 #include <algorithm>
-#include <random>
 #include <utility>
 
 #include "storage/bytes.hpp"
@@ -13,11 +12,14 @@ constexpr uint64_t most_spare_steps = 33;
 constexpr uint64_t large_message_bytes = 2 << 20;
 
 /// A file system that compresses cannot make it smaller.
-std::string spare_noise(uint64_t seed, uint64_t size) {
-  std::mt19937_64 random{seed};
+std::string spare_noise(uint64_t offset, uint64_t size) {
   std::string bytes(size, '\0');
-  for (size_t at = 0; at < bytes.size(); at += sizeof(uint64_t))
-    format::put(&bytes[at], uint64_t{random()});
+  char* const to = bytes.data();
+  for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
+    uint64_t word = (offset + at) * 0x9e3779b97f4a7c15;
+    word = (word ^ (word >> 32)) * 0xd6e8feb86659fd93;
+    format::put(to + at, word ^ (word >> 32));
+  }
   return bytes;
 }
 
