@@ -120,6 +120,24 @@ TEST_CASE("handover: the lead goes to a fitter voter only") {
   CHECK(lacks_room_for_quorum(peers));
 }
 
+TEST_CASE("handover: a stalled leader yields to a transfer only if the quorum needs it") {
+  using enum raft::reluctance;
+  const raft::peer_status following = voter_with(2, none), absent{raft::node_id{3}, true},
+                          learner{raft::node_id{4}, false};
+  raft::membership committed{{old_leader}, {}};
+  const auto goes_on = [&committed](const std::vector<raft::peer_status>& peers) {
+    return has_following_quorum(peers, committed);
+  };
+  CHECK(goes_on({learner}));                    // a scaling from one replica
+  CHECK(goes_on({following, learner}));         // its first promotion is not committed
+  CHECK(goes_on({following, absent, learner})); // a lost server is replaced
+  CHECK_FALSE(goes_on({absent, learner}));
+  CHECK_FALSE(goes_on({voter_with(2, full_disk), absent}));
+  committed.voters.push_back(learner.node); // its demotion is not committed
+  CHECK_FALSE(goes_on({learner}));
+  CHECK(goes_on({following, learner}));
+}
+
 TEST_CASE("handover: a reluctant leader serves between its attempts") {
   using enum raft::reluctance;
   const std::vector peers{voter_with(2, none), voter_with(3, slow_disk)};

@@ -58,4 +58,17 @@ bool lacks_room_for_quorum(std::span<const raft::peer_status> peers) {
   return voters.full > 0 && 2 * (voters.with_room + 1) <= voters.all;
 }
 
+bool has_following_quorum(std::span<const raft::peer_status> peers,
+                          const raft::membership& committed) {
+  const auto acks = [](const raft::peer_status& peer) {
+    return peer.is_voter && peer.is_following && peer.reluctant < raft::reluctance::full_disk;
+  };
+  const auto voters = 1 + std::ranges::count_if(peers, &raft::peer_status::is_voter);
+  if (voters > 1 && 2 * (1 + std::ranges::count_if(peers, acks)) > voters) return true;
+  // The quorum of all voters includes a learner whose demotion is not committed.
+  return std::ranges::all_of(peers, [&committed](const raft::peer_status& peer) {
+    return peer.is_following || (!peer.is_voter && !committed.is_voter(peer.node));
+  });
+}
+
 } // namespace troupe::jetstream

@@ -45,4 +45,9 @@ voter_rooms count_rooms(std::span<const raft::peer_status> peers);
 /// For a leader whose own node has room: each majority has a voter without room.
 bool lacks_room_for_quorum(std::span<const raft::peer_status> peers);
 
+/// For a sound leader: the peers that take entries suffice for a commit, so a stall needs no
+/// transfer to end. `committed`: the members as of the last commit.
+bool has_following_quorum(std::span<const raft::peer_status> peers,
+                          const raft::membership& committed);
+
 } // namespace troupe::jetstream

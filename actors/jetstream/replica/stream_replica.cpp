@@ -51,13 +51,10 @@ raft::node_id source_of_ids(const raft::group_member& member) {
   return member.leader();
 }
 
-/// Whether a commit may depend on a replica that awaits a transfer. That of a change of members can
-/// need a learner.
+/// Whether a commit may depend on a replica that awaits a transfer.
 bool may_need_receiver(const raft::group_member& member) {
-  return member.is_in_doubt() || member.members_at(member.committed()) != member.members()
-         || std::ranges::any_of(member.peers(), [](const raft::peer_status& peer) {
-              return peer.is_voter && !peer.is_following;
-            });
+  return member.is_in_doubt()
+         || !has_following_quorum(member.peers(), member.members_at(member.committed()));
 }
 
 } // namespace
