@@ -45,6 +45,9 @@ TEST_CASE("bytes: stamps, receipts and the records of senders are as recorded", 
       "relay_note",
       replica_note{relay_note{raft::term_number{2}, 3, false, {{"s", "r", "pp", 2, false, stamp}}}},
       codec_of_level_2<replica_note, encode_note>{});
+  relay_note first{raft::term_number{2}, 3, false, {}};
+  first.atomic = relayed_batches{stream_seq{4}, {relayed_batch{"i", {{"s", "h", "b"}}}}};
+  r.check("relay_note.atomic", replica_note{first}, codec_of_level_2<replica_note, encode_note>{});
 }
 
 } // namespace troupe::test::recorded

@@ -68,6 +68,34 @@ TEST_CASE("handover: neither side waits for ever") {
   }
 }
 
+TEST_CASE("handover: open atomic batches go to the replica that serves next") {
+  constexpr stream_seq last{7};
+  staged_batches open;
+  open["a"].messages = open["b"].messages = {{"s", "", std::string(5 << 20, 'x')}};
+  open["c"].messages = {{"s", "h", "body"}};
+  relay_core old, next;
+  old.begin(raft::term_number{1});
+  old.keep_batches(open, last);
+  relay_note first = old.first_note();
+  next.on_note(old_leader, first, 0s);
+  SECTION("the successor gets those that fit, once") {
+    const staged_batches got = next.take_batches(last);
+    CHECK(got.size() == 2);
+    CHECK(got.at("c").bytes == 6);
+    next.on_note(old_leader, first, 0s);
+    CHECK(next.take_batches(last).empty());
+  }
+  SECTION("after a handover in vain only the old leader has them") {
+    CHECK(old.take_batches(last).size() == 3);
+    CHECK(next.take_batches(last + 2).empty());
+  }
+  SECTION("a subject must not break a protocol line") {
+    CHECK(decode_note(encode_note(first, held_publishes.since)).has_value());
+    first.atomic->open.back().messages.back().subject = "a b";
+    CHECK_FALSE(decode_note(encode_note(first, held_publishes.since)).has_value());
+  }
+}
+
 TEST_CASE("handover: a note is refused if a message would break a protocol line") {
   const auto is_taken = [](const relayed_message& m) {
     return decode_note(encode_note(relay_note{{}, 1, false, {m}}, first_level)).has_value();

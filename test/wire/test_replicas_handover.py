@@ -7,6 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.client import pub
+from harness.jetstream import header
 from harness.jetstream_cluster import Node
 from harness.replica_case import Caller, ReplicaCase
 from harness.server import wait_until
@@ -131,6 +132,17 @@ class Handover(ReplicaCase):
             self.lead(node)
             answers = a.effects(pub("s.a", "", f"{a.inbox}.id.10.fail.{step}.$FI"), "s.a")
         self.assertEqual(json.loads(answers[-1][1]), {"stream": "S", "seq": 3, "batch": "id", "count": 3})
+
+    def test_an_atomic_batch_goes_on(self) -> None:
+        self.form('jetstream { limits { batch { timeout: "2m" } } }\n')
+        home = self.stream(allow_atomic=True)
+        a, (second, third) = self.at(home), self.others(home)
+        a.store("s.a", "part 0")
+        for seq, step in enumerate((lambda: self.lead(second), lambda: self.lead(third), third.stop), 1):
+            self.assertEqual(a.ask("s.a", f"part {seq}", header(Nats_Batch_Id="b", Nats_Batch_Sequence=seq))[1], b"")
+            step()
+        self.assertNotIn("error", a.publish("s.a", "part 4", header(Nats_Batch_Id="b", Nats_Batch_Sequence=4, Nats_Batch_Commit=1)))
+        self.assertEqual(list(a.bodies().values()), [b"part %d" % seq for seq in range(5)])
 
     def test_servers_that_stop_together_do_not_wait_for_each_other(self) -> None:
         nodes = self.form()

@@ -72,11 +72,29 @@ void message_relay::begin(const std::function<void()>& close_service) {
   core_.begin(member_.term());
 }
 
+void message_relay::keep_batches() {
+  has_senders_ = core_.is_catching() && s_.service.inlet().senders() != nullptr;
+  if (!core_.is_catching()) return;
+  batches_ = s_.service.open_fast_batches();
+  core_.keep_batches(s_.service.take_atomic_batches(), s_.core.store().totals().last);
+}
+
 void message_relay::announce(raft::node_id successor) {
   if (!core_.is_catching()) return;
   relay_note note = core_.first_note();
   note.batches = batches_;
-  member_.send_note(successor, encode_note(std::move(note), member_.level()));
+  const level_number level = member_.level();
+  std::size_t passed = note.atomic && level >= held_publishes.since ? note.atomic->open.size() : 0;
+  // A full port still has room for a small note.
+  if (!member_.send_note(successor, encode_note(note, level)) && passed > 0) {
+    passed = 0;
+    note.atomic.emplace();
+    member_.send_note(successor, encode_note(std::move(note), level));
+  }
+  if (passed < core_.batch_count())
+    log::warn("{} cannot pass {} of its open atomic batches to its next leader; their clients get "
+              "error 10176 and have to send them again",
+              label_of(s_.setup), core_.batch_count() - passed);
 }
 
 void message_relay::take(const routing::message& m, bool is_for_consumer) {
@@ -124,6 +142,7 @@ void message_relay::advance(role now_is) {
   }
   has_successor_ = false;
   batches_.clear();
+  core_.drop_batches();
   s_.service.divert(nullptr);
   s_.turns.once_published([this] { held_.release(); });
   report_drops();
@@ -151,6 +170,7 @@ void message_relay::replay() {
   unsubscribe();
   for (const open_fast_batch& one : std::exchange(batches_, {}))
     s_.service.resume(one);
+  s_.service.resume(core_.take_batches(s_.core.store().totals().last));
   for (std::size_t n = 0; s_.service.has_room(); ++n) {
     if (n == replayed_per_turn) return s_.turns.next_turn();
     const std::optional<relayed_message> next = core_.take_message();

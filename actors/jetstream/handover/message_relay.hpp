@@ -26,10 +26,7 @@ public:
   /// Calls `close_service`, and subscribes in its place. No other node sees a gap.
   void begin(const std::function<void()>& close_service);
   /// All that the service has taken is committed, so the next leader may continue its batches.
-  void keep_batches() {
-    if (core_.is_catching()) batches_ = s_.service.open_fast_batches();
-    has_senders_ = core_.is_catching() && s_.service.inlet().senders() != nullptr;
-  }
+  void keep_batches();
   /// Just before the successor is told to campaign.
   void announce(raft::node_id successor);
   void on_note(raft::node_id from, relay_note note);

@@ -11,9 +11,18 @@ constexpr std::chrono::milliseconds quiet_before_last_note{25}, longest_overlap{
 constexpr std::chrono::milliseconds wait_for_unseen{200};
 constexpr std::chrono::seconds wait_for_next_note{2};
 constexpr std::size_t relay_note_bytes = 256 * 1024;
+/// The order to campaign waits behind them.
+constexpr std::size_t most_relayed_batch_bytes = 8 << 20;
 
 std::size_t relayed_bytes(const relayed_message& m) {
   return sizeof m + m.subject.size() + m.reply.size() + m.payload.size();
+}
+
+std::size_t relayed_bytes(const relayed_batch& batch) {
+  std::size_t bytes = 0;
+  for (const staged_batch::message& m : batch.messages)
+    bytes += m.subject.size() + m.headers.size() + m.body.size();
+  return bytes;
 }
 
 } // namespace
@@ -30,7 +39,36 @@ void relay_core::begin(raft::term_number term) {
   succeeded_at_.reset();
 }
 
+void relay_core::keep_batches(staged_batches all, stream_seq last) {
+  batches_ = {last, {}};
+  for (auto at = all.begin(); at != all.end(); at = all.erase(at))
+    batches_.open.push_back({at->first, std::move(at->second.messages)});
+}
+
+relay_note relay_core::first_note() {
+  relayed_batches fitting{batches_.last, {}};
+  std::size_t room = most_relayed_batch_bytes;
+  for (const relayed_batch& one : batches_.open)
+    if (const std::size_t bytes = relayed_bytes(one); bytes <= room) {
+      room -= bytes;
+      fitting.open.push_back(one);
+    }
+  return {term_, ++sent_, false, {}, {}, std::move(fitting)};
+}
+
+staged_batches relay_core::take_batches(stream_seq last) {
+  relayed_batches kept = std::exchange(batches_, {});
+  staged_batches all;
+  if (kept.last != last) return all;
+  for (relayed_batch& one : kept.open) {
+    const auto bytes = static_cast<std::int64_t>(relayed_bytes(one));
+    all[one.id] = {std::move(one.messages), bytes};
+  }
+  return all;
+}
+
 void relay_core::on_successor(nanos now, bool is_unseen) {
+  drop_batches();
   stop_awaiting();
   if (!succeeded_at_) succeeded_at_ = is_unseen ? now + wait_for_unseen : now;
   if (now >= std::max(*succeeded_at_, caught_at_) + quiet_before_last_note
@@ -73,6 +111,7 @@ void relay_core::on_note(raft::node_id from, relay_note note, nanos now) {
   heard_term_ = note.term;
   heard_ = note.number;
   heard_at_ = now;
+  if (note.atomic) batches_ = std::move(*note.atomic);
   predecessor_ = note.is_last ? raft::node_id{} : from;
   for (relayed_message& m : note.messages) {
     bytes_ += relayed_bytes(m);

@@ -32,8 +32,11 @@ public:
   // The old leader.
 
   void begin(raft::term_number term);
-  /// Tells the successor to await the others.
-  relay_note first_note() { return {term_, ++sent_, false, {}}; }
+  /// The open atomic batches after the drain, and the stream's last sequence.
+  void keep_batches(staged_batches all, stream_seq last);
+  std::size_t batch_count() const { return batches_.open.size(); }
+  /// Tells the successor to await the others. Has the atomic batches that fit into 8 MiB.
+  relay_note first_note();
   /// From `begin` to the last note.
   bool is_passing() const { return owes_last_; }
   bool is_catching() const { return is_catching_; }
@@ -61,10 +64,14 @@ public:
   void on_time(nanos now);
   /// The next one whose turn has come.
   std::optional<relayed_message> take_message();
+  /// For the replica that serves next, the old leader too. None if the stream has gone on since.
+  staged_batches take_batches(stream_seq last);
+  void drop_batches() { batches_ = {}; }
 
 private:
   std::list<relayed_message> passed_, own_; // by the predecessor; by clients
   std::size_t bytes_ = 0;
+  relayed_batches batches_;
 
   bool is_catching_ = false, owes_last_ = false;
   raft::term_number term_{};

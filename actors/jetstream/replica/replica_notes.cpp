@@ -55,7 +55,13 @@ void fields(auto& io, fast_batch_state& x) {
   io(x.allows_gaps, x.window, x.max_window, x.received, x.acknowledged, x.stored);
 }
 void fields(auto& io, open_fast_batch& x) { io(x.id, x.state); }
-void fields(auto& io, relay_note& x) { io(x.term, x.number, x.is_last, x.messages, x.batches); }
+void fields(auto& io, staged_batch::message& x) { io(x.subject, x.headers, x.body); }
+void fields(auto& io, relayed_batch& x) { io(x.id, x.messages); }
+void fields(auto& io, relayed_batches& x) { io(x.last, x.open); }
+void fields(auto& io, relay_note& x) {
+  io(x.term, x.number, x.is_last, x.messages, x.batches);
+  io.since(held_publishes.since, x.atomic);
+}
 void fields(auto& io, commit_request& x) { io(x.number); }
 void fields(auto& io, commit_note& x) { io(x.number, x.committed, x.upper); }
 void fields(auto& io, replica_checkpoint& x) {
@@ -76,6 +82,10 @@ std::optional<replica_note> decode_note(std::string_view bytes) {
   };
   const relay_note* relay = note ? std::get_if<relay_note>(&*note) : nullptr;
   if (relay != nullptr && !std::ranges::all_of(relay->messages, is_message)) return std::nullopt;
+  if (relay == nullptr || !relay->atomic) return note;
+  for (const relayed_batch& batch : relay->atomic->open)
+    for (const staged_batch::message& m : batch.messages)
+      if (m.subject.empty() || !is_line_word(m.subject)) return std::nullopt;
   return note;
 }
 

@@ -14,6 +14,7 @@
 #include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
+#include "actors/jetstream/stream/staged_batch.hpp"
 #include "protocol/peer/publish_group.hpp"
 #include "protocol/raft/ids.hpp"
 #include "protocol/release.hpp"
@@ -116,12 +117,22 @@ struct relayed_message {
   bool is_for_consumer = false;
   publish_stamp stamp{};
 };
+struct relayed_batch {
+  std::string id;
+  std::vector<staged_batch::message> messages;
+};
+/// The open atomic batches of a leader that has drained.
+struct relayed_batches {
+  stream_seq last{}; // of the stream; with any other, a leader may have committed them since
+  std::vector<relayed_batch> open{};
+};
 struct relay_note {
   raft::term_number term{}; // in which the sender has led
   std::uint64_t number = 0;
   bool is_last = false;
   std::vector<relayed_message> messages;
-  std::vector<open_fast_batch> batches{}; // in the first note
+  std::vector<open_fast_batch> batches{};  // in the first note
+  std::optional<relayed_batches> atomic{}; // likewise, from level 2 on
 };
 
 // A follower asks its leader before it answers direct gets: `read_gate`.

@@ -470,7 +470,8 @@ raft::reluctance stream_replica::reluctance() const {
 }
 
 void stream_replica::consider_handover() {
-  offer_.advance(leader_ && !leader_->is_draining());
+  // A busy relay would put the drain off, and a batch could open meanwhile.
+  offer_.advance(leader_ && !leader_->is_draining() && !relay_.is_busy());
   const std::vector<raft::peer_status> peers =
       member_.is_leader() ? member_.peers() : std::vector<raft::peer_status>{};
   if (is_finishing_ && !leader_ && !may_be_succeeded()) relay_.give_up();

@@ -3,7 +3,6 @@
 #include <deque>
 #include <utility>
 
-#include "protocol/invariant.hpp"
 #include "protocol/jetstream/value_text.hpp"
 
 namespace troupe::jetstream {
@@ -134,9 +133,11 @@ staged_batches atomic_batches::take_all() {
 }
 
 void atomic_batches::resume(staged_batches all, std::int64_t now) {
-  invariant(all.empty() || !has_open());
   for (auto at = all.begin(); at != all.end(); at = all.erase(at)) {
     auto& [id, one] = *at;
+    if (id.size() > max_batch_id_bytes || staged_bytes_ + one.bytes > max_stream_bytes
+        || open_.touch(id, now) != nullptr)
+      continue;
     batch* fresh = shared_bytes_.fits(one.bytes, max_node_bytes) ? open_.open(id, now) : nullptr;
     if (fresh == nullptr) continue;
     count_bytes(one.bytes);

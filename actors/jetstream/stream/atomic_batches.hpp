@@ -29,9 +29,9 @@ public:
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now, held_answers& out);
 
-  /// Closes them all, for `resume` of the stream's next actor.
+  /// Closes them all, for `resume` of the stream's next actor or leader.
   staged_batches take_all();
-  /// Before the first publish. A batch that the limits have no room for any more stays closed.
+  /// Skips a batch whose id is open, or that the limits have no room for.
   void resume(staged_batches all, std::int64_t now);
 
 private:

@@ -97,7 +97,7 @@ public:
 
   // A handover.
 
-  /// An end now would break an atomic batch, or drop acks. O(consumers).
+  /// An end now could break an atomic batch, or drop acks. O(consumers).
   bool is_in_mid_work() const;
   void note_snapshot(std::weak_ptr<void> running);
   /// An end now would fail the snapshot of a large stream.
@@ -109,6 +109,7 @@ public:
   staged_batches take_atomic_batches() { return intake_->atomic().take_all(); }
   std::vector<open_fast_batch> open_fast_batches() { return intake_->fast().all(); }
   void resume(const open_fast_batch& one) { intake_->fast().resume(one, read_time()); }
+  void resume(staged_batches all) { intake_->atomic().resume(std::move(all), read_time()); }
   /// Published messages go there instead; nullptr ends that.
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.
