@@ -13,6 +13,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_thread.hpp"
+#include "actors/routing/publish_sender.hpp"
 
 namespace troupe {
 
@@ -384,6 +385,14 @@ void node_actor::close_clients_everywhere() {
   for (auto& hub : parts_.hubs) caf::anon_send(hub, close_clients{});
 }
 
+/// Held publishes need the links and shards until a leader has confirmed them.
+bool node_actor::awaits_receipts() {
+  if (exit_code_ != 0 || !routing::publish_sender::is_any_waiting()) return false;
+  const auto now = std::chrono::steady_clock::now();
+  if (!receipts_until_) receipts_until_ = now + routing::hold_core::wait_for_leader;
+  return now < *receipts_until_;
+}
+
 void node_actor::check_stopped() {
   if (state_ != state::stopping) return;
   if (paced_) return await_paced_input();
@@ -401,6 +410,7 @@ void node_actor::check_stopped() {
     parts_.jetstream->finish();
     return delayed_send(this, stop_check_every, stop_check{});
   }
+  if (awaits_receipts()) return delayed_send(this, stop_check_every, stop_check{});
   finish();
 }
 

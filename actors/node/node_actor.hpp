@@ -2,7 +2,8 @@
 // may be restarted, runs lame duck mode and the staged stop.
 //
 // Lives on CAF's scheduler; its timers are CAF's, so tests drive it by virtual time. Stop order:
-// listener, clients (flushed), hubs, accounts; the process then stops monitor, drivers and logger.
+// listener, clients (flushed), held publishes, hubs, accounts; the process then stops monitor,
+// drivers and logger.
 #pragma once
 
 #include <caf/event_based_actor.hpp>
@@ -156,6 +157,7 @@ private:
   void stop_devices();
   void await_devices();
   void stop_streams_then_clients();
+  bool awaits_receipts();
   void check_stopped();
   void finish();
   void release_children();
@@ -174,6 +176,7 @@ private:
     uint64_t clients_behind;
   };
   std::optional<paced_stage> paced_;  // the first stage of a stop
+  std::optional<std::chrono::steady_clock::time_point> receipts_until_;
   std::optional<lame_duck_core> lame_duck_;
   lame_duck_core::step step_{};
   size_t next_hub_ = 0;

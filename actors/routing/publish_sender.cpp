@@ -31,6 +31,7 @@ constexpr std::size_t sender_budget_step = 64 << 10;
 constexpr std::size_t most_broken_objects = 256;
 
 std::atomic<std::size_t> bytes_of_senders{0};
+std::atomic<int> waiting_senders{0};
 
 std::string_view text_of_failure(hold_failure why) {
   if (why == hold_failure::no_leader)
@@ -59,6 +60,7 @@ publish_sender::publish_sender(shard_actor& shard)
       timer_([](void* self, nanos) { static_cast<publish_sender*>(self)->on_timer(); }, this) {}
 
 publish_sender::~publish_sender() {
+  set_waiting(false);
   bytes_of_senders -= counted_bytes_;
   std::size_t left = 0;
   for (const auto& [group, one] : streams_)
@@ -70,6 +72,12 @@ publish_sender::~publish_sender() {
 }
 
 nanos publish_sender::now() const { return shard_.home().now(); }
+
+bool publish_sender::is_any_waiting() { return waiting_senders > 0; }
+
+void publish_sender::set_waiting(bool is_waiting) {
+  if (std::exchange(is_waiting_, is_waiting) != is_waiting) waiting_senders += is_waiting ? 1 : -1;
+}
 
 // Publishes.
 
@@ -118,6 +126,7 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
   const bool is_shared =
       groups.size() > 1 && std::ranges::count_if(groups, is_publish_group, &queue_match::name) > 1;
   ++admitted_;
+  set_waiting(true);
   const publish_stamp stamp = to.core.add(m, is_shared, now());
   if (to.core.bytes() >= to.counted_bytes + sender_budget_step) count_bytes(to);
   to.stamped.resize(group.size());
@@ -301,6 +310,8 @@ void publish_sender::on_timer() {
     if (is_idle) core.close();
     at = is_idle ? streams_.erase(at) : std::next(at);
   }
+  set_waiting(
+      std::ranges::any_of(streams_, [](const auto& one) { return one.second.core.count() > 0; }));
   report_failures();
   if (!streams_.empty() || failed_.count > 0)
     shard_.home().timers().arm(timer_, now() + sender_tick);

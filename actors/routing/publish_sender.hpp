@@ -32,6 +32,9 @@ public:
   publish_sender(const publish_sender&) = delete;
   publish_sender& operator=(const publish_sender&) = delete;
 
+  /// Whether a sender of this process awaits a receipt, or did within its last tick. Thread: any.
+  static bool is_any_waiting();
+
   // In the middle of a match.
 
   /// `groups`: all that match.
@@ -91,6 +94,7 @@ private:
   bool is_short_of_room(const stream& one) const;
   leader_interest interest_in(const stream& one) const;
   void advance(stream& one);
+  void set_waiting(bool is_waiting);
   void on_timer();
   void report_failures();
   nanos now() const;
@@ -109,6 +113,7 @@ private:
   std::deque<std::string> broken_objects_;
   failures failed_;
   nanos report_at_{};
+  bool is_waiting_ = false;
   timer timer_;
 };
 

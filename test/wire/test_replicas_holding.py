@@ -141,6 +141,23 @@ class OneCluster(Steady, MemberCase):
         leader.kill()
         self.assertEqual(a.publish("s.a")["seq"], 3002)
 
+    def test_a_server_that_stops_waits_for_the_next_leader(self) -> None:
+        self.form(CONFIG, 4)
+        leader = self.stream()
+        self.await_current()
+        (entry,) = self.others(leader, *(self.named(peer["name"]) for peer in self.group()["replicas"]))
+        a = self.at(entry)
+        a.store("s.a")
+        leader.server.signal(signal.SIGSTOP)
+        a.c.send(pub("s.a", "x") * 10).fence()
+        self.addCleanup(entry.kill)
+        entry.server.signal(signal.SIGTERM)
+        a.c.wait_closed()
+        a.c.close()
+        leader.kill()
+        self.assertEqual(entry.server.wait_exit(), 0)
+        self.assertEqual(self.at(self.others(entry)[0]).store("s.a"), 12)
+
     def test_subjects_that_are_gone_have_no_responders_at_once(self) -> None:
         nodes = self.begin("", "", "")
         for replicas in 1, 3:
