@@ -1,0 +1,72 @@
+"""The server that holds publishes for a stream's leader: its limits, and its routes' permissions."""
+
+import json
+import signal
+
+from harness.client import pub
+from harness.jetstream_cluster import Node
+from harness.replica_case import ON, Caller, ReplicaCase
+from harness.server import wait_until
+
+MIB = 1 << 20
+
+
+class Senders(ReplicaCase):
+    def stall(self) -> tuple[Node, Node]:
+        """Returns the entry, and the paused server of a stream with one replica."""
+        self.form(ON + "reactors: 1\nmax_payload: 64MB\nmax_pending: 256MB\n")
+        leader = self.stream(replicas=1, max_msg_size=1024)
+        entry = self.others(leader)[0]
+        self.at(entry).store("s.a")
+        leader.server.signal(signal.SIGSTOP)
+        return entry, leader
+
+    def test_a_publisher_pauses_until_its_publishes_are_confirmed(self) -> None:
+        entry, leader = self.stall()
+        a, watcher = self.at(entry), self.reader(entry, "s.last")
+        a.c.send(pub("s.a", "") * 50_001 + pub("s.last", ""))
+        watcher.next()
+        a.c.send(pub("s.last", "", a.inbox + ".last"))
+        for _ in range(20):
+            watcher.c.fence()
+        leader.server.signal(signal.SIGCONT)
+        self.assertEqual(json.loads(a.parts(a.c.read_op())[1])["seq"], 50_004)
+
+    def test_many_publishers_are_refused_beyond_the_budget(self) -> None:
+        entry, leader = self.stall()
+        large = pub("s.a", "x" * (43 * MIB))
+        for _ in range(3):
+            Caller(self, entry.server).c.send(large)
+        wait_until(lambda: sum(one["in_bytes"] for one in entry.server.json("/connz")["connections"]) >= 129 * MIB, "the publishes")
+        head, text = self.at(entry).ask("s.a")
+        self.assertTrue(head.startswith(b"NATS/1.0 429"), text)
+        self.assertIn(b"too many publishes wait", text)
+        leader.server.signal(signal.SIGCONT)
+        self.assertEqual(wait_until(lambda: self.at(entry).insist("s.a").get("seq"), "room"), 2)
+
+    def test_a_subject_that_routes_deny_holds_up_no_other(self) -> None:
+        rule = '{ allow: ["s.>", "_INBOX.>", "$JS.>", "$SYS.>", "$NRG.>"], deny: "s.denied" }'
+        for node in self.plan([ON] * 3):
+            node.cluster_options = f"permissions {{ import: {rule}, export: {rule} }}"
+        self.cluster.start()
+        leader = self.stream()
+        self.await_current()
+        a = self.at(self.others(leader)[0])
+        a.store("s.a")
+        a.c.send(pub("s.denied", ""))
+        self.assertEqual(a.publish("s.a")["seq"], 2)
+        leader.kill()
+        self.assertEqual(a.publish("s.a")["seq"], 3)
+
+    def test_a_server_that_no_receipt_may_reach_gets_plain_answers(self) -> None:
+        *members, plain = self.plan([ON] * 3 + [""])
+        plain.cluster_options = 'permissions { import: ["_INBOX.>", "$SYS.>"], export: ">" }'
+        plain.start()
+        for node in members:
+            node.routes = members
+            node.start()
+        self.cluster.await_health(members)
+        self.stream()
+        a = self.at(plain)
+        a.store("s.a")
+        self.assertEqual(a.publish("s.a")["seq"], 2)
