@@ -6,7 +6,6 @@
 #include "protocol/client/encoder.hpp"
 #include "protocol/peer/documents.hpp"
 #include "protocol/peer/pace_signal.hpp"
-#include "protocol/peer/publish_group.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -361,10 +360,6 @@ void leaf_core::renew(leaf_settings_ptr settings) {
 
 void leaf_core::on_interest(const peer_op& change) {
   if (!is_valid_subject(change.subject)) return port_.send(err_line("Invalid Subscription"));
-  // A long receipt would exceed the limit, and end the connection.
-  if (change.kind == peer_op_kind::subscribe && change.subject.starts_with(probe_prefix)
-      && bounds_.max_payload >= 0 && bounds_.max_payload < leaf_bounds{}.max_payload)
-    return;
   const passage verdict = change.kind == peer_op_kind::unsubscribe
                               ? passage::allowed
                               : permissions_->judge_interest(change.subject);

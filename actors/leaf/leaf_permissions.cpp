@@ -5,7 +5,6 @@
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/offer_group.hpp"
-#include "protocol/peer/publish_group.hpp"
 #include "protocol/subject/private_subject.hpp"
 
 namespace troupe::leaf {
@@ -171,17 +170,9 @@ void leaf_permissions::deny_outbound(const std::vector<std::string>& subjects,
   out_.deny(with_accounts(subjects, names));
 }
 
-/// A receipt makes the hub publish answers, which no rule of this connection would see.
-bool leaf_permissions::serves_stamps(std::string_view subject, stamp_flow way) const {
-  return border_.stamps != stamp_flow::none && way != stamp_flow::none
-         && subject.starts_with(way == border_.stamps ? probe_prefix : receipt_prefix)
-         && !has_wildcard(subject) && user_in_.passes_all() && user_out_.passes_all()
-         && in_.passes_all() && out_.passes_all();
-}
-
-bool leaf_permissions::stops_at_border(std::string_view subject, stamp_flow way) const {
+bool leaf_permissions::stops_at_border(std::string_view subject) const {
   if (!subject.starts_with('$')) return false;
-  if (is_private_subject(subject)) return !border_.replicates && !serves_stamps(subject, way);
+  if (is_private_subject(subject)) return !border_.replicates;
   if (border_.cluster && (subject.starts_with("$JSC.") || subject.starts_with("$NRG.")))
     return true;
   return border_.api
@@ -191,8 +182,7 @@ bool leaf_permissions::stops_at_border(std::string_view subject, stamp_flow way)
 
 bool leaf_permissions::may_announce(std::string_view filter) const {
   return is_of_servers(filter)
-         || (!stops_at_border(filter, stamp_flow::inbound) && user_in_.passes_some(filter)
-             && in_.passes_some(filter));
+         || (!stops_at_border(filter) && user_in_.passes_some(filter) && in_.passes_some(filter));
 }
 
 bool leaf_permissions::may_send(std::string_view subject, std::string_view queue) const {
@@ -201,7 +191,7 @@ bool leaf_permissions::may_send(std::string_view subject, std::string_view queue
   if (is_offer_group(queue) || is_handover_group(queue)) queue = {};
   if (!border_.own_api.empty() && subject.starts_with(border_.own_api)) return false;
   if (!border_.own_store.empty() && subject.starts_with(border_.own_store)) return false;
-  return !stops_at_border(subject, stamp_flow::outbound) && user_out_.passes(subject, queue)
+  return !stops_at_border(subject) && user_out_.passes(subject, queue)
          && out_.passes(subject, queue);
 }
 
@@ -209,14 +199,11 @@ passage leaf_permissions::judge_interest(std::string_view filter) const {
   if (is_of_servers(filter)) return passage::allowed;
   if (!user_out_.passes_some(filter))
     return has_wildcard(filter) ? passage::dropped : passage::violation;
-  return !stops_at_border(filter, stamp_flow::outbound) && out_.passes_some(filter)
-             ? passage::allowed
-             : passage::dropped;
+  return !stops_at_border(filter) && out_.passes_some(filter) ? passage::allowed : passage::dropped;
 }
 
 bool leaf_permissions::may_receive(std::string_view subject) const {
-  return !stops_at_border(subject, stamp_flow::none) && user_in_.passes(subject, {})
-         && in_.passes(subject, {});
+  return !stops_at_border(subject) && user_in_.passes(subject, {}) && in_.passes(subject, {});
 }
 
 passage leaf_permissions::judge_message(std::string_view subject, nanos now) {
@@ -226,8 +213,7 @@ passage leaf_permissions::judge_message(std::string_view subject, nanos now) {
     return passage::violation;
   // The hub has applied the rules that name a queue group. A wildcard is plain text here.
   const bool passes = in_.passes(plain, {}) || (!has_wildcard(plain) && in_.passes_some(plain));
-  return passes && !stops_at_border(plain, stamp_flow::inbound) ? passage::allowed
-                                                                : passage::dropped;
+  return passes && !stops_at_border(plain) ? passage::allowed : passage::dropped;
 }
 
 } // namespace troupe::leaf

@@ -31,7 +31,6 @@ public:
   }
   /// Whether a subject within `filter` may pass for some subscriber.
   bool passes_some(std::string_view filter) const { return !lists_ || judge_some(filter); }
-  bool passes_all() const { return !lists_; }
 
 private:
   struct lists {
@@ -45,9 +44,6 @@ private:
   std::unique_ptr<lists> lists_; // nullptr: everything passes
 };
 
-/// The way of stamped publishes and their probes (`publish_group.hpp`). Receipts go the other way.
-enum class stamp_flow : uint8_t { none, outbound, inbound };
-
 /// How much of JetStream stays on its own side of a connection.
 struct domain_border {
   bool api = false;        // $JS.API.>, $KV.>, $OBJ.>, and the MQTT store without a domain
@@ -55,7 +51,6 @@ struct domain_border {
   std::string own_api;     // "$JS.<domain>.API.": never sent; empty: none
   std::string own_store{}; // "$MQTT.store.<domain>.": likewise
   bool replicates = false; // both sides are one JetStream cluster: private subjects pass
-  stamp_flow stamps = stamp_flow::none;
 
   bool operator==(const domain_border&) const = default;
 };
@@ -102,9 +97,7 @@ public:
   bool may_receive(std::string_view subject) const;
 
 private:
-  /// `way`: of the messages, also where `subject` is a filter.
-  bool stops_at_border(std::string_view subject, stamp_flow way) const;
-  bool serves_stamps(std::string_view subject, stamp_flow way) const;
+  bool stops_at_border(std::string_view subject) const;
 
   subject_gate user_in_, user_out_, in_, out_;
   std::shared_ptr<permission_state> responses_;

@@ -188,9 +188,6 @@ domain_border border_of(const leaf_rules& rules, const std::string& account, con
   const config::subject_permission raft{{std::string(private_prefix) + ">"}, {}};
   border.replicates = is_system && peer.extends && peer.domain == o.js.domain && may_be_extended(o)
                       && takes_nothing_away(config::permissions{raft, raft, {}}, user);
-  // Within one domain a stream can move across the connection, and its relay takes the stamps off.
-  if (!is_system && peer.is_troupe && peer.domain != o.js.domain && (peer.is_hub || !peer.isolated))
-    border.stamps = peer.is_hub ? stamp_flow::inbound : stamp_flow::outbound;
   return border;
 }
 

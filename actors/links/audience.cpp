@@ -93,7 +93,7 @@ source_kinds near_sources(const wanted_filter& filter) {
 source_kinds distant_sources(const wanted_filter& filter) {
   return filter.queue().empty() ? kinds(kind::gateway_reply)
                                 : kinds(kind::peer_leaf, kind::leaf, kind::hub, kind::gateway,
-                                        kind::standby, kind::far_standby, kind::leaf_standby);
+                                        kind::standby, kind::far_standby);
 }
 
 bool hears(const member& listener, const interest_source& source, const wanted_filter& filter) {

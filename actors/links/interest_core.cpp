@@ -199,8 +199,7 @@ void interest_core::set(interest_source& by, std::string_view subject, std::stri
   if (id == 0) return;
   constexpr source_kinds foreign =
       kinds(source_kind::gateway, source_kind::gateway_reply, source_kind::offer,
-            source_kind::offer_to_leafs, source_kind::offer_to_hubs, source_kind::far_standby,
-            source_kind::leaf_standby);
+            source_kind::offer_to_leafs, source_kind::offer_to_hubs, source_kind::far_standby);
   if (weight != 0 && (kinds(by.kind) & foreign) == 0) filters_[id].claimed_at = last_claim_ = now;
   set_claim(by, id, weight);
 }

@@ -34,11 +34,10 @@ enum class source_kind : uint8_t {
   leaf,
   hub,
   gateway,
-  standby,      // for the next leader of a stream in this cluster
-  far_standby,  // the same behind a gateway
-  leaf_standby, // the same in a leaf cluster; no other server hears it
+  standby,     // for the next leader of a stream in this cluster
+  far_standby, // the same behind a gateway
 };
-using source_weights = std::array<uint64_t, 13>; // by kind
+using source_weights = std::array<uint64_t, 12>; // by kind
 using source_kinds = uint32_t;
 template <class... Kinds>
 constexpr source_kinds kinds(Kinds... each) {

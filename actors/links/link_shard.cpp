@@ -173,9 +173,8 @@ void link_shard::follow_account() {
   interest_.watch_leaf_interest(nullptr);
   if (rules.imports.streams().empty()) return;
   imports_ = std::make_unique<leaf_imports>(local_, [this] { publish_later(); });
-  interest_.watch_leaf_interest([this](const wanted_filter& filter, bool is_wanted) {
-    if (!is_private_subject(filter.subject())) imports_->set(filter, is_wanted);
-  });
+  interest_.watch_leaf_interest(
+      [this](const wanted_filter& filter, bool is_wanted) { imports_->set(filter, is_wanted); });
 }
 
 void link_shard::take_interest(const routing::interest_batch& batch) {
@@ -313,7 +312,7 @@ void link_shard::read_queues(const server_link& by, const peer_op& op, passage& 
     if (name == any_handover_group) how.all_handover_groups = true;
   }
   how.queues = queues_;
-  p.has_stamps = brings_stamps(by) && stamps_.take(how);
+  p.has_stamps = by.role().is_troupe && !is_leaf_connection(by.role().kind) && stamps_.take(how);
 }
 
 void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
@@ -370,11 +369,6 @@ void link_shard::deliver(member& from, server_link& by, const peer_op& op) {
 }
 
 void link_shard::take_from_leaf(passage& p, server_link& by) {
-  const std::optional<std::string> mapped =
-      is_private_subject(p.m.subject) ? std::nullopt : local_.map(p.m.subject);
-  if (mapped && p.has_stamps)
-    for (const std::string_view group : stamps_.groups())
-      skip_stamp(group);
   const offer_scope scope = p.how.sender->kind == link_kind::hub && !by.role().limits_groups
                                 ? offers_.scope_of(p.how.queues, home().now())
                                 : offer_scope::server;
@@ -386,9 +380,9 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     route(p);
     if (scope != offer_scope::cluster) return;
   }
+  const std::optional<std::string> mapped = local_.map(p.m.subject);
   std::string marked;
   if (mapped) {
-    p.has_stamps = false;
     if (p.m.trace != nullptr) p.m.trace->mapped(*mapped);
     if (mapped->empty() || is_private_subject(*mapped)) return;
     // The user's server could not tell this request by its alias, so it has checked nothing.
@@ -473,10 +467,23 @@ void link_shard::expect_interest(const passage& p, std::span<const delivery_targ
 
 // -- on to reactors and links ---------------------------------------------------------------------
 
+/// A leaf node or a gateway keeps to this server whichever one leads, so this one can keep the
+/// order. Returns whether the message has stamps.
+bool link_shard::stamp_on_entry(const passage& p) {
+  const link_kind from = p.how.sender != nullptr ? p.how.sender->kind : link_kind::route;
+  // A hub does not know the stream of a message that is mapped here, and sends it to any server.
+  const bool is_mapped_for_cluster = p.how.all_queues && !p.how.all_handover_groups;
+  if (from == link_kind::route || (from == link_kind::hub && !is_mapped_for_cluster)
+      || is_private_subject(p.m.subject)
+      || (!p.how.all_queues && std::ranges::none_of(p.how.queues, is_publish_group)))
+    return p.has_stamps;
+  if (!p.has_stamps) expect_reply(p); // ahead of the match, whose result it would end
+  return stamps_.add(local_, interest_.match(p.m.subject), p.m, p.how, p.has_stamps);
+}
+
 /// Whether anybody is to get it.
 bool link_shard::route(const passage& p) {
   const bool has_stamps = (!p.how.queues.empty() || p.how.all_queues) && stamp_on_entry(p);
-  if (has_stamps && !loop_subject_.empty()) skip_stamps_at_border(p.m.subject);
   const std::span<const delivery_target> targets = delivery_.plan(p.m.subject, p.how);
   for (const delivery_target& planned : targets) {
     const bool is_late = planned.hops > p.how.hops && expects_order(p.how, p.m);

@@ -71,10 +71,7 @@ private:
   void share_interest();
   void follow_standby();
   void send_parked_pulls();
-  static bool brings_stamps(const server_link& by);
   bool stamp_on_entry(const passage& p);
-  void skip_stamp(std::string_view group);
-  void skip_stamps_at_border(std::string_view subject);
   void follow_account();
   void take_batch(const routing::delivery_batch& batch);
   bool take_diverted(passage& p);

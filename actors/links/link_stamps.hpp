@@ -53,16 +53,6 @@ public:
     return target_;
   }
 
-  /// The groups for which it has a stamp.
-  std::vector<std::string_view> groups() const {
-    std::vector<std::string_view> all;
-    for (const stamped_name& one : stamped_)
-      if (!one.name.empty()) all.push_back(one.group);
-    return all;
-  }
-  /// One of those does not get the message.
-  void leave_out(std::string_view group) { find(group)->name = {}; }
-
   /// Both results are valid until the next call.
   const delivery_target& put_back(const delivery_target& to) {
     target_ = to;
@@ -74,7 +64,7 @@ public:
 
 private:
   struct stamped_name {
-    std::string_view group, name; // no name: the message is refused or skipped
+    std::string_view group, name; // no name: the sender has refused the message
   };
   std::vector<stamped_name>::iterator find(std::string_view group) {
     return std::ranges::find(stamped_, group, &stamped_name::group);

@@ -7,7 +7,6 @@ namespace {
 
 constexpr source_kinds members_in_cluster = kinds(source_kind::reactor, source_kind::peer);
 constexpr source_kinds members_behind_gateway = kinds(source_kind::gateway);
-constexpr source_kinds members_at_leaf = kinds(source_kind::leaf, source_kind::peer_leaf);
 
 bool is_pull_subject(std::string_view subject) {
   return subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.");
@@ -21,8 +20,7 @@ size_t parked_bytes_of(const parked_pull& one) {
 
 standby_core::standby_core(interest_core& interest) : interest_(interest) {
   interest_.watch_handover_groups([this](const wanted_filter& filter, const interest_source& by) {
-    if ((kinds(by.kind) & (members_in_cluster | members_behind_gateway | members_at_leaf)) == 0)
-      return;
+    if ((kinds(by.kind) & (members_in_cluster | members_behind_gateway)) == 0) return;
     const bool is_lost = by.kind == source_kind::peer && by.owner == nullptr;
     if (is_publish_group(filter.queue()) || is_end_group(filter.queue())
         || (is_pull_subject(filter.subject())
@@ -38,7 +36,6 @@ void standby_core::note(const wanted_filter& filter) {
   changes_.push_back({filter_key(filter.subject(), filter.queue()),
                       (members & members_in_cluster) != 0       ? &here_
                       : (members & members_behind_gateway) != 0 ? &far_
-                      : (members & members_at_leaf) != 0        ? &at_leaf_
                                                                 : nullptr});
 }
 
@@ -71,7 +68,7 @@ void standby_core::advance(nanos now) {
 
 void standby_core::withdraw_except(const interest_source* source, const filter_key& filter,
                                    nanos now) {
-  for (interest_source* other : {&here_, &far_, &at_leaf_})
+  for (interest_source* other : {&here_, &far_})
     if (other != source) interest_.set(*other, filter.first, filter.second, 0, now);
 }
 

@@ -2,8 +2,8 @@
 // finding no responders.
 //
 // Each filter of such a group gets a claim beside those of its members, which takes no message.
-// Leaf nodes hear it unless the last member was in a leaf cluster; gateways only if it was in this
-// cluster. It outlasts the members only where the group's probe subject is known.
+// Leaf nodes hear it; gateways too if the last member was in this cluster. It outlasts the members
+// only where the group's probe subject is known.
 //
 // The pull subject of a replicated consumer gets such a claim when its server is lost, and the
 // requests for it wait here. Pure.
@@ -62,7 +62,6 @@ private:
 
   interest_core& interest_;
   interest_source here_{.kind = source_kind::standby}, far_{.kind = source_kind::far_standby};
-  interest_source at_leaf_{.kind = source_kind::leaf_standby};
   std::vector<change> changes_;
   std::map<filter_key, nanos> vacant_;
   std::set<std::pair<nanos, filter_key>> ends_; // of those

@@ -25,9 +25,7 @@ std::string end_group_of(std::string_view group) { return with_stream_of(end_gro
 std::string publish_probe_subject(std::string_view group) {
   return with_stream_of(probe_prefix, group);
 }
-std::string receipt_subject(std::uint64_t sender) {
-  return std::string(receipt_prefix) + std::to_string(sender);
-}
+std::string receipt_subject(std::uint64_t sender) { return "$NRG.T.R." + std::to_string(sender); }
 
 void append_stamp(std::string& name, const publish_stamp& stamp) {
   char text[stamp_fields * stamp_field_bytes];

@@ -14,9 +14,7 @@ namespace troupe {
 inline constexpr std::string_view publish_group_prefix = "_sys_.p.";
 /// A short subscription in this group says that no next leader will want the filter.
 inline constexpr std::string_view end_group_prefix = "_sys_.e.";
-inline constexpr std::string_view probe_prefix = "$NRG.T.P.", receipt_prefix = "$NRG.T.R.";
-/// In place of a probe's empty payload: the stamp's message is not for this stream after all.
-inline constexpr std::string_view skip_payload = "-";
+inline constexpr std::string_view probe_prefix = "$NRG.T.P.";
 
 /// Also with a stamp.
 constexpr bool is_publish_group(std::string_view queue) {

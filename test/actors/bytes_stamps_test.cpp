@@ -11,7 +11,6 @@ TEST_CASE("bytes: stamps, receipts and the records of senders are as recorded", 
   CHECK(publish_probe_subject(name) == "$NRG.T.P.42");
   CHECK(no_ack_subject(publish_probe_subject(name)) == "$NRG.T.P.42.N");
   CHECK(receipt_subject(43) == "$NRG.T.R.43");
-  CHECK(skip_payload == "-");
   append_stamp(name, stamp);
   CHECK(name == "_sys_.p.42:ab:20:2:3:5");
   CHECK(read_stamp(name.substr(without_stamp(name).size())) == stamp);

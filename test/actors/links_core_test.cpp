@@ -374,8 +374,7 @@ TEST_CASE_METHOD(routing_bench,
 
 TEST_CASE_METHOD(routing_bench, "links: only a stream that takes stamps from here has a standby") {
   standby_core standby(interest);
-  recording_link& from =
-      connect(GENERATE(link_kind::route, link_kind::outbound_gateway, link_kind::leaf), "f");
+  recording_link& from = connect(GENERATE(link_kind::route, link_kind::outbound_gateway), "f");
   const bool takes_stamps = GENERATE(false, true);
   if (takes_stamps) tell(from, "$NRG.T.P.1", 1, "_sys_.p.1");
   for (const int32_t weight : {1, 0}) {

@@ -1,4 +1,4 @@
-"""Messages wait for the next leader also if they come from a hub, a consumer or another account."""
+"""Messages wait for the next leader also if they come from a leaf node's mapping, a consumer or another account."""
 
 import json
 import signal
@@ -7,52 +7,27 @@ from harness.backup import restore, snapshot
 from harness.client import pub
 from harness.jetstream import Asker
 from harness.jetstream_accounts import code
-from harness.jetstream_cluster import Node
 from harness.member_case import MemberCase
 from harness.regions import ACCOUNTS, RegionCase
 from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import wait_until
-from test_replicas_holding import Steady
 
 
-class FromHub(Steady, RegionCase):
-    def begin(self, mappings: str = "") -> tuple[list[Node], list[Node]]:
-        """The second server of the hub has no leaf connection."""
-        edge, hub = self.regions(edge=3, hub=2)
+class FromHub(RegionCase):
+    def test_any_leaf_server_takes_a_publish_that_it_maps(self) -> None:
+        edge, hub = self.regions(edge=3, hub=1)
         self.set_jetstream(edge, "domain: edge")
         for node in edge:
-            node.config = node.config.replace("A { ", "A { " + mappings, 1)
-        for node in hub:
-            node.config = ACCOUNTS
-        self.add_leaf(hub[:1], edge, "A")
-        for node in hub:
-            node.start()
+            node.config = node.config.replace("A { ", 'A { mappings: {"old": "s.new", "s.old": "s.new"}, ', 1)
+        hub[0].config = ACCOUNTS
+        self.add_leaf(hub, edge, "A")
+        hub[0].start()
         self.start_regions(edge)
         wait_until(lambda: hub[0].server.json("/leafz")["leafnodes"] == 3, "the leaf connections")
-        return hub, edge
-
-    def test_a_leader_behind_a_slow_link_steps_down_and_its_successor_dies(self) -> None:
-        hub, edge = self.begin()
-        self.make(edge[0], "S")
-        self.lead(edge[1])
-        for node in hub:
-            self.at(node).store("s.a")
-        self.between(hub, edge[1:2], "delay", 0.3)  # longer than a relay waits
-        self.publish_during(hub, lambda: self.lead(edge[2]), edge[2].kill)
-
-    def test_a_mapping_or_the_border_leaves_no_gap(self) -> None:
-        hub, edge = self.begin('mappings: {"s.old": "s.new"}, ')
-        a, e = self.at(hub[0]), self.at(edge[0])
-        e.create("S", subjects=["s.*"], num_replicas=3)
-        e.create("WIDE", subjects=["*.b.c"], no_ack=True)
+        self.at(edge[0]).create("S", subjects=["s.*"], num_replicas=3)
+        a = self.at(hub[0])
         self.assertEqual(a.store("s.new"), 1)
-        self.assertEqual([a.publish(subject)["seq"] for subject in ["s.old", "s.new"] * 10], list(range(2, 22)))
-        wait_until(lambda: a.c.send(pub("a.b.c", "first")) and e.bodies("WIDE"), "the interest")
-        a.c.send(pub("$KV.b.c", "stays at the hub") + pub("a.b.c", "last"))
-        wait_until(lambda: b"last" in e.bodies("WIDE").values(), "the last message")
-        self.assertEqual(set(e.bodies("WIDE").values()), {b"first", b"last"})
-        hub[0].stop()
-        self.assertNotIn("given up", hub[0].server.log())
+        self.assertEqual([a.publish(subject).get("seq") for subject in ["old", "s.old", "s.new"] * 10], list(range(2, 32)))
 
 
 class OneCluster(MemberCase):

@@ -62,10 +62,11 @@ public:
   /// The group of its subscriptions.
   std::string_view queue() const { return table_ ? group_ : bus_.queue(); }
 
-  /// Uses up the number without an answer, for a message that goes elsewhere. False as `accept`.
+  // After a clean handover to a replica that the senders cannot reach.
+
+  /// True: the caller passes the message on, and the successor answers it.
   bool take_over(const publish_stamp& stamp);
-  /// After a clean handover to a replica that the senders cannot reach, once the relay has
-  /// unsubscribed.
+  /// Once the relay has unsubscribed.
   void announce_move();
 
 private:

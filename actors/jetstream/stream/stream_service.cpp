@@ -245,10 +245,6 @@ void stream_service::take_message(const routing::message& m, const publish_stamp
   held_answers& out = commits_->after_messages();
   turns_.soon();
   if (m.subject.starts_with(probe_prefix)) {
-    if (m.payload == skip_payload) {
-      if (stamp.number != 0 && !intake_->has_backlog()) inlet_.take_over(stamp);
-      return;
-    }
     // The answer would bring repeats, for which there is no room.
     const std::optional<api_error> why = refusal_of(m.producer);
     if (!why || !is(*why, api_errc::stream_too_many_requests)) inlet_.on_probe(stamp);
