@@ -171,13 +171,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A connected nats-server has a JetStream of its own"
           runbook_url: docs/troubleshooting.md#foreign_jetstream
-      - alert: TroupeWrongClock
-        expr: troupe_problems{kind="wrong_clock"} > 0
+      - alert: TroupeClockSkew
+        expr: troupe_problems{kind="clock_skew"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: No majority of the JetStream cluster shares this server's time"
-          runbook_url: docs/troubleshooting.md#wrong_clock
+          runbook_url: docs/troubleshooting.md#clock_skew
       - alert: TroupeJetStreamPeerDown
         expr: troupe_problems{kind="jetstream_peer_down"} > 0
         for: 1m

@@ -68,7 +68,7 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"foreign_jetstream", "warning", "",
      "Connect each client to the side that has its streams, and let no two streams share a "
      "subject. To end this, move the streams and switch JetStream off on one side."},
-    {"wrong_clock", "warning", "",
+    {"clock_skew", "warning", "",
      "Synchronize the clocks of all servers, for example by NTP, and start those that are down."},
     {"jetstream_peer_down", "warning", "",
      "Start that server again under its name, with its store or an empty one. Stop no other server "

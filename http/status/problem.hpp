@@ -36,7 +36,7 @@ enum class problem_kind : uint8_t {
   connection_limit,
   reload_failed,
   foreign_jetstream,
-  wrong_clock,
+  clock_skew,
   jetstream_peer_down,
   ids_lost,
   replica_damaged,

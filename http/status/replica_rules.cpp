@@ -76,13 +76,13 @@ void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& 
 
 void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& found) {
   if (meta.is_clock_unverified)
-    add_cluster_finding(found, problem_kind::wrong_clock,
+    add_cluster_finding(found, problem_kind::clock_skew,
                         "No majority has confirmed this server's clock",
                         "the other servers are out of reach or have other times; no message "
                         "expires here, and no schedule fires",
                         election_patience);
   else if (meta.clock_error.count() != 0)
-    add_cluster_finding(found, problem_kind::wrong_clock, "This server's clock is wrong",
+    add_cluster_finding(found, problem_kind::clock_skew, "This server's clock is wrong",
                         fmt::format("it is {} {} the cluster's time, which JetStream goes by",
                                     observe::format_span(std::chrono::abs(meta.clock_error)),
                                     meta.clock_error.count() > 0 ? "ahead of" : "behind"));

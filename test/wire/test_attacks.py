@@ -57,7 +57,7 @@ class Logins(Base):
         nobody.send("SUB > 1\r\n").fence()
         admin.send(pub("secret", "1")).fence()
         nobody.fence()
-        self.kept_out(server=server, user="s", password="mistyped")
+        self.kept_out(server=server, user="s", password="wrong")
 
     def test_14_no_client_chooses_its_account(self):
         server = self.start(config="accounts { A { users: [{user: a, password: p}] }, B {} }\n")

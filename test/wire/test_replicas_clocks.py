@@ -52,7 +52,7 @@ class Clocks(ReplicaCase):
         self.set_ahead(2 * DAY)
         self.goes_by_the_majority("S")
         self.goes_by_the_majority("ONE")
-        wait_until(lambda: "wrong_clock" in self.wrong.problems(), "the problem")
+        wait_until(lambda: "clock_skew" in self.wrong.problems(), "the problem")
         for node in self.others(self.wrong):
             self.assertNotIn("server's clock", node.server.log())
         self.set_ahead(0)
