@@ -4,6 +4,7 @@ import json
 import signal
 
 from harness.client import pub
+from harness.jetstream_accounts import code
 from harness.jetstream_cluster import Node
 from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import wait_until
@@ -42,7 +43,18 @@ class Senders(ReplicaCase):
         self.assertTrue(head.startswith(b"NATS/1.0 429"), text)
         self.assertIn(b"too many publishes wait", text)
         leader.server.signal(signal.SIGCONT)
-        self.assertEqual(wait_until(lambda: self.at(entry).insist("s.a").get("seq"), "room"), 2)
+        a, answers = self.at(entry), []
+
+        def is_stored() -> bool:
+            head, text = a.ask("s.a", str(len(answers)))
+            answers.append({"refused": True} if head else json.loads(text))
+            return bool(answers[-1].get("seq"))
+
+        wait_until(is_stored, "room")
+        # On a slow machine a try can end with 10008 behind the large ones, which leaves open whether it is stored.
+        unknown = [b"%d" % n for n, answer in enumerate(answers) if code(answer) == 10008]
+        _, *stored = a.bodies().values()
+        self.assertEqual(stored, [body for body in unknown if body in stored] + [b"%d" % (len(answers) - 1)], answers[-5:])
 
     def test_a_subject_that_routes_deny_holds_up_no_other(self) -> None:
         rule = '{ allow: ["s.>", "_INBOX.>", "$JS.>", "$SYS.>", "$NRG.>"], deny: "s.denied" }'

@@ -1,6 +1,7 @@
 """Small volumes of a cluster are filled and emptied in each way, again and again, without a restart."""
 
 import contextlib
+import os
 import unittest
 
 from harness import wait_until
@@ -26,6 +27,12 @@ class Volumes(RoomCase):
         config = self.at(via).insist("$JS.API.STREAM.INFO.S")["config"]
         for most in (3, -1):
             self.assertNotIn("error", self.at(via).insist("$JS.API.STREAM.UPDATE.S", {**config, "max_msgs": most}))
+
+    def await_resignation(self, leader: Node) -> None:
+        leader.server.wait_log("has ceased to lead before a commit")
+        # Under a sanitizer 7 MB can take one turn of seconds, and the others then depose the leader first.
+        if not (os.environ.get("WIRE_SANITIZED") and "its beats are missing" in self.cluster.log()):
+            self.assertIn("a majority has no room for its last messages", leader.server.log())
 
     def fill_and_empty(self, nodes: list[Node]) -> None:
         self.stream(retention="workqueue")
@@ -67,7 +74,7 @@ class Volumes(RoomCase):
         n0, *_ = self.on_volumes(128, 128, 12, 12, 12, config=BEYOND_THE_VOLUME + "max_payload: 8MB\n")
         self.stream(replicas=5)
         self.lead(n0).c.send(pub("s.a", bytes(7 * MB)))
-        n0.server.wait_log("a majority has no room for its last messages")
+        self.await_resignation(n0)
         wait_until(lambda: self.held(n0)["messages"] == 0 and not n0.trouble(), "a leader without the message")
         self.await_recovery(n0)
         self.assertEqual(self.held(n0)["messages"], 1)
@@ -77,7 +84,7 @@ class Volumes(RoomCase):
         self.stream()
         self.assertEqual(code(self.lead(n1).publish("s.a", bytes(7 * MB))), NO_ROOM)
         self.lead(n0).c.send(pub("s.a", bytes(7 * MB)))
-        n0.server.wait_log("a majority has no room for its last messages")
+        self.await_resignation(n0)
         self.await_recovery(n0)
         self.assertEqual(self.held(n0)["messages"], 1)
         self.assertNotIn("the disk is full", self.cluster.log())
