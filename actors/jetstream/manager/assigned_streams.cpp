@@ -206,10 +206,16 @@ void assigned_streams::offer(std::uint64_t number, const offer_streams& order) {
   std::vector<storage::stream_meta> deleted;
   if (parts_.storage->lineage->must_doubt(folders))
     for (const auto& [account, of] : catalog_.accounts)
-      for (const auto& [name, stream] : of.streams)
-        if (stream.meta.id != 0 && stream.meta.domain == value(order.domain)
-            && is_offered(stream, order.domain))
-          deleted.push_back(stream.meta);
+      for (const auto& [name, stream] : of.streams) {
+        if (stream.is_listed || stream.meta.id == 0 || stream.meta.domain != value(order.domain))
+          continue;
+        // The order may be a namesake's tombstone, which leaves this stream for the next offer.
+        if (const slot_core* busy = supervisor_.busy_slot(account, name);
+            busy != nullptr && busy->follows_catalog())
+          return supervisor_.when_settled(account, {name},
+                                          [this, number, order] { offer(number, order); });
+        if (is_offered(stream, order.domain)) deleted.push_back(stream.meta);
+      }
   const continuation one_done = after_calls(deleted.size(), [this, number, order] {
     parts_.storage->lineage->settle(raft::store_lineage::stream_folders);
     offer_unlisted(number, order);
