@@ -69,6 +69,7 @@ void message_relay::begin(const std::function<void()>& close_service) {
   subjects_.set({subjects.begin(), subjects.end()});
   consumers_.set(of_consumers);
   close_service();
+  seen_successor_ = {};
   core_.begin(member_.term());
 }
 
@@ -81,6 +82,7 @@ void message_relay::keep_batches() {
 
 void message_relay::announce(raft::node_id successor) {
   if (!core_.is_catching()) return;
+  if (!is_unseen(successor)) seen_successor_ = successor;
   relay_note note = core_.first_note();
   note.batches = batches_;
   const level_number level = member_.level();
@@ -149,7 +151,13 @@ void message_relay::advance(role now_is) {
 }
 
 bool message_relay::is_unseen(raft::node_id node) const {
-  return !s_.bus.shard().core().has_interest(forward_subject(node));
+  // A node's interest also ends with its link, and a message without its stamp would count twice.
+  const raft::peer_state* peer = port_.peer(node);
+  const auto& own = s_.setup.facts.cluster;
+  const bool is_routed =
+      peer != nullptr && own && !own->name.empty() && peer->facts.cluster == own->name;
+  return !is_routed && node != seen_successor_
+         && !s_.bus.shard().core().has_interest(forward_subject(node));
 }
 
 bool message_relay::serves(raft::node_id leader) const {

@@ -58,6 +58,7 @@ private:
   relay_core core_;
   bus_subscriptions subjects_, probes_, consumers_;
   held_publishers held_;
+  raft::node_id seen_successor_{};
   std::vector<open_fast_batch> batches_;
   std::optional<nanos> stranded_since_; // without a leader that takes its messages
   std::uint64_t refused_ = 0;           // since the last line in the log

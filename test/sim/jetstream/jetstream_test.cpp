@@ -86,6 +86,12 @@ void search_seeds(jetstream_shape shape, uint64_t usual_seeds) {
   if (failures == 0 && !is_short) search.check_reached(paths_of(shape));
 }
 
+void check_seed(const jetstream_shape& shape, uint64_t seed) {
+  actor_fixture actors;
+  const run_outcome outcome = run_jetstream_scenario(actors.sys, seed, shape);
+  if (!outcome.fault.empty()) FAIL_CHECK("JETSTREAM_SEED=" << seed << ": " << outcome.fault);
+}
+
 /// As Jepsen ran them: five replicas, and few kinds of faults.
 void search_jepsen_seeds(std::vector<rare_path> faults) {
   search_seeds({.nodes = 5, .jetstream_nodes = 5, .replicas = 5, .faults = std::move(faults)},
@@ -136,6 +142,12 @@ TEST_CASE("simulated JetStream: three replicas on three nodes", "[jetstream][rep
   search_seeds(three_replicas, TROUPE_SIM_SEEDS * 3 / 2);
 }
 
+TEST_CASE("simulated JetStream: successors die in a handover", "[jetstream][replicas]") {
+  // With g++, these seeds have a publish in the relay at that moment.
+  for (const uint64_t seed : {23052U, 24126U})
+    check_seed(three_replicas, seed);
+}
+
 TEST_CASE("simulated JetStream: nodes at their limits", "[jetstream][replicas][search]") {
   using enum rare_path;
   jetstream_shape shape = three_replicas;
@@ -167,6 +179,7 @@ TEST_CASE("simulated JetStream: starts on old copies of a store", "[jetstream][r
   shape.faults = {rare_path::old_store, rare_path::old_store, rare_path::power_cut,
                   rare_path::cut_stream};
   search_seeds(shape, TROUPE_SIM_SEEDS / 4);
+  check_seed(shape, 22497); // with g++, a deleted stream meets its namesake's tombstone
 }
 
 TEST_CASE("simulated JetStream: three replicas on five nodes", "[jetstream][replicas][search]") {
