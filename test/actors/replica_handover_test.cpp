@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "actors/jetstream/handover/handover_core.hpp"
+#include "actors/jetstream/handover/leaf_peers.hpp"
 #include "actors/jetstream/handover/relay_core.hpp"
 #include "actors/jetstream/replica/read_gate.hpp"
 #include "test/catch.hpp"
@@ -52,6 +53,18 @@ TEST_CASE("handover: the successor takes its own messages after the last note, a
   CHECK(bodies_from(next) == "cd");
   CHECK_FALSE((old.is_busy() || next.is_busy()));
   CHECK(old.bytes() + next.bytes() == 0);
+}
+
+TEST_CASE("handover: a lost route or gateway is no leaf connection") {
+  constexpr raft::node_id peer{2};
+  leaf_peers beyond;
+  beyond.on_peer(peer, {});
+  CHECK_FALSE(beyond.contains(peer));
+  beyond.on_peer(peer, {.has_outpost = true});
+  CHECK(beyond.contains(peer));
+  beyond.on_peer(peer, {.has_outpost = true, .is_linked = true});
+  beyond.on_peer(peer, {.has_outpost = true});
+  CHECK_FALSE(beyond.contains(peer));
 }
 
 TEST_CASE("handover: neither side waits for ever") {

@@ -82,7 +82,7 @@ void message_relay::keep_batches() {
 
 void message_relay::announce(raft::node_id successor) {
   if (!core_.is_catching()) return;
-  if (!is_unseen(successor)) seen_successor_ = successor;
+  if (s_.bus.shard().core().has_interest(forward_subject(successor))) seen_successor_ = successor;
   relay_note note = core_.first_note();
   note.batches = batches_;
   const level_number level = member_.level();
@@ -152,11 +152,7 @@ void message_relay::advance(role now_is) {
 
 bool message_relay::is_unseen(raft::node_id node) const {
   // A node's interest also ends with its link, and a message without its stamp would count twice.
-  const raft::peer_state* peer = port_.peer(node);
-  const auto& own = s_.setup.facts.cluster;
-  const bool is_routed =
-      peer != nullptr && own && !own->name.empty() && peer->facts.cluster == own->name;
-  return !is_routed && node != seen_successor_
+  return s_.setup.tools->cluster->board->beyond_leaf.contains(node) && node != seen_successor_
          && !s_.bus.shard().core().has_interest(forward_subject(node));
 }
 

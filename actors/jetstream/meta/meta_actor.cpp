@@ -313,6 +313,11 @@ void meta_actor::survey() {
   links_ = setup_.census();
   gateways_.insert(links_->gateways.begin(), links_->gateways.end());
   own_ = own_facts();
+  for (const raft::peer_state& peer : context_.port.peers())
+    context_.tools.board->beyond_leaf.on_peer(
+        peer.id, {.has_outpost = own_.is_outpost || peer.facts.is_outpost,
+                  .is_linked = std::ranges::binary_search(links_->raft_peers, peer.facts.name)
+                               || gateways_.contains(peer.facts.cluster)});
   context_.tools.network->set_facts(own_);
   context_.tools.log->tick();
   if (meta_) meta_->set_view(view_of());

@@ -12,6 +12,7 @@
 #include <mutex>
 #include <vector>
 
+#include "actors/jetstream/handover/leaf_peers.hpp"
 #include "actors/jetstream/handover/movable_leads.hpp"
 #include "actors/jetstream/report/stream_directory.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
@@ -66,6 +67,7 @@ public:
   snapshot(const cluster_tools& tools, bool with_streams, bool with_overlaps = false);
 
   movable_leads leads;
+  leaf_peers beyond_leaf;
 
 private:
   std::vector<observe::stream_overlap> overlaps();
