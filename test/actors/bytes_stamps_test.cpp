@@ -46,6 +46,7 @@ TEST_CASE("bytes: stamps, receipts and the records of senders are as recorded", 
       codec_of_level_2<replica_note, encode_note>{});
   relay_note first{raft::term_number{2}, 3, false, {}};
   first.atomic = relayed_batches{stream_seq{4}, {relayed_batch{"i", {{"s", "h", "b"}}}}};
+  first.atomic->log_end = raft::log_index{5};
   r.check("relay_note.atomic", replica_note{first}, codec_of_level_2<replica_note, encode_note>{});
 }
 

@@ -88,7 +88,9 @@ TEST_CASE("handover: open atomic batches go to the replica that serves next") {
   open["c"].messages = {{"s", "h", "body"}};
   relay_core old, next;
   old.begin(raft::term_number{1});
-  old.keep_batches(open, last);
+  old.on_lead({raft::log_index{1}, raft::term_number{1}}, {});
+  old.keep_batches(open, last, raft::log_index{9});
+  next.on_lead({raft::log_index{10}, raft::term_number{2}}, raft::term_number{1});
   relay_note first = old.first_note();
   next.on_note(old_leader, first, 0s);
   SECTION("the successor gets those that fit, once") {
@@ -101,6 +103,14 @@ TEST_CASE("handover: open atomic batches go to the replica that serves next") {
   SECTION("after a handover in vain only the old leader has them") {
     CHECK(old.take_batches(last).size() == 3);
     CHECK(next.take_batches(last + 2).empty());
+  }
+  SECTION("an entry without a message revokes them") {
+    next.on_lead({raft::log_index{11}, raft::term_number{3}}, raft::term_number{1});
+    CHECK(next.take_batches(last).empty());
+  }
+  SECTION("a leader in between revokes them") {
+    next.on_lead({raft::log_index{10}, raft::term_number{3}}, raft::term_number{2});
+    CHECK(next.take_batches(last).empty());
   }
   SECTION("a subject must not break a protocol line") {
     CHECK(decode_note(encode_note(first, held_publishes.since)).has_value());

@@ -77,7 +77,8 @@ void message_relay::keep_batches() {
   has_senders_ = core_.is_catching() && s_.service.inlet().senders() != nullptr;
   if (!core_.is_catching()) return;
   batches_ = s_.service.open_fast_batches();
-  core_.keep_batches(s_.service.take_atomic_batches(), s_.core.store().totals().last);
+  core_.keep_batches(s_.service.take_atomic_batches(), s_.core.store().totals().last,
+                     member_.last().index);
 }
 
 void message_relay::announce(raft::node_id successor) {
@@ -93,10 +94,15 @@ void message_relay::announce(raft::node_id successor) {
     note.atomic.emplace();
     member_.send_note(successor, encode_note(std::move(note), level));
   }
+  if (passed > 0) passed_batches_in_ = member_.term();
   if (passed < core_.batch_count())
     log::warn("{} cannot pass {} of its open atomic batches to its next leader; their clients get "
               "error 10176 and have to send them again",
               label_of(s_.setup), core_.batch_count() - passed);
+}
+
+bool message_relay::take_revocation() {
+  return std::exchange(passed_batches_in_, std::nullopt) == member_.term();
 }
 
 void message_relay::take(const routing::message& m, bool is_for_consumer) {
@@ -123,6 +129,8 @@ void message_relay::on_note(raft::node_id from, relay_note note) {
 }
 
 void message_relay::advance(role now_is) {
+  if (member_.is_leader() && member_.term() != core_.lead_term())
+    core_.on_lead(member_.last(), member_.previous_term());
   if (!is_active_ && !core_.is_busy()) return;
   core_.on_time(now());
   if (!port_.is_up(core_.predecessor())) core_.stop_awaiting();

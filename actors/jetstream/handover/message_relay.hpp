@@ -29,6 +29,9 @@ public:
   void keep_batches();
   /// Just before the successor is told to campaign.
   void announce(raft::node_id successor);
+  /// This replica begins to serve. True: the successor of a failed handover has copies of its
+  /// atomic batches, which an entry has to revoke before a client gets an answer.
+  bool take_revocation();
   void on_note(raft::node_id from, relay_note note);
   /// In each turn, before the service works.
   void advance(role now);
@@ -59,6 +62,7 @@ private:
   bus_subscriptions subjects_, probes_, consumers_;
   held_publishers held_;
   raft::node_id seen_successor_{};
+  std::optional<raft::term_number> passed_batches_in_;
   std::vector<open_fast_batch> batches_;
   std::optional<nanos> stranded_since_; // without a leader that takes its messages
   std::uint64_t refused_ = 0;           // since the last line in the log

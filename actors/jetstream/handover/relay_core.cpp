@@ -39,14 +39,15 @@ void relay_core::begin(raft::term_number term) {
   succeeded_at_.reset();
 }
 
-void relay_core::keep_batches(staged_batches all, stream_seq last) {
-  batches_ = {last, {}};
+void relay_core::keep_batches(staged_batches all, stream_seq last, raft::log_index log_end) {
+  batches_ = {last, {}, log_end};
+  batches_term_ = term_;
   for (auto at = all.begin(); at != all.end(); at = all.erase(at))
     batches_.open.push_back({at->first, std::move(at->second.messages)});
 }
 
 relay_note relay_core::first_note() {
-  relayed_batches fitting{batches_.last, {}};
+  relayed_batches fitting{batches_.last, {}, batches_.log_end};
   std::size_t room = most_relayed_batch_bytes;
   for (const relayed_batch& one : batches_.open)
     if (const std::size_t bytes = relayed_bytes(one); bytes <= room) {
@@ -56,10 +57,17 @@ relay_note relay_core::first_note() {
   return {term_, ++sent_, false, {}, {}, std::move(fitting)};
 }
 
+void relay_core::on_lead(raft::log_position log_end, raft::term_number previous) {
+  lead_start_ = log_end;
+  term_before_lead_ = previous;
+}
+
 staged_batches relay_core::take_batches(stream_seq last) {
   relayed_batches kept = std::exchange(batches_, {});
   staged_batches all;
-  if (kept.last != last) return all;
+  const bool is_own = lead_start_.term == batches_term_;
+  const bool is_next = term_before_lead_ == batches_term_ && lead_start_.index == kept.log_end + 1;
+  if (kept.last != last || !(is_own || is_next)) return all;
   for (relayed_batch& one : kept.open) {
     const auto bytes = static_cast<std::int64_t>(relayed_bytes(one));
     all[one.id] = {std::move(one.messages), bytes};
@@ -111,7 +119,10 @@ void relay_core::on_note(raft::node_id from, relay_note note, nanos now) {
   heard_term_ = note.term;
   heard_ = note.number;
   heard_at_ = now;
-  if (note.atomic) batches_ = std::move(*note.atomic);
+  if (note.atomic) {
+    batches_ = std::move(*note.atomic);
+    batches_term_ = note.term;
+  }
   predecessor_ = note.is_last ? raft::node_id{} : from;
   for (relayed_message& m : note.messages) {
     bytes_ += relayed_bytes(m);

@@ -32,8 +32,8 @@ public:
   // The old leader.
 
   void begin(raft::term_number term);
-  /// The open atomic batches after the drain, and the stream's last sequence.
-  void keep_batches(staged_batches all, stream_seq last);
+  /// The open atomic batches after the drain, the stream's last sequence and the log's last index.
+  void keep_batches(staged_batches all, stream_seq last, raft::log_index log_end);
   std::size_t batch_count() const { return batches_.open.size(); }
   /// Tells the successor to await the others. Has the atomic batches that fit into 8 MiB.
   relay_note first_note();
@@ -64,7 +64,10 @@ public:
   void on_time(nanos now);
   /// The next one whose turn has come.
   std::optional<relayed_message> take_message();
-  /// For the replica that serves next, the old leader too. None if the stream has gone on since.
+  /// This member is elected: `log_end` opens its term, after an entry of the term `previous`.
+  void on_lead(raft::log_position log_end, raft::term_number previous);
+  raft::term_number lead_term() const { return lead_start_.term; }
+  /// For the replica that serves next, the old leader too. None if a leader has served since.
   staged_batches take_batches(stream_seq last);
   void drop_batches() { batches_ = {}; }
 
@@ -72,6 +75,8 @@ private:
   std::list<relayed_message> passed_, own_; // by the predecessor; by clients
   std::size_t bytes_ = 0;
   relayed_batches batches_;
+  raft::term_number batches_term_{}, term_before_lead_{};
+  raft::log_position lead_start_{};
 
   bool is_catching_ = false, owes_last_ = false;
   raft::term_number term_{};

@@ -117,7 +117,7 @@ void replica_leader::seal() {
   raft::group_member& member = g_.member;
   const nanos now = s_.turns.home().now();
   replicated_log::turn_end end;
-  end.has_entry = g_.files.has_message_changes()
+  end.has_entry = std::exchange(owes_entry_, false) || g_.files.has_message_changes()
                   || (g_.files.has_consumer_changes() && log_.wants_consumer_entry(now));
   if (end.has_entry) {
     const raft::log_position at{member.last().index + 1, term_};

@@ -41,6 +41,8 @@ public:
   bool still_leads() const { return g_.member.is_leader() && g_.member.term() == term_; }
   /// The service's turn, and its entry.
   void work();
+  /// The next `work` proposes an entry, even without a change.
+  void force_entry() { owes_entry_ = true; }
   /// Sends the output of the turns that are confirmed.
   void release();
 
@@ -86,7 +88,7 @@ private:
   std::uint64_t version_ = 0;                    // of the staged configuration
   std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed
   std::uint64_t full_links_ = 0;                 // by reactor
-  bool is_draining_ = false, has_passed_pulls_ = false;
+  bool is_draining_ = false, has_passed_pulls_ = false, owes_entry_ = false;
 };
 
 } // namespace troupe::jetstream

@@ -57,7 +57,7 @@ void fields(auto& io, fast_batch_state& x) {
 void fields(auto& io, open_fast_batch& x) { io(x.id, x.state); }
 void fields(auto& io, staged_batch::message& x) { io(x.subject, x.headers, x.body); }
 void fields(auto& io, relayed_batch& x) { io(x.id, x.messages); }
-void fields(auto& io, relayed_batches& x) { io(x.last, x.open); }
+void fields(auto& io, relayed_batches& x) { io(x.last, x.open, x.log_end); }
 void fields(auto& io, relay_note& x) {
   io(x.term, x.number, x.is_last, x.messages, x.batches);
   io.since(held_publishes.since, x.atomic);

@@ -125,6 +125,7 @@ struct relayed_batch {
 struct relayed_batches {
   stream_seq last{}; // of the stream; with any other, a leader may have committed them since
   std::vector<relayed_batch> open{};
+  raft::log_index log_end{}; // the sender's; any later entry of its term revokes them
 };
 struct relay_note {
   raft::term_number term{}; // in which the sender has led

@@ -394,6 +394,7 @@ void stream_replica::lead() {
       report && files_->marks() == storage::file_marks{})
     s_.setup.tools->readers->run(report);
   leader_.emplace(s_, leader_parts{member_, *files_, *log_, *commits_, *follower_, pulls_});
+  if (relay_.take_revocation()) leader_->force_entry();
   report_.on_lead();
 }
 
