@@ -31,11 +31,17 @@ bool came_by_leaf_connection(const routing::producer_ref& producer) {
   return producer.is_remote() && is_leaf_connection(link_kind_of(producer.id));
 }
 
-/// It awaits a PubAck. nats-server draws among the members of a group, and keeps no order anyway.
+/// Another server's message awaits a PubAck, and has missed its leader: here, or on the reactor
+/// that gives it back. nats-server draws among the members of a group, and keeps no order anyway.
 /// After a mapping this server has chosen the group, so the message is not late.
-bool expects_order(const reach& how, const routing::message& m) {
-  return !how.all_queues && !m.reply.empty() && m.stream_subject.empty() && how.sender != nullptr
-         && how.sender->link != nullptr && how.sender->link->role().is_troupe;
+bool is_overtaken(const reach& how, const routing::message& m, const delivery_target& to,
+                  const auto& servers) {
+  const auto is_troupe = [](const auto& one) { return one->link && one->link->role().is_troupe; };
+  if (how.all_queues || m.reply.empty() || !m.stream_subject.empty()) return false;
+  if (how.sender != nullptr) return to.hops > how.hops && is_troupe(how.sender);
+  return how.hops > 0 && m.producer.is_remote() && std::ranges::any_of(to.queues, is_publish_group)
+         && std::ranges::all_of(servers,
+                                [&](const auto& one) { return !one->link || is_troupe(one); });
 }
 
 observe::link_counters& counters_of(observe::account_traffic& account, link_kind kind) {
@@ -486,7 +492,7 @@ bool link_shard::route(const passage& p) {
   const bool has_stamps = (!p.how.queues.empty() || p.how.all_queues) && stamp_on_entry(p);
   const std::span<const delivery_target> targets = delivery_.plan(p.m.subject, p.how);
   for (const delivery_target& planned : targets) {
-    const bool is_late = planned.hops > p.how.hops && expects_order(p.how, p.m);
+    const bool is_late = planned.hops > 0 && is_overtaken(p.how, p.m, planned, interest_.members());
     const delivery_target& to = has_stamps ? stamps_.put_back(planned)
                                 : is_late  ? stamps_.refuse_late(local_, planned, p.m)
                                            : planned;

@@ -55,6 +55,33 @@ TEST_CASE("handover: the successor takes its own messages after the last note, a
   CHECK(old.bytes() + next.bytes() == 0);
 }
 
+TEST_CASE("handover: a publish that the successor has not waited for is refused, and once") {
+  relay_core old, next;
+  old.begin(raft::term_number{1});
+  const relay_note first = old.first_note();
+  old.add({"s", "inbox", "a"}, 0s);
+  old.add(relayed("b"), 0s);
+  old.add({"ack", "inbox", "c", 0, true}, 0s);
+  relay_note note = *old.take_note(), again = note;
+  next.on_lead({raft::log_index{2}, raft::term_number{2}}, raft::term_number{1});
+  std::string taken = "bc";
+  SECTION("the first note is lost") {}
+  SECTION("the next one is late") {
+    next.on_note(old_leader, first, 0s);
+    next.on_time(2s);
+  }
+  SECTION("it comes in time") {
+    next.on_note(old_leader, first, 1s);
+    next.on_time(2s);
+    taken = "abc";
+  }
+  next.on_serving();
+  CHECK(next.take_overtaken(note).size() == 3 - taken.size());
+  next.on_note(old_leader, note, 2s);
+  CHECK(bodies_from(next) == taken);
+  CHECK(next.take_overtaken(again).empty());
+}
+
 TEST_CASE("handover: a lost route or gateway is no leaf connection") {
   constexpr raft::node_id peer{2};
   leaf_peers beyond;

@@ -124,6 +124,10 @@ void message_relay::on_note(raft::node_id from, relay_note note) {
   if (core_.bytes() > 2 * s_.setup.tools->most_waiting_bytes)
     for (const relayed_message& m : std::exchange(note.messages, {}))
       refuse(m);
+  if (const publish_inlet& inlet = s_.service.inlet();
+      inlet.has_far_publishers() && is_publish_group(inlet.queue()))
+    for (const relayed_message& m : core_.take_overtaken(note))
+      s_.bus.shard().refuse_late(inlet.queue(), message_of(m, s_.bus.reactor()));
   if (!note.batches.empty()) batches_ = std::exchange(note.batches, {});
   core_.on_note(from, std::move(note), now());
 }
@@ -131,9 +135,13 @@ void message_relay::on_note(raft::node_id from, relay_note note) {
 void message_relay::advance(role now_is) {
   if (member_.is_leader() && member_.term() != core_.lead_term())
     core_.on_lead(member_.last(), member_.previous_term());
+  if (core_.awaits_notes()) {
+    if (port_.is_up(core_.predecessor())) core_.on_time(now());
+    else core_.stop_awaiting();
+    is_active_ = true;
+  }
+  if (now_is == role::serving) core_.on_serving();
   if (!is_active_ && !core_.is_busy()) return;
-  core_.on_time(now());
-  if (!port_.is_up(core_.predecessor())) core_.stop_awaiting();
   const raft::node_id leader = member_.leader();
   has_successor_ = now_is == role::other && leader != raft::node_id{} && !member_.is_leader()
                    && leader != core_.predecessor() && serves(leader);

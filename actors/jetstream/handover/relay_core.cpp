@@ -114,8 +114,22 @@ void relay_core::put_back(relay_note note) {
   }
 }
 
+bool relay_core::has_heard(const relay_note& note) const {
+  return std::pair{note.term, note.number} <= std::pair{heard_term_, heard_};
+}
+
+std::vector<relayed_message> relay_core::take_overtaken(relay_note& note) const {
+  std::vector<relayed_message> late;
+  if (has_heard(note) || note.term >= served_in_) return late;
+  for (relayed_message& m : std::exchange(note.messages, {})) {
+    const bool is_late = m.stamp.number == 0 && !m.is_for_consumer && !m.reply.empty();
+    (is_late ? late : note.messages).push_back(std::move(m));
+  }
+  return late;
+}
+
 void relay_core::on_note(raft::node_id from, relay_note note, nanos now) {
-  if (std::pair{note.term, note.number} <= std::pair{heard_term_, heard_}) return;
+  if (has_heard(note)) return;
   heard_term_ = note.term;
   heard_ = note.number;
   heard_at_ = now;

@@ -13,6 +13,7 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <vector>
 
 #include "actors/jetstream/replica/replica_notes.hpp"
 
@@ -62,6 +63,13 @@ public:
   bool awaits_notes() const { return predecessor_ != raft::node_id{}; }
   void stop_awaiting() { predecessor_ = {}; }
   void on_time(nanos now);
+  /// In each turn in which this replica serves.
+  void on_serving() {
+    if (!awaits_notes()) served_in_ = lead_term();
+  }
+  /// Before `on_note`: takes the publishes out that would be confirmed behind later ones, since
+  /// this replica has not waited for them.
+  std::vector<relayed_message> take_overtaken(relay_note& note) const;
   /// The next one whose turn has come.
   std::optional<relayed_message> take_message();
   /// This member is elected: `log_end` opens its term, after an entry of the term `previous`.
@@ -72,6 +80,8 @@ public:
   void drop_batches() { batches_ = {}; }
 
 private:
+  bool has_heard(const relay_note& note) const;
+
   std::list<relayed_message> passed_, own_; // by the predecessor; by clients
   std::size_t bytes_ = 0;
   relayed_batches batches_;
@@ -85,7 +95,7 @@ private:
   std::optional<nanos> succeeded_at_;
 
   raft::node_id predecessor_{};
-  raft::term_number heard_term_{};
+  raft::term_number heard_term_{}, served_in_{};
   std::uint64_t heard_ = 0;
   nanos heard_at_{};
 };
