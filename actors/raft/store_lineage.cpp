@@ -59,6 +59,7 @@ store_lineage::store_lineage(std::shared_ptr<storage::file_system> disk,
             {static_cast<std::uint64_t>(observe::wall_nanoseconds() / 1000),
              was_log_damaged ? UINT64_MAX : log_->frames()},
             groups_in_store(store, logged)) {
+  if (was_log_damaged) passed_versions_.emplace(0, 0); // the catalog may have lost entries
   save();
 }
 
@@ -129,10 +130,31 @@ bool store_lineage::is_old_sole_voter(group_id group) const {
   return core_.is_old() && sole_voters_.contains(group);
 }
 
+void store_lineage::on_stored_catalog(std::uint64_t version, std::set<std::uint64_t> streams) {
+  const std::lock_guard lock(mutex_);
+  if (stored_version_) return;
+  stored_version_ = version;
+  stored_streams_ = std::move(streams);
+}
+
+void store_lineage::on_current_catalog(std::uint64_t first, std::uint64_t end) {
+  const std::lock_guard lock(mutex_);
+  if (!passed_versions_) passed_versions_.emplace(first, end);
+}
+
+bool store_lineage::has_catalog_passed(std::uint64_t stream, std::uint64_t version) const {
+  const std::lock_guard lock(mutex_);
+  if (!stored_version_ || (version <= *stored_version_ && !stored_streams_.contains(stream)))
+    return false;
+  return passed_versions_ && version >= passed_versions_->first
+         && version < passed_versions_->second;
+}
+
 void store_lineage::on_fork(group_id group, const std::string& text) {
   record_old_store("A replica had another history than its group", text);
   const std::lock_guard lock(mutex_);
   forked_.insert(group);
+  if (group == meta_group) passed_versions_.emplace(0, 0); // the versions are of another history
   sole_voters_.erase(group);
 }
 

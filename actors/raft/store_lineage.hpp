@@ -7,8 +7,10 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/fetch/wait_pool.hpp"
@@ -39,6 +41,16 @@ public:
   void on_sole_voter(group_id group);
   bool is_old_sole_voter(group_id group) const;
 
+  /// The catalog's file at the start: its last version, and its streams. Only the first call
+  /// counts.
+  void on_stored_catalog(std::uint64_t version, std::set<std::uint64_t> streams);
+  /// The first current catalog of this run has applied the versions from `first` to before `end`.
+  /// Later calls change nothing: new entries take the numbers of lost ones.
+  void on_current_catalog(std::uint64_t first, std::uint64_t end);
+  /// The catalog has had the entry with that version, so it has deleted the stream if it lacks it.
+  /// False if the file had forgotten the stream already: an operator has put its folder back.
+  bool has_catalog_passed(std::uint64_t stream, std::uint64_t version) const;
+
   /// `text` goes to /statusz.
   void on_fork(group_id group, const std::string& text);
   bool has_forked(group_id group) const;
@@ -53,6 +65,9 @@ private:
   mutable std::mutex mutex_; // of what follows; never held during disk work
   lineage_core core_;
   std::set<group_id> forked_, sole_voters_;
+  std::optional<std::pair<std::uint64_t, std::uint64_t>> passed_versions_;
+  std::optional<std::uint64_t> stored_version_;
+  std::set<std::uint64_t> stored_streams_;
   std::chrono::nanoseconds save_at_{};
   bool is_saving_ = false, has_failed_ = false;
   wait_pool thread_{1, 16, "raft-peers"};

@@ -10,6 +10,7 @@
 
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "actors/raft/store_lineage.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/actors/meta_fixture.hpp"
@@ -31,7 +32,11 @@ struct throwing_disk final : storage::file_system {
     return files.create(path);
   }
   result<std::shared_ptr<storage::file>> open(name path) override { return files.open(path); }
-  result<void> rename(name from, name to) override { return files.rename(from, to); }
+  result<void> rename(name from, name to) override {
+    if (refuses_quarantine && to.find("/quarantine/") != std::string::npos)
+      return error{errc::unavailable, "refused"};
+    return files.rename(from, to);
+  }
   result<void> remove(name path) override { return files.remove(path); }
   result<std::vector<storage::directory_entry>> list(name path) override {
     return files.list(path);
@@ -42,6 +47,7 @@ struct throwing_disk final : storage::file_system {
 
   storage::memory_file_system files;
   std::string trap;
+  bool refuses_quarantine = false;
 };
 
 /// One run of node 1, whose account A has JetStream.
@@ -194,6 +200,38 @@ TEST_CASE(
   f.supervisor.value().complete_orders();
   CHECK(offered() == (removed == 9 ? 1U : 0U));
   CHECK(reminders == 1);
+}
+
+TEST_CASE("manager orders: a deleted stream is never offered, unlike one of a lost entry") {
+  const auto disk = std::make_shared<throwing_disk>();
+  const std::string config = config_text(GENERATE("GONE", "OTHER"));
+  {
+    const ordered_manager f(disk);
+    storage::store_directory& store = *f.parts.storage->directory;
+    const std::uint64_t domain = value(ordered_domain);
+    REQUIRE(store.create({10, "A", "GONE", config, 0, {}, domain, 0, {}, 5}));
+    REQUIRE(store.create({11, "A", "LOST", config_text("LOST"), 0, {}, domain, 0, {}, 9}));
+    REQUIRE(store.create({12, "A", "LONE", config_text("LONE")}));
+    REQUIRE(store.create({13, "A", "BACK", config_text("BACK"), 0, {}, domain, 0, {}, 2}));
+  }
+  ordered_manager f(disk);
+  f.parts.on_unlisted = [] {};
+  f.parts.storage->lineage->on_stored_catalog(6, {10});
+  f.parts.storage->lineage->on_current_catalog(0, 9);
+  f.parts.storage->lineage->on_current_catalog(0, 20);
+  for (const bool fails : {true, false}) {
+    disk->refuses_quarantine = fails;
+    f.results.clear();
+    f.assigned.value().take(
+        std::make_shared<numbered_order>(numbered_order{2, offer_streams{ordered_domain}}));
+    f.supervisor.value().complete_orders();
+    REQUIRE(f.results.size() == (fails ? 2U : 1U));
+    std::string names;
+    for (const offered_stream& one : std::get<offer_call>(f.results.back()->outcome).streams)
+      names += one.stream.name;
+    CHECK(names == "BACKLONELOST");
+    CHECK((f.parts.catalog->find("A", "GONE") != nullptr) == fails);
+  }
 }
 
 TEST_CASE("manager orders: an empty start is recorded, also if the first attempt is cut short") {

@@ -139,6 +139,8 @@ void assigned_streams::apply(std::uint64_t number, const apply_plan& plan) {
         stream_outcome::kind::removed, one.id, {one.account, one.name, {}}};
     supervisor_.submit(one.account, one.name, one,
                        [this, removed, one_done](const slot_result& done) {
+                         if (!done.how)
+                           note_failed_order(removed.stream.account, removed.stream.name);
                          report_outcome(removed, done.how);
                          listener_.on_assigned(removed.stream.account, removed.stream.name);
                          one_done();
@@ -164,6 +166,7 @@ void assigned_streams::assign(const assignment_ptr& stream, const apply_plan& pl
   supervisor_.submit(stream->account, stream->name, order,
                      [this, stream, leaves, then](const slot_result& done) {
                        using enum stream_outcome::kind;
+                       if (!done.how) note_failed_order(stream->account, stream->name);
                        // A fetch may fail, and no client of the account may ever come to this node.
                        if (leaves || !done.how || awaits_claims(catalog_, *stream))
                          report_outcome({leaves ? peers_done : failed,
@@ -184,7 +187,21 @@ void assigned_streams::report_outcome(stream_outcome outcome, const result<void>
   answer(0, std::move(outcome));
 }
 
+void assigned_streams::note_failed_order(const std::string& account, const std::string& name) {
+  const stream_entry* stream = catalog_.find(account, name);
+  if (stream != nullptr && !stream->is_listed) left_to_plans_.insert(stream->meta.id);
+}
+
 // Questions.
+
+/// The catalog has listed it before this start only. Final once the catalog's orders are done.
+bool assigned_streams::has_missed_deletion(const stream_entry& stream,
+                                           raft::domain_id domain) const {
+  if (stream.is_listed || stream.meta.id == 0 || stream.meta.domain != value(domain)) return false;
+  const raft::store_lineage& lineage = *parts_.storage->lineage;
+  return lineage.must_doubt(raft::store_lineage::stream_folders)
+         || lineage.has_catalog_passed(stream.meta.id, stream.meta.version);
+}
 
 bool assigned_streams::is_offered(const stream_entry& stream, raft::domain_id domain) const {
   const storage::stream_meta& meta = stream.meta;
@@ -192,6 +209,7 @@ bool assigned_streams::is_offered(const stream_entry& stream, raft::domain_id do
       || stream.state == slot_state::removing)
     return false;
   if (meta.group != 0 && meta.domain != value(domain)) return false; // its peers are strangers
+  if (has_missed_deletion(stream, domain)) return false;
   // The offer could outlast a tombstone, and bring its stream back.
   if (const slot_core* busy = supervisor_.busy_slot(meta.account, meta.name);
       busy != nullptr && busy->follows_catalog())
@@ -202,28 +220,46 @@ bool assigned_streams::is_offered(const stream_entry& stream, raft::domain_id do
 
 /// An old store has missed tombstones, and its offer would bring those streams back.
 void assigned_streams::offer(std::uint64_t number, const offer_streams& order) {
-  constexpr raft::group_id folders = raft::store_lineage::stream_folders;
+  const bool is_old = parts_.storage->lineage->must_doubt(raft::store_lineage::stream_folders);
   std::vector<storage::stream_meta> deleted;
-  if (parts_.storage->lineage->must_doubt(folders))
-    for (const auto& [account, of] : catalog_.accounts)
-      for (const auto& [name, stream] : of.streams) {
-        if (stream.is_listed || stream.meta.id == 0 || stream.meta.domain != value(order.domain))
-          continue;
-        // The order may be a namesake's tombstone, which leaves this stream for the next offer.
-        if (const slot_core* busy = supervisor_.busy_slot(account, name);
-            busy != nullptr && busy->follows_catalog())
+  bool has_busy = false;
+  for (const auto& [account, of] : catalog_.accounts)
+    for (const auto& [name, stream] : of.streams) {
+      if (!has_missed_deletion(stream, order.domain)) continue;
+      // The order may be a namesake's tombstone, which leaves this stream for the next offer.
+      const slot_core* busy = supervisor_.busy_slot(account, name);
+      if (busy != nullptr && (busy->follows_catalog() || stream.state == slot_state::removing)) {
+        if (is_old)
           return supervisor_.when_settled(account, {name},
                                           [this, number, order] { offer(number, order); });
-        if (is_offered(stream, order.domain)) deleted.push_back(stream.meta);
+        has_busy = true;
+      } else if (is_old || !left_to_plans_.contains(stream.meta.id)) {
+        deleted.push_back(stream.meta);
       }
-  const continuation one_done = after_calls(deleted.size(), [this, number, order] {
-    parts_.storage->lineage->settle(raft::store_lineage::stream_folders);
-    offer_unlisted(number, order);
-  });
-  for (const storage::stream_meta& meta : deleted)
+    }
+  if (has_busy) offer_busy_streams_later();
+  const auto has_failed = std::make_shared<bool>(false);
+  const continuation one_done =
+      after_calls(deleted.size(), [this, number, order, is_old, has_failed] {
+        raft::store_lineage& lineage = *parts_.storage->lineage;
+        if (!is_old && lineage.must_doubt(raft::store_lineage::stream_folders))
+          return offer(number, order); // a witness has come meanwhile
+        if (!*has_failed) lineage.settle(raft::store_lineage::stream_folders);
+        offer_unlisted(number, order);
+      });
+  for (const storage::stream_meta& meta : deleted) {
+    const stream_outcome failure{
+        stream_outcome::kind::failed, meta.id, {meta.account, meta.name, {}}};
     supervisor_.submit(meta.account, meta.name,
                        slot_orders::quarantine{meta.id, "only this old copy of the store has it"},
-                       [one_done](const slot_result&) { one_done(); });
+                       [this, failure, has_failed, one_done](const slot_result& done) {
+                         if (!done.how) {
+                           *has_failed = true;
+                           report_outcome(failure, done.how); // brings another offer
+                         }
+                         one_done();
+                       });
+  }
 }
 
 void assigned_streams::offer_unlisted(std::uint64_t number, const offer_streams& order) {

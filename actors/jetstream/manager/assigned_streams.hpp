@@ -47,6 +47,8 @@ private:
   void offer(std::uint64_t number, const offer_streams& order);
   void offer_unlisted(std::uint64_t number, const offer_streams& order);
   void offer_busy_streams_later();
+  void note_failed_order(const std::string& account, const std::string& name);
+  bool has_missed_deletion(const stream_entry& stream, raft::domain_id domain) const;
   bool is_offered(const stream_entry& stream, raft::domain_id domain) const;
   offer_call offer_with(const std::map<std::uint64_t, std::uint64_t>& last,
                         raft::domain_id domain) const;
@@ -58,6 +60,7 @@ private:
   stream_supervisor& supervisor_;
   const plan_listener listener_;
   std::size_t writing_ = 0;
+  std::set<std::uint64_t> left_to_plans_; // unlisted streams that an order has failed to remove
   std::set<std::pair<std::string, std::string>> to_offer_; // once their orders are done
   std::vector<raft::group_id> logged_groups_;              // at the start
   std::uint64_t raising_ = 0;           // the order that stores a new level, or 0

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/meta/catalog_versions.hpp"
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/raft/names.hpp"
 
@@ -63,8 +64,7 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     const assignment_ptr before = find(stream.account, stream.name);
     if (before && stream.assigned != assigned_long_ago) stream.assigned = before->assigned;
     else if (stream.assigned == raft::log_index{}) stream.assigned = at;
-    constexpr unsigned index_bits = 44;
-    stream.version = at + (std::uint64_t{domain_.rescues} << index_bits);
+    stream.version = at + version_base(domain_.rescues);
     return put(std::move(stream));
   }
   return {};

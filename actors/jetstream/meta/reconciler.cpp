@@ -6,8 +6,10 @@
 #include <iterator>
 #include <utility>
 
+#include "actors/jetstream/meta/catalog_versions.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/raft/store_lineage.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -52,7 +54,31 @@ void list_changes(stream_directory& directory, const meta_catalog& catalog,
       directory.put(listing_of(catalog, *stream));
 }
 
+/// A rescue begins with one voter, and is counted only by a later entry. A stream is forgotten two
+/// entries after its last version at the earliest: its removal, and the confirmation.
+void tell_passed_versions(raft::store_lineage& lineage, meta_replica& meta) {
+  const std::uint64_t first = version_base(meta.catalog().domain().rescues);
+  const std::uint64_t applied = value(meta.applied());
+  const bool is_known = applied > 0 && meta.member().members().voters.size() > 1;
+  lineage.on_current_catalog(first, is_known ? first + applied - 1 : first);
+}
+
 } // namespace
+
+reconciler::reconciler(const meta_context& context, raft::domain_id domain, meta_replica& meta,
+                       call_port& calls)
+    : context_(context), domain_(domain), meta_(meta), calls_(calls) {
+  if (!context.tools.lineage) return;
+  const meta_catalog& stored = meta.catalog();
+  std::set<std::uint64_t> streams;
+  for (const auto& [account, in] : stored.accounts())
+    for (const auto& [name, stream] : in.streams)
+      streams.insert(stream->id);
+  for (const auto& [id, tombstone] : stored.tombstones())
+    streams.insert(id);
+  context.tools.lineage->on_stored_catalog(
+      version_base(stored.domain().rescues) + value(meta.applied()), std::move(streams));
+}
 
 void reconciler::advance() {
   // An older catalog could take a stream's successor for a stranger.
@@ -124,6 +150,7 @@ void reconciler::prune_offer() {
 void reconciler::ask_for_offer() {
   wants_unlisted_ = false;
   awaits_offer_ = true;
+  if (context_.tools.lineage) tell_passed_versions(*context_.tools.lineage, meta_);
   context_.order<offer_call>(offer_streams{domain_, !has_offered()}, alive_,
                              [this](offer_call offer) {
                                awaits_offer_ = false;

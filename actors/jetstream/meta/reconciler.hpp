@@ -17,8 +17,7 @@ namespace troupe::jetstream {
 class reconciler {
 public:
   reconciler(const meta_context& context, raft::domain_id domain, meta_replica& meta,
-             call_port& calls)
-      : context_(context), domain_(domain), meta_(meta), calls_(calls) {}
+             call_port& calls);
 
   void advance();
   nanos next_due() const {
