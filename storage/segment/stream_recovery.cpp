@@ -30,10 +30,10 @@ public:
         if (auto done = encrypt_segment(files_, file); !done) return done.error();
       if (auto done = add_segment(file); !done) return done.error();
     }
+    join_ranges(erased_);
     if (auto done = visit_segments(); !done) return done.error();
     builder_.finish(live_);
     report_.live = live_;
-    join_ranges(erased_);
     report_damage();
     if (auto done = erase_again(); !done) return done.error();
     report_.needs_new_segment |= index_.segments.back()->is_damaged;
@@ -41,6 +41,13 @@ public:
   }
 
 private:
+  struct visited_segment {
+    const segment_file* file;
+    const segment* in;
+    stream_seq end;
+    int64_t newest; // of its messages with headers
+  };
+
   result<void> add_segment(segment_file& file) {
     const stream_seq next = index_.marks.next;
     const bool is_in_order = file.has_header && file.header.first >= next;
@@ -72,7 +79,8 @@ private:
     erased_.insert(erased_.end(), summary->erased.begin(), summary->erased.end());
     report_.needs_new_segment = summary->is_closed || file.is_compressed() || in->end != file.size;
     const int64_t newest = summary->newest_with_headers;
-    if (known_.visit && newest != segment_summary::never) with_headers_.emplace_back(&file, newest);
+    if (known_.visit && newest != segment_summary::never)
+      with_headers_.push_back({&file, in.get(), summary->marks.next, newest});
     return {};
   }
 
@@ -92,19 +100,25 @@ private:
     constexpr uint64_t most_look_back_bytes = 32 << 20;
     const int64_t since = known_.earliest(index_.marks.last_time);
     uint64_t read = 0;
-    for (const auto& [file, newest] : std::exchange(with_headers_, {})) {
-      if (newest < (read < most_look_back_bytes ? since : known_.since)) continue;
-      read += file->size;
-      if (auto done = visit_messages(*file, since); !done) return done;
+    for (const visited_segment& one : std::exchange(with_headers_, {})) {
+      if (one.newest < (read < most_look_back_bytes ? since : known_.since)) continue;
+      read += one.file->size;
+      if (auto done = visit_messages(one, since); !done) return done;
     }
     return {};
   }
 
-  result<void> visit_messages(const segment_file& file, int64_t since) {
+  result<void> visit_messages(const visited_segment& one, int64_t since) {
+    const segment_file& file = *one.file;
     auto bytes = load_segment(files_, file);
     if (!bytes) return bytes.error();
     const data_key* const key = file.has_encrypted_records() ? files_.key.get() : nullptr;
     for (segment_walk walk{*bytes, file.header}; walk.next();) {
+      // The summary hides this damage, and the segment may go before a read or the scrub finds it.
+      if (walk.what == segment_walk::item::damage && one.in->has_summary
+          && !(walk.claimed >= file.header.first && walk.claimed < one.end
+               && in_ranges(erased_, *walk.claimed)))
+        index_.suspect(*one.in);
       const message_view& message = walk.record.message;
       if (walk.what == segment_walk::item::record && !message.headers.empty()
           && message.time >= since
@@ -165,7 +179,7 @@ private:
   stream_seq first_{}; // of the first segment
   stream_seq live_{};
   std::vector<std::pair<segment*, segment_damage>> damage_;
-  std::vector<std::pair<const segment_file*, int64_t>> with_headers_; // and their newest time
+  std::vector<visited_segment> with_headers_;
   std::vector<sequence_range> removed_; // wherever messages may be missing: these are not lost
   std::vector<sequence_range> erased_;
   std::vector<message_bytes> unerased_;

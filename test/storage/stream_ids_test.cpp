@@ -139,6 +139,23 @@ TEST_CASE("ids: files go with their window, and any loss of one is noticed") {
   CHECK_FALSE(f.store->ids().has_losses());
 }
 
+TEST_CASE("ids: a damaged one is noticed though its segment has a summary") {
+  store_with_ids f;
+  REQUIRE((f.publish(60) && f.publish(1)));
+  while (const auto summaries = f.store->plan_compaction()) {
+    REQUIRE(summaries->run());
+    f.store->compacted(*summaries);
+    REQUIRE(f.commit());
+  }
+  f.open();
+  REQUIRE(f.store->index().segments.front()->has_summary);
+  CHECK(f.store->index().suspects.empty());
+  REQUIRE(f.disk.flip("/s/1.seg", 8 * 238));
+  f.open();
+  CHECK(f.known() == 60);
+  CHECK(f.store->index().suspects == std::vector<uint64_t>{1});
+}
+
 TEST_CASE("ids: segments that go after an opening by a fast clock leave their ids") {
   store_with_ids f;
   REQUIRE(f.publish(100));

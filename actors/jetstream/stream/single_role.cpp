@@ -13,7 +13,7 @@ void record_lost_ids(const stream_setup& stream) {
   event.kind = observe::incident_kind::ids_lost;
   event.account = stream.account->name();
   event.reason = stream.config.name;
-  event.detail = "Files of ids are damaged or missing in " + stream.store.directory + ".";
+  event.detail = "Files with ids are damaged or missing in " + stream.store.directory + ".";
   observe::record_incident(std::move(event));
 }
 
@@ -27,7 +27,8 @@ commit_core::policy single_role::commit_policy() const {
 void single_role::use_files(const role_files& files) {
   const bool is_first = std::exchange(commits_, &files.commits) == nullptr;
   checkpoint_unit_ = 0;
-  if (s_.core.store().ids().has_losses()) record_lost_ids(s_.setup);
+  if (s_.core.store().ids().has_losses() || !s_.core.store().index().suspects.empty())
+    record_lost_ids(s_.setup);
   s_.service.load(s_.core, files.commits, files.log, files.consumers, files.is_whole);
   if (is_first) return s_.service.open();
   for (const storage::stored_consumer& one : std::exchange(carried_, {}))
