@@ -331,7 +331,7 @@ void jetstream_client::acknowledge(stream_history& stream, uint64_t sequence,
   }
 }
 
-void jetstream_client::work_on(job_history& jobs, size_t batch) {
+void jetstream_client::work_on(job_history& jobs, size_t batch, bool ends_each) {
   const moment began = ++commons_.clock;
   connection.send(
       "$JS.API.CONSUMER.MSG.NEXT.jobs.worker",
@@ -347,7 +347,7 @@ void jetstream_client::work_on(job_history& jobs, size_t batch) {
     taken.emplace_back(sequence, got->reply);
   }
   for (const auto& [sequence, subject] : taken) {
-    const uint64_t choice = world_.below(8);
+    const uint64_t choice = ends_each ? 3 + world_.below(5) : world_.below(8);
     if (choice == 0) continue;
     if (choice > 2)
       (choice == 3 ? jobs.terminations : jobs.acks).emplace(sequence, ++commons_.clock);

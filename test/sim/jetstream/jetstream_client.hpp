@@ -69,7 +69,7 @@ public:
   /// Pulls a batch and acknowledges it with double acks; `may_drop`: not each message.
   void consume(stream_history& stream, size_t batch, bool may_drop);
   /// Pulls a batch; acknowledges, terminates or refuses each job, or drops it.
-  void work_on(job_history& jobs, size_t batch);
+  void work_on(job_history& jobs, size_t batch, bool ends_each = false);
   /// The consumer has nothing pending and awaits no ack.
   bool is_consumed(const stream_history& stream);
 

@@ -115,9 +115,11 @@ void workload::operate_on_jobs(jetstream_client& client) {
 }
 
 void workload::read_jobs_back(jetstream_client& client) {
+  // The back-offs of one key add up, and would alone exceed the time for progress.
+  const nanos last_retry = world_.time + 3s;
   insist(client, "the end of the jobs", [&] {
     for (int pulls = 0; pulls < 8; ++pulls)
-      client.work_on(jobs, 4);
+      client.work_on(jobs, 4, world_.time > last_retry);
     return client.is_consumed(jobs.queue) && client.read_all(jobs.queue)
            && jobs.queue.remaining.empty();
   });
