@@ -88,6 +88,19 @@ class Durable(ReplicaCase):
         node.start()
         wait_until(lambda: "ids_lost" in node.problems(), "the problem")
 
+    def test_the_damaged_id_of_a_removed_message_is_a_problem(self) -> None:
+        (node,) = self.plan([ON])
+        node.cluster = ""
+        node.start()
+        self.a.create("S", subjects=["s.>"])
+        self.send_orders("S")
+        self.a.api("STREAM.MSG.DELETE.S", {"seq": 2, "no_erase": True})
+        node.stop()
+        (path,) = pathlib.Path(node.store).rglob("1.seg")
+        path.write_bytes(path.read_bytes().replace(b"order-1", b"order-X"))
+        node.start()
+        wait_until(lambda: "ids_lost" in node.problems(), "the problem")
+
     def test_durable_consumers_return_as_last_confirmed(self) -> None:
         self.form()
         expected = {}

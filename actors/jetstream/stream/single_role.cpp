@@ -1,5 +1,6 @@
 #include "actors/jetstream/stream/single_role.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/observe/incidents.hpp"
@@ -7,6 +8,15 @@
 
 namespace troupe::jetstream {
 namespace {
+
+/// Damage to a removed message loses no message, so only this shows it.
+bool may_lack_ids(const storage::stream_store& store) {
+  const auto is_damaged = [](const auto& in) { return in->is_damaged; };
+  return store.ids().has_losses() || !store.index().suspects.empty()
+         || (store.recovery().lost.empty()
+             && std::ranges::any_of(store.index().segments, is_damaged)
+             && !store.ids().ledger().between({}, storage::format::max_sequence, 1).empty());
+}
 
 void record_lost_ids(const stream_setup& stream) {
   observe::incident event;
@@ -27,8 +37,10 @@ commit_core::policy single_role::commit_policy() const {
 void single_role::use_files(const role_files& files) {
   const bool is_first = std::exchange(commits_, &files.commits) == nullptr;
   checkpoint_unit_ = 0;
-  if (s_.core.store().ids().has_losses() || !s_.core.store().index().suspects.empty())
-    record_lost_ids(s_.setup);
+  if (may_lack_ids(s_.core.store())) record_lost_ids(s_.setup);
+  for (const std::uint64_t number : s_.core.store().index().suspects)
+    log::warn("{}: \"{}/{}.seg\" is damaged, which may cost a message or its id. Check the disk",
+              label_of(s_.setup), s_.setup.store.directory, number);
   s_.service.load(s_.core, files.commits, files.log, files.consumers, files.is_whole);
   if (is_first) return s_.service.open();
   for (const storage::stored_consumer& one : std::exchange(carried_, {}))
