@@ -164,6 +164,21 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
   kept.check(world, clients, faults, shape);
 }
 
+/// A leader also appends by its own timers, and such an entry has to reach the files of all.
+void await_files(cluster_simulation& world, const jetstream_shape& shape) {
+  const auto syncs = [&] {
+    uint64_t all = 0;
+    for (size_t node = 0; node < shape.jetstream_nodes; ++node)
+      all += world.hosts[node].disk.files().syncs;
+    return all;
+  };
+  for (int round = 0; round < 10; ++round) {
+    const uint64_t before = syncs();
+    world.run_until(world.time + 300ms + 2 * world.distance);
+    if (syncs() == before) return;
+  }
+}
+
 void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
                const jetstream_shape& shape) {
   // Each client's operations are limited in number, and each in time.
@@ -179,7 +194,7 @@ void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
   await_clients(world, clients, world.time + recovery_time + 600 * world.distance);
   if (shape.jetstream_nodes == 1) return;
   await_check(world, world.time + recovery_time, [&] { return compare_reports(world, shape); });
-  world.run_until(world.time + 300ms + 2 * world.distance); // for the files
+  await_files(world, shape);
 }
 
 /// The messages of memory streams end here, so the histories are judged before.
