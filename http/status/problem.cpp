@@ -74,8 +74,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Start that server again under its name, with its store or an empty one. Stop no other server "
      "before it is healthy."},
     {"ids_lost", "warning", "reports",
-     "Check the disk and its free space. For one duplicate window the stream may store a removed "
-     "message again."},
+     "Check the disk and its free space. For one duplicate window the stream may store a repeated "
+     "publish again."},
     {"replica_damaged", "warning", "",
      "Keep the stream's other servers up until it is repaired, and check this server's disk."},
     {"replica_repaired", "warning", "",

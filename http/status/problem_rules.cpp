@@ -164,7 +164,7 @@ private:
     for (const auto& e : all[event::old_store].entries)
       add_incident(kind::old_store, e, e.reason);
     for (const auto& e : all[event::ids_lost].entries)
-      add_incident(kind::ids_lost, e, "Stream " + go_quote(e.reason) + " has lost message ids");
+      add_incident(kind::ids_lost, e, "Stream " + go_quote(e.reason) + " may lack message ids");
     for (const auto& e : all[event::replication_refused].entries)
       add_incident(kind::replication_refused, e, "Replication refuses messages of another server");
     for (const auto& e : all[event::duplicate_server].entries)

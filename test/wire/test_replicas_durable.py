@@ -93,7 +93,8 @@ class Durable(ReplicaCase):
         node.cluster = ""
         node.start()
         self.a.create("S", subjects=["s.>"])
-        self.send_orders("S")
+        for headers in (None, header(Nats_Msg_Id="order-1"), None):
+            self.a.publish("s.a", "job", headers)
         self.a.api("STREAM.MSG.DELETE.S", {"seq": 2, "no_erase": True})
         node.stop()
         (path,) = pathlib.Path(node.store).rglob("1.seg")

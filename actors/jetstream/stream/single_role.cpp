@@ -9,13 +9,11 @@
 namespace troupe::jetstream {
 namespace {
 
-/// Damage to a removed message loses no message, so only this shows it.
+/// A damaged record does not tell whether it had an id, nor its time.
 bool may_lack_ids(const storage::stream_store& store) {
   const auto is_damaged = [](const auto& in) { return in->is_damaged; };
   return store.ids().has_losses() || !store.index().suspects.empty()
-         || (store.recovery().lost.empty()
-             && std::ranges::any_of(store.index().segments, is_damaged)
-             && !store.ids().ledger().between({}, storage::format::max_sequence, 1).empty());
+         || std::ranges::any_of(store.index().segments, is_damaged);
 }
 
 void record_lost_ids(const stream_setup& stream) {
