@@ -190,7 +190,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: A stream has lost the ids of removed messages"
+          summary: "{{ $labels.instance }}: A stream may lack message ids"
           runbook_url: docs/troubleshooting.md#ids_lost
       - alert: TroupeReplicaDamaged
         expr: troupe_problems{kind="replica_damaged"} > 0

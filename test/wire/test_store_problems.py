@@ -55,6 +55,7 @@ class Losses(StoreCase):
         self.assertEqual((found["severity"], found["account"], found["stream"]), ("critical", "$G", "S"))
         self.assertEqual(found["reason"], f"damage on the disk has cost 1 message (sequence 8); the report is {folder}/lost")
         self.assertEqual(metric(server, "troupe_stream_lost_messages", stream="S"), 1)
+        self.problem(server, "ids_lost")
         status = run_binary("status", f"127.0.0.1:{server.monitor_port}")
         self.assertEqual(status.returncode, 3)
         self.assertIn('Stream "S" has lost messages', status.stdout.decode())
