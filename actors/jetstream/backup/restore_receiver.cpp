@@ -14,11 +14,11 @@ public:
   explicit restore_receiver(restore_job& job)
       : job_(job), limits_(job), restore_(job, limits_.rules()) {}
 
-  result<void> run(transfer_channel& channel) {
+  result<void> run(blocking_bus& bus, bus_inbox& chunks) {
     // After a fault the remaining chunks are dropped: clients read the error in the last answer.
     result<void> state;
     while (true) {
-      auto chunk = channel.receive();
+      auto chunk = job_.of.receive(bus, chunks);
       if (!chunk) return state ? chunk.error() : state;
       if (chunk->reply.empty())
         return error{errc::malformed, "each chunk requires a reply subject"};
@@ -51,11 +51,12 @@ private:
 void receive_restore(restore_job& job) {
   const transfer& of = job.of;
   log::info("Starting restore for stream {}", of.label());
-  const std::string subject = "$JS.SNAPSHOT.RESTORE." + of.stream + '.' + nuid().next();
-  transfer_channel channel(of, subject);
+  const std::string subject = of.new_subject("RESTORE");
+  node_bus bus = of.open_bus();
+  const node_bus::inbox_ptr chunks = bus.listen(subject);
   of.advise("STREAM.RESTORE_CREATE", "restore_create", [](json_writer&) {});
   of.front->respond(of.request, restore_response(subject));
-  const result<void> done = restore_receiver(job).run(channel);
+  const result<void> done = restore_receiver(job).run(bus, *chunks);
   if (!done && !job.failure)
     job.failure = make_api_error(api_errc::stream_restore, done.error().context);
 }

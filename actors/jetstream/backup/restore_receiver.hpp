@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "actors/jetstream/backup/transfer_channel.hpp"
+#include "actors/jetstream/backup/transfer.hpp"
 #include "actors/jetstream/manager/manager_parts.hpp"
 
 namespace troupe::jetstream {

@@ -30,8 +30,7 @@ public:
   snapshot_sender(caf::actor_system& system, const stream_handle& stream,
                   const snapshot_request& asked, const transfer& of)
       : system_(system), stream_(stream), asked_(asked), of_(of),
-        acks_("$JS.SNAPSHOT.ACK." + of.stream + '.' + nuid().next() + '.'),
-        channel_(of, acks_ + '>') {}
+        acks_(of.new_subject("ACK") + '.'), bus_(of.open_bus()), acked_(bus_.listen(acks_ + '>')) {}
 
   result<stream_info> begin() {
     stream_info info;
@@ -65,7 +64,7 @@ public:
   }
 
   result<void> send_all() {
-    channel_.await_interest(asked_.deliver_subject);
+    of_.await_interest(bus_, asked_.deliver_subject);
     while (!places_.empty()) {
       if (auto ok = append(places_.front()); !ok) return ok;
       places_.pop_front();
@@ -181,7 +180,7 @@ private:
     std::size_t at = 0;
     for (; packed_.size() - at >= size; at += size) {
       if (++chunks_ > asked_.window_size / asked_.chunk_size)
-        if (const auto ack = channel_.receive(); !ack) return ack.error();
+        if (const auto ack = of_.receive(bus_, *acked_); !ack) return ack.error();
       of_.publish(asked_.deliver_subject,
                   acks_ + std::to_string(size) + '.' + std::to_string(chunks_), {},
                   packed_.substr(at, size));
@@ -195,7 +194,8 @@ private:
   const snapshot_request& asked_;
   const transfer& of_;
   std::string acks_; // the prefix of the chunks' reply subjects
-  transfer_channel channel_;
+  node_bus bus_;
+  const node_bus::inbox_ptr acked_;
   const std::shared_ptr<void> running_ = std::make_shared<char>();
   stream_seq next_{}, last_{}, listed_{};
   storage::gap_writer gaps_;

@@ -6,7 +6,7 @@
 
 #include <caf/actor_system.hpp>
 
-#include "actors/jetstream/backup/transfer_channel.hpp"
+#include "actors/jetstream/backup/transfer.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 
