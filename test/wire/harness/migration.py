@@ -30,16 +30,23 @@ def as_user(name: str) -> dict[str, str]:
 class MigrationCase(ReplicaCase):
     """`self.go` has nats-server's nodes, `self.cluster` Troupe's, and `self.a` is a client of Troupe."""
 
+    size = 3  # of Troupe's cluster
+
+    def before_start(self) -> None:
+        """Both clusters are planned."""
+
     def begin(self, config: str = MIGRATING, go_binary: str | None = None) -> list[Node]:
         binary = go_binary or recent_go_server() or self.skipTest("no recent Go server")
         self.go = JetStreamCluster(self.folder(), [PLAIN] * 3)
         self.addCleanup(self.go.kill)
         for node in self.go.nodes:
             node.name, node.binary = "go" + node.name, binary
-            node.start()
-        nodes = self.plan([config] * 3)
+        nodes = self.plan([config] * self.size)
         for node in nodes:
             node.routes += self.go.nodes
+        self.before_start()
+        for node in self.go.nodes:
+            node.start()
         self.cluster.start()
         wait_until(lambda: all(node.meta().get("leader") and not node.trouble() for node in self.go.nodes), "Go's cluster", 60)
         for node in nodes:
