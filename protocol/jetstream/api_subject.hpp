@@ -56,6 +56,8 @@ enum class api_call : uint8_t {
   account_purge = 35,
   account_stream_move = 36,
   account_stream_cancel_move = 37,
+  // Of `troupe redrive` alone.
+  stream_redrive = 38,
 };
 
 struct api_subject {

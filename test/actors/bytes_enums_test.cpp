@@ -60,7 +60,7 @@ TEST_CASE("bytes: the enumerators of JetStream are as recorded", "[bytes]") {
       consumer_info, consumer_delete, consumer_pause, consumer_unpin, consumer_reset, consumer_next,
       consumer_leader_stepdown, consumer_peer_remove, consumer_peer_evacuate, meta_leader_stepdown,
       meta_rescue, server_remove, server_evacuate, account_purge, account_stream_move,
-      account_stream_cancel_move);
+      account_stream_cancel_move, stream_redrive);
   CHECK_ENUMERATORS(r, call_outcome, done, again, unknown);
   CHECK_ENUMERATORS(r, node_role, member, draining, removed, lost);
   CHECK_ENUMERATORS(r, change_kind, scaling, move);

@@ -20,7 +20,8 @@ enum class message_origin : uint8_t {
   mirror,
   source,
   schedule,
-  marker, // of a subject whose last message has expired
+  marker,  // of a subject whose last message has expired
+  redrive, // the job of a dead letter: its subject is final, and its id is no duplicate
 };
 
 class incoming_message {
