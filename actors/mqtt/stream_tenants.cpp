@@ -137,7 +137,7 @@ public:
 
 private:
   void on_pub_ack(const routing::message& m) {
-    const api_answer ack{json_value::read(reader_, body_of(m))};
+    const api_response ack(reader_, body_of(m));
     if (ack.is_transient() || (ack.is_ok() && ack["domain"].text() != port_.s.setup.facts.domain))
       return;
     if (!ack.is_ok()) port_.report("retained", "a will is not retained: " + ack.why());

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "http/render.hpp"
-#include "http/status/json_path.hpp"
 #include "http/status/problem.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/json/value.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe::http {
@@ -30,19 +30,19 @@ namespace {
 
 using text_rows = std::vector<std::vector<std::string>>;
 
-std::string printable_at(json_element in, std::string_view path) {
-  return printable(text_at(in, path));
+std::string printable_at(json_value in, std::string_view path) {
+  return printable(in.at(path).text());
 }
 
 std::string whole_text(double n) { return fmt::format("{:.0f}", n); }
-std::string whole_at(json_element in, std::string_view path) {
-  return whole_text(number_at(in, path));
+std::string whole_at(json_value in, std::string_view path) {
+  return whole_text(in.at(path).amount());
 }
-std::string count_at(json_element in, std::string_view path, std::string_view noun) {
-  return format_count(static_cast<uint64_t>(std::clamp(number_at(in, path), 0.0, 1e19)), noun);
+std::string count_at(json_value in, std::string_view path, std::string_view noun) {
+  return format_count(static_cast<uint64_t>(in.at(path).amount()), noun);
 }
-std::string bytes_at(json_element in, std::string_view path) {
-  return format_bytes(number_at(in, path));
+std::string bytes_at(json_value in, std::string_view path) {
+  return format_bytes(in.at(path).amount());
 }
 
 /// The first row is the head; without another there is no table.
@@ -64,29 +64,29 @@ std::string text_table(const text_rows& rows) {
   return out;
 }
 
-std::string headline_text(json_element s) {
-  const bool leaving = s["lame_duck"].is_bool() && s["lame_duck"].get_bool().value_unsafe();
+std::string headline_text(json_value s) {
+  const bool leaving = s["lame_duck"].flag();
   return fmt::format("{}: {}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
                      printable_at(s, "/status"), leaving ? ", in lame duck mode" : "",
                      printable_at(s, "/version"), printable_at(s, "/uptime"));
 }
 
-std::string level_text(json_element js) {
-  if (number_at(js, "/releases/level") == 0) return {};
+std::string level_text(json_value js) {
+  if (js.at("/releases/level").amount() == 0) return {};
   const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/releases/level"));
-  if (number_at(js, "/releases/upgrade/level") == 0) return level + '\n';
+  if (js.at("/releases/upgrade/level").amount() == 0) return level + '\n';
   const std::string obstacle = printable_at(js, "/releases/upgrade/obstacle");
   if (!obstacle.empty()) return level + "; an upgrade is under way: " + obstacle + '\n';
   return fmt::format("{}; `troupe cluster upgrade` raises it to {}\n", level,
                      whole_at(js, "/releases/upgrade/level"));
 }
 
-std::string jetstream_text(json_element js) {
+std::string jetstream_text(json_value js) {
   std::string out = fmt::format(
       "JetStream  {}, {}, files {} of {}, memory {} of {}\n", count_at(js, "/streams", "stream"),
       count_at(js, "/consumers", "consumer"), bytes_at(js, "/storage"),
       bytes_at(js, "/max_storage"), bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
-  if (number_at(js, "/cluster/servers") > 0) {
+  if (js.at("/cluster/servers").amount() > 0) {
     const std::string leader = printable_at(js, "/cluster/meta_leader");
     out +=
         fmt::format("Replicas   on {}, {} down; {}\n", count_at(js, "/cluster/servers", "server"),
@@ -101,13 +101,13 @@ std::string jetstream_text(json_element js) {
          + (time.empty() ? "" : "; a sync takes " + time) + '\n';
 }
 
-std::string figures_text(json_element s) {
+std::string figures_text(json_value s) {
   std::string out = fmt::format(
       "\nClients    {}, {}, {}\nProcess    {:.1f}% of a core, {}, {} of {} descriptors\n",
       count_at(s, "/connections", "connection"), count_at(s, "/subscriptions", "subscription"),
-      count_at(s, "/slow_consumers", "slow consumer"), number_at(s, "/cpu"), bytes_at(s, "/mem"),
+      count_at(s, "/slow_consumers", "slow consumer"), s.at("/cpu").amount(), bytes_at(s, "/mem"),
       whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
-  if (json_element js; s["jetstream"].get(js) == simdjson::SUCCESS) out += jetstream_text(js);
+  if (const json_value js = s["jetstream"]; js.exists()) out += jetstream_text(js);
   return out
          + fmt::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
                        bytes_at(s, "/in_bytes"), count_at(s, "/out_msgs", "message"),
@@ -115,32 +115,32 @@ std::string figures_text(json_element s) {
 }
 
 /// "login_failed: 2, link_down: 1", and their sum.
-std::pair<std::string, double> counted_problems(json_element s) {
+std::pair<std::string, double> counted_problems(json_value s) {
   std::string text;
   double total = 0;
   for (const problem_kind_info& kind : problem_kinds) {
-    const double n = number_at(s, "/problem_counts/" + std::string(kind.name));
+    const double n = s.at("/problem_counts/" + std::string(kind.name)).amount();
     if (n > 0) text += fmt::format("{}{}: {:.0f}", text.empty() ? "" : ", ", kind.name, n);
     total += n;
   }
   return {text, total};
 }
 
-std::string problems_text(json_element s, bool brief) {
+std::string problems_text(json_value s, bool brief) {
   constexpr size_t brief_max = 5;
-  auto listed = list_at(s, "/problems");
+  auto listed = s.at("/problems").items();
   if (brief && listed.size() > brief_max) listed.resize(brief_max);
   std::string out;
-  for (const json_element p : listed) {
+  for (const json_value p : listed) {
     if (!brief || out.empty()) out += '\n';
     out += fmt::format("{:10} {}\n", printable_at(p, "/severity"), printable_at(p, "/title"));
     if (brief) continue;
     out +=
         fmt::format("  since    {} ({} ago)", printable_at(p, "/since"), printable_at(p, "/age"));
-    if (number_at(p, "/count") > 0)
+    if (p.at("/count").amount() > 0)
       out += fmt::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"));
-    if (!text_at(p, "/account").empty()) out += "\n  account  " + printable_at(p, "/account");
-    if (number_at(p, "/cid") > 0) out += "\n  cid      " + whole_at(p, "/cid");
+    if (!p.at("/account").text().empty()) out += "\n  account  " + printable_at(p, "/account");
+    if (p.at("/cid").amount() > 0) out += "\n  cid      " + whole_at(p, "/cid");
     out += fmt::format("\n  why      {}\n  do       {}\n", printable_at(p, "/reason"),
                        printable_at(p, "/advice"));
   }
@@ -148,9 +148,9 @@ std::string problems_text(json_element s, bool brief) {
   return more > 0 ? out + fmt::format("and {:.0f} more\n", more) : out;
 }
 
-std::string peers_text(json_element s) {
+std::string peers_text(json_value s) {
   text_rows rows{{"PEER", "STATUS", "CONNS", "SUBS", "MSGS IN", "MSGS OUT", "MEMORY", "PROBLEMS"}};
-  for (const json_element p : list_at(s, "/peers")) {
+  for (const json_value p : s.at("/peers").items()) {
     rows.push_back({printable_at(p, "/server_name"), printable_at(p, "/status"),
                     whole_at(p, "/connections"), whole_at(p, "/subscriptions"),
                     whole_at(p, "/in_msgs"), whole_at(p, "/out_msgs"), bytes_at(p, "/mem"),
@@ -160,27 +160,27 @@ std::string peers_text(json_element s) {
   return text_table(rows);
 }
 
-std::string links_text(json_element s) {
+std::string links_text(json_value s) {
   text_rows rows{{"LINK", "PEER", "ACCOUNT", "STATE", "RTT", "PENDING", "LOST", "LAST ERROR"}};
-  for (const json_element l : list_at(s, "/links"))
+  for (const json_value l : s.at("/links").items())
     rows.push_back({printable_at(l, "/kind"), printable_at(l, "/peer"), printable_at(l, "/account"),
                     printable_at(l, "/state"), printable_at(l, "/rtt"),
                     bytes_at(l, "/pending_bytes"), whole_at(l, "/losses"),
-                    text_at(l, "/state") == "up" ? "" : printable_at(l, "/last_error")});
+                    l.at("/state").text() == "up" ? "" : printable_at(l, "/last_error")});
   return text_table(rows);
 }
 
-double rate_at(json_element before, json_element now, std::string_view path, double seconds) {
-  return std::max(number_at(now, path) - number_at(before, path), 0.0) / seconds;
+double rate_at(json_value before, json_value now, std::string_view path, double seconds) {
+  return std::max(now.at(path).amount() - before.at(path).amount(), 0.0) / seconds;
 }
 
-std::string connections_text(json_element before, json_element now, double seconds) {
-  std::map<double, json_element> earlier;
-  for (const json_element c : list_at(before, "/connections"))
-    earlier.emplace(number_at(c, "/cid"), c);
+std::string connections_text(json_value before, json_value now, double seconds) {
+  std::map<double, json_value> earlier;
+  for (const json_value c : before.at("/connections").items())
+    earlier.emplace(c.at("/cid").amount(), c);
   text_rows rows{{"CID", "ADDRESS", "SUBS", "PENDING", "IN/S", "OUT/S", "ACCOUNT", "USER", "NAME"}};
-  for (const json_element c : list_at(now, "/connections")) {
-    const auto was = earlier.find(number_at(c, "/cid"));
+  for (const json_value c : now.at("/connections").items()) {
+    const auto was = earlier.find(c.at("/cid").amount());
     const auto rate = [&](const char* path) {
       return was == earlier.end() ? "-" : whole_text(rate_at(was->second, c, path, seconds));
     };
@@ -201,28 +201,30 @@ troupe::error no_status_page() {
 
 result<status_report> report_status(std::string_view statusz) {
   json_reader reader;
-  const auto s = reader.read(statusz);
-  if (!s || !(*s)["problems"].is_array()) return no_status_page();
-  return status_report{headline_text(*s) + problems_text(*s, false) + figures_text(*s)
-                           + peers_text(*s) + links_text(*s),
-                       simdjson::minify(*s), text_at(*s, "/status") == "critical"};
+  const auto s = json_value::read(reader, statusz);
+  if (!s["problems"].is_array()) return no_status_page();
+  return status_report{headline_text(s) + problems_text(s, false) + figures_text(s) + peers_text(s)
+                           + links_text(s),
+                       s.json(), s.at("/status").text() == "critical"};
 }
 
 result<status_report> report_top(const top_sample& before, const top_sample& now) {
   std::array<json_reader, 4> readers;
-  const auto old = readers[0].read(before.statusz), s = readers[1].read(now.statusz);
-  const auto old_clients = readers[2].read(before.connz), clients = readers[3].read(now.connz);
-  if (!old || !s || !old_clients || !clients || !(*s)["problems"].is_array())
+  const auto old = json_value::read(readers[0], before.statusz),
+             s = json_value::read(readers[1], now.statusz);
+  const auto old_clients = json_value::read(readers[2], before.connz),
+             clients = json_value::read(readers[3], now.connz);
+  if (!old.exists() || !old_clients.exists() || !clients.exists() || !s["problems"].is_array())
     return no_status_page();
   const double seconds = std::max(now.seconds - before.seconds, 0.001);
-  const auto rate = [&](const std::string& name) { return rate_at(*old, *s, "/" + name, seconds); };
+  const auto rate = [&](const std::string& name) { return rate_at(old, s, "/" + name, seconds); };
   status_report out;
-  out.critical = text_at(*s, "/status") == "critical";
-  out.text = headline_text(*s) + problems_text(*s, true) + figures_text(*s)
+  out.critical = s.at("/status").text() == "critical";
+  out.text = headline_text(s) + problems_text(s, true) + figures_text(s)
              + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
                            rate("in_msgs"), format_bytes(rate("in_bytes")), rate("out_msgs"),
                            format_bytes(rate("out_bytes")))
-             + peers_text(*s) + connections_text(*old_clients, *clients, seconds);
+             + peers_text(s) + connections_text(old_clients, clients, seconds);
   json_writer w(out.json);
   w.begin_object();
   w.key("rates");
@@ -231,9 +233,9 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
     w.member(name, rate(name));
   w.end_object();
   w.key("statusz");
-  w.raw(simdjson::minify(*s));
+  w.raw(s.json());
   w.key("connz");
-  w.raw(simdjson::minify(*clients));
+  w.raw(clients.json());
   w.end_object();
   return out;
 }

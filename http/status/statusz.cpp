@@ -6,7 +6,7 @@
 
 #include "config/version.hpp"
 #include "http/render.hpp"
-#include "http/status/json_path.hpp"
+#include "protocol/json/value.hpp"
 
 namespace troupe::http {
 namespace {
@@ -226,26 +226,26 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
       {"mem", "mem"},
       {"cpu", "cpu"}};
   json_reader reader;
-  const auto root = reader.read(answer);
-  const bool is_statusz = root && !text_at(*root, "/data/status").empty();
-  if (!is_statusz && (!root || text_at(*root, "/statsz/start").empty()))
+  const auto root = json_value::read(reader, answer);
+  const bool is_statusz = !root.at("/data/status").text().empty();
+  if (!is_statusz && root.at("/statsz/start").text().empty())
     return w.member("status", "no answer");
   const std::string prefix = is_statusz ? "/data/" : "/statsz/";
   for (const auto& [name, in_statsz] : figures)
-    w.member(name, number_at(*root, prefix + (is_statusz ? name : in_statsz)));
+    w.member(name, root.at(prefix + (is_statusz ? name : in_statsz)).amount());
   if (!is_statusz) return w.member("status", "up");
-  w.member_if("release", text_at(*root, "/data/version"));
-  if (const std::vector<json_element> routes = list_at(*root, "/data/routes"); !routes.empty()) {
+  w.member_if("release", root.at("/data/version").text());
+  if (const std::vector<json_value> routes = root.at("/data/routes").items(); !routes.empty()) {
     w.key("routes");
     w.begin_array();
-    for (const json_element peer : routes)
-      w.value(text_at(peer, ""));
+    for (const json_value peer : routes)
+      w.value(peer.text());
     w.end_array();
   }
   problem_counts counts{};
   for (size_t i = 0; i < counts.size(); ++i)
     counts[i] = static_cast<uint64_t>(
-        number_at(*root, "/data/problem_counts/" + std::string(problem_kinds[i].name)));
+        root.at("/data/problem_counts/" + std::string(problem_kinds[i].name)).amount());
   write_problem_counts(w, counts);
 }
 

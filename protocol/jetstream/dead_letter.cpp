@@ -2,7 +2,7 @@
 
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/api_time.hpp"
-#include "protocol/json/reader.hpp"
+#include "protocol/jetstream/client/api_response.hpp"
 
 namespace troupe {
 namespace {
@@ -55,15 +55,10 @@ std::optional<publish_verdict> read_publish_answer(std::string_view headers,
   if (const auto status = parse_header_status(headers); status && status->code == 503)
     return publish_verdict{false, "no stream takes that subject, or it has no leader"};
   if (body.size() > longest_publish_answer) return std::nullopt;
-  json_reader reader;
-  const auto root = reader.read(body);
-  if (!root) return std::nullopt;
-  std::string_view text;
-  if (root->at_pointer("/error/description").get(text) == simdjson::SUCCESS)
-    return publish_verdict{false, std::string(text)};
-  std::uint64_t sequence = 0;
-  if (root->at_pointer("/stream").get(text) != simdjson::SUCCESS
-      || root->at_pointer("/seq").get(sequence) != simdjson::SUCCESS)
+  const api_response answer(body);
+  if (const auto& why = answer.refusal(); why && !why->description.empty())
+    return publish_verdict{false, why->description};
+  if (!answer.is_ok() || !answer["stream"].is_text() || !answer["seq"].is_number())
     return std::nullopt;
   return publish_verdict{true, {}};
 }

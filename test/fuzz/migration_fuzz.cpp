@@ -49,14 +49,17 @@ void check_consumer(const moved_consumer& consumer, ack_policy policy) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   if (const auto stream = read_foreign_stream(bytes)) check_stream(*stream);
-  if (const auto page = read_foreign_consumers(bytes))
-    for (const foreign_consumer& one : page->items)
+  const page_source one_page = [bytes](std::uint64_t offset) {
+    return std::string(offset == 0 ? bytes : "");
+  };
+  if (const auto all = read_foreign_consumers(one_page))
+    for (const foreign_consumer& one : *all)
       check_consumer({one.name, {}, 0, one.summary, {}}, one.config.ack);
   if (const auto message = read_foreign_message(bytes)) require(message->sequence > 0);
-  static_cast<void>(read_foreign_names(bytes));
+  static_cast<void>(all_listed_names(one_page));
   static_cast<void>(read_foreign_server(bytes));
   static_cast<void>(read_foreign_accounts(bytes));
-  static_cast<void>(read_refused_last(bytes));
+  static_cast<void>(api_response(bytes).actual_last_sequence());
   if (const auto order = decode_fields<copy_order>(bytes))
     for (const moved_consumer& one : order->consumers)
       check_consumer(one, ack_policy::explicit_acks);

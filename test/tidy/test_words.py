@@ -14,6 +14,7 @@ HOSTS = re.compile("|".join([
     "deb" + r"\.debian\.", "proxy" + r"\.golang\.", "maven" + r"\.org", "maven" + r"\.apache\.",
 ]), re.I)
 LATER = re.compile(r"\b(TO" + r"DO|FIX" + r"ME|XX" + r"X|HA" + r"CK)\b")
+API_ERROR = re.compile(r'"/error|\["error"\]|"err_code|description\.(find|starts_with|ends_with)\(|description [=!]= "')
 
 
 def lines_with(pattern):
@@ -32,6 +33,10 @@ class Words(Rules):
 
     def test_no_registry_hosts(self):
         self.none(lines_with(HOSTS), "name packages, not where they come from")
+
+    def test_no_actor_parses_an_api_error(self):
+        self.none([line for line in lines_with(API_ERROR) if line.startswith("actors/")],
+                  "ask protocol/jetstream/client/api_response.hpp")
 
     def test_no_notes_to_self(self):
         self.none(lines_with(LATER), "do it, or write an issue")

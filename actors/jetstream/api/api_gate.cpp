@@ -17,6 +17,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/advisory.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
+#include "protocol/jetstream/client/api_response.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/json/syntax.hpp"
@@ -37,11 +38,6 @@ constexpr std::array<std::string_view, 9> gate_filters{"$JS.API.*",
 constexpr std::string_view system_gate_filter = "$JS.API.>";
 constexpr std::string_view audit_subject = "$JS.EVENT.ADVISORY.API";
 constexpr std::size_t most_requesters = 4096;
-
-/// The error follows the type, which has no comma.
-bool is_error_response(std::string_view response) {
-  return response.substr(response.find(',') + 1).starts_with(R"("error":)");
-}
 
 std::string forwarded_headers(const api_request& request, std::string_view cluster) {
   if (parse_api_subject(request.subject).call != api_call::stream_info

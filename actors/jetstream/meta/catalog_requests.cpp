@@ -291,11 +291,9 @@ void catalog_requests::list(const routed_ptr& r) {
   // Clients look a stream up by a subject, which only one side can have.
   if (!foreign_->is_on() || router_.has_stream_for(r->account(), asked.subject))
     return list_with(r, asked, {});
-  foreign_->names(r, asked.subject,
-                  [this, r, asked](std::vector<std::string> foreign) {
-                    list_with(r, asked, std::move(foreign));
-                  },
-                  {});
+  foreign_->names(r, asked.subject, [this, r, asked](std::vector<std::string> foreign) {
+    list_with(r, asked, std::move(foreign));
+  });
 }
 
 void catalog_requests::list_with(const routed_ptr& r, const stream_list_request& asked,

@@ -29,10 +29,9 @@ public:
   virtual bool is_on() const = 0;
   /// For a call that names a stream. Calls `here` if this cluster is to serve it.
   virtual void serve(const routed_ptr& r, const std::function<void()>& here) = 0;
-  /// Calls `then` with `found` and the streams that match, or answers the request with an error.
+  /// Calls `then` with the streams that match, or answers the request with an error.
   virtual void names(const routed_ptr& r, const std::string& subject,
-                     std::function<void(std::vector<std::string>)> then,
-                     std::vector<std::string> found) = 0;
+                     std::function<void(std::vector<std::string>)> then) = 0;
   virtual void infos(const routed_ptr& r, const std::vector<std::string>& names,
                      std::function<void(stream_infos)> then) = 0;
 };

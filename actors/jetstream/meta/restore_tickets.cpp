@@ -6,27 +6,15 @@
 
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
-#include "protocol/json/reader.hpp"
+#include "protocol/jetstream/client/api_response.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
 /// A lack of servers is none: the adoption adds the replicas once they are back.
 std::optional<api_error> refusal_of_renewal(std::string_view response) {
-  json_reader reader;
-  const auto root = reader.read(response);
-  const auto get = [&root](std::string_view pointer, auto& into) {
-    return root && root->at_pointer(pointer).get(into) == simdjson::SUCCESS;
-  };
-  std::uint64_t code = 0, number = 0;
-  std::string_view text;
-  if (!get("/error/code", code) || !get("/error/err_code", number)
-      || !get("/error/description", text))
-    return std::nullopt;
-  api_error why{static_cast<std::uint16_t>(code), static_cast<std::uint16_t>(number),
-                std::string(text)};
-  if (is(why, api_errc::cluster_no_peers)) return std::nullopt;
-  return why;
+  const api_response answer(response);
+  return answer.is(api_errc::cluster_no_peers) ? std::nullopt : answer.refusal();
 }
 
 } // namespace

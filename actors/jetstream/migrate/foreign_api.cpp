@@ -4,21 +4,31 @@
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <utility>
+
+#include "actors/reactor/machine_port.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds foreign_patience{5};
+constexpr std::chrono::milliseconds foreign_retry_pause{100};
 /// nats-server drops its whole queue of calls at 10,000.
 constexpr std::size_t pauses_at_once = 256;
 
 template <class T>
-result<T> read_foreign(const result<std::string>& answer, result<T> (*read)(std::string_view)) {
-  result<T> out = answer ? read(*answer) : answer.error();
+result<T> of_nats_server(result<T> out) {
   if (out) return out;
   return error{out.error().code, "nats-server: " + out.error().context};
+}
+
+template <class T>
+result<T> read_foreign(const result<std::string>& answer, result<T> (*read)(std::string_view)) {
+  return of_nats_server<T>(answer ? read(*answer) : answer.error());
+}
+
+result<void> foreign_outcome(const result<std::string>& answer) {
+  return of_nats_server<void>(answer ? api_response(*answer).outcome() : answer.error());
 }
 
 } // namespace
@@ -27,51 +37,43 @@ foreign_api::foreign_api(thread_port& port, const std::string& account)
     : port_(port), headers_(foreign_call_headers(account, port.identity().server_name,
                                                  port.identity().cluster)) {}
 
-bus_request foreign_api::request(const std::string& call, std::string body) const {
-  return {port_.identity().system_account, "$JS.API." + call, headers_, std::move(body)};
+bus_request foreign_api::request(const api_query& query) const {
+  return {port_.identity().system_account, query.subject(), headers_, query.body};
 }
 
-result<std::string> foreign_api::ask(const std::string& call, const std::string& body) {
-  auto answer = port_.ask(request(call, body), foreign_patience);
-  if (answer || answer.error().code != errc::io_failed) return answer;
-  return port_.ask(request(call, body), foreign_patience);
-}
-
-template <class T>
-result<std::vector<T>> foreign_api::all_pages(const std::string& call,
-                                              result<foreign_page<T>> (*read)(std::string_view)) {
-  std::vector<T> all;
-  for (;;) {
-    auto page = read_foreign(ask(call, fmt::format(R"({{"offset":{}}})", all.size())), read);
-    if (!page) return page.error();
-    std::ranges::move(page->items, std::back_inserter(all));
-    if (page->items.empty() || all.size() >= page->total) return all;
-  }
+result<std::string> foreign_api::ask(const api_query& query) {
+  const auto send = [&] { return port_.ask(request(query), foreign_patience); };
+  const auto wait = [this, until = steady_now() + foreign_patience] {
+    port_.pause(foreign_retry_pause);
+    return !port_.is_stopping() && steady_now() < until;
+  };
+  return call_api(query, {send, wait});
 }
 
 result<std::vector<std::string>> foreign_api::names() {
-  return all_pages("STREAM.NAMES", read_foreign_names);
+  return of_nats_server(
+      all_listed_names([this](std::uint64_t offset) { return ask(stream_names_query(offset)); }));
 }
 
 result<foreign_stream> foreign_api::info(const std::string& stream, bool with_deleted) {
-  return read_foreign(
-      ask("STREAM.INFO." + stream, with_deleted ? R"({"deleted_details":true})" : ""),
-      read_foreign_stream);
+  return read_foreign(ask(stream_info_query(stream, with_deleted)), read_foreign_stream);
 }
 
 result<std::vector<foreign_consumer>> foreign_api::consumers(const std::string& stream) {
-  auto all = all_pages("CONSUMER.LIST." + stream, read_foreign_consumers);
+  auto all = of_nats_server(read_foreign_consumers(
+      [&](std::uint64_t offset) { return ask(consumer_list_query(stream, offset)); }));
   if (all) std::erase_if(*all, [](const foreign_consumer& one) { return one.config.direct; });
   return all;
 }
 
 result<void> foreign_api::update(const stream_config& config) {
-  return read_foreign(ask("STREAM.UPDATE." + config.name, to_json(config)), read_foreign_success);
+  return foreign_outcome(ask(stream_update_query(config)));
 }
 
 result<void> foreign_api::await_proposals(const std::string& stream) {
-  return read_foreign(ask("STREAM.MSG.DELETE." + stream, R"({"seq":0,"no_erase":true})"),
-                      read_vain_deletion);
+  const auto answer = ask(message_delete_query(stream, 0));
+  if (answer && api_response(*answer).found_nothing_to_delete()) return {};
+  return foreign_outcome(answer);
 }
 
 result<void> foreign_api::pause(const std::string& stream, std::span<const pause_change> changes) {
@@ -79,13 +81,10 @@ result<void> foreign_api::pause(const std::string& stream, std::span<const pause
   while (!changes.empty()) {
     std::vector<bus_request> calls;
     for (const pause_change& one : changes.first(std::min(changes.size(), pauses_at_once)))
-      calls.push_back(request(
-          "CONSUMER.PAUSE." + stream + '.' + one.consumer,
-          one.until ? fmt::format(R"({{"pause_until":"{}"}})", to_text(*one.until)) : "{}"));
+      calls.push_back(request(consumer_pause_query(stream, one.consumer, one.until)));
     changes = changes.subspan(calls.size());
     for (const auto& answer : port_.ask_all(std::move(calls), foreign_patience))
-      if (auto done = read_foreign(answer, read_foreign_success);
-          !done && done.error().code != errc::not_found)
+      if (auto done = foreign_outcome(answer); !done && done.error().code != errc::not_found)
         outcome = std::move(done);
   }
   return outcome;
@@ -95,8 +94,7 @@ std::vector<result<foreign_message>>
 foreign_api::next_messages(const std::string& stream, std::span<const std::uint64_t> sequences) {
   std::vector<bus_request> calls;
   for (const std::uint64_t sequence : sequences)
-    calls.push_back(request("STREAM.MSG.GET." + stream,
-                            fmt::format(R"({{"seq":{},"next_by_subj":">"}})", sequence)));
+    calls.push_back(request(next_message_query(stream, sequence, ">")));
   std::vector<result<foreign_message>> out;
   for (const auto& answer : port_.ask_all(std::move(calls), foreign_patience))
     out.push_back(read_foreign(answer, read_foreign_message));
@@ -107,8 +105,7 @@ result<void> foreign_api::begin_snapshot(const std::string& stream,
                                          const std::string& deliver_subject) {
   const std::string body =
       fmt::format(R"({{"deliver_subject":"{}","no_consumers":true}})", deliver_subject);
-  return read_foreign(port_.ask(request("STREAM.SNAPSHOT." + stream, body), foreign_patience),
-                      read_foreign_success);
+  return foreign_outcome(ask({"STREAM.SNAPSHOT." + stream, body, after_silence::fail}));
 }
 
 } // namespace troupe::jetstream

@@ -10,6 +10,7 @@
 
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "actors/jetstream/migrate/thread_port.hpp"
+#include "protocol/jetstream/client/api_query.hpp"
 
 namespace troupe::jetstream {
 
@@ -38,12 +39,8 @@ public:
   result<void> begin_snapshot(const std::string& stream, const std::string& deliver_subject);
 
 private:
-  bus_request request(const std::string& call, std::string body) const;
-  /// Repeats it once after silence, which is nats-server's answer during an election.
-  result<std::string> ask(const std::string& call, const std::string& body);
-  template <class T>
-  result<std::vector<T>> all_pages(const std::string& call,
-                                   result<foreign_page<T>> (*read)(std::string_view));
+  bus_request request(const api_query& query) const;
+  result<std::string> ask(const api_query& query);
 
   thread_port& port_;
   const std::string headers_;

@@ -1,106 +1,62 @@
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "protocol/base64.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
-#include "protocol/jetstream/api_error.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/value_text.hpp"
-#include "protocol/json/reader.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-using json_element = simdjson::dom::element;
-
 /// As in a restore: sums of sequences and times cannot overflow.
 constexpr std::uint64_t highest_foreign_number = std::uint64_t{1} << 62;
 
-/// Zero or empty if it is missing.
-template <class T>
-T member_at(json_element of, std::string_view pointer) {
-  T out{};
-  return of.at_pointer(pointer).get(out) == simdjson::SUCCESS ? out : T{};
+std::uint64_t bounded_number(json_value of) {
+  return std::min(of.number(), highest_foreign_number);
 }
 
-std::string text_at(json_element of, std::string_view pointer) {
-  return std::string(member_at<std::string_view>(of, pointer));
-}
-
-std::uint64_t number_at(json_element of, std::string_view pointer) {
-  return std::min(member_at<std::uint64_t>(of, pointer), highest_foreign_number);
-}
-
-std::int64_t time_at(json_element of, std::string_view pointer) {
-  const auto time = parse_api_time(text_at(of, pointer));
+std::int64_t bounded_time(json_value of) {
+  const auto time = parse_api_time(of.text());
   return time ? std::clamp<std::int64_t>(time->unix_ns(), 0, highest_foreign_number) : 0;
 }
 
-bool has_member(json_element of, std::string_view pointer) {
-  return of.at_pointer(pointer).error() == simdjson::SUCCESS;
-}
-
-std::string json_at(json_element of, std::string_view pointer) {
-  json_element found;
-  return of.at_pointer(pointer).get(found) == simdjson::SUCCESS ? simdjson::minify(found) : "";
-}
-
-std::vector<json_element> list_at(json_element of, std::string_view pointer) {
-  std::vector<json_element> out;
-  simdjson::dom::array all;
-  if (of.at_pointer(pointer).get(all) == simdjson::SUCCESS)
-    for (const json_element one : all)
-      out.push_back(one);
-  return out;
-}
-
-result<json_element> read_foreign_answer(json_reader& reader, std::string_view json) {
-  auto root = reader.read(json);
-  if (!root) return error{errc::malformed, "the answer is no JSON: " + root.error().context};
-  if (!has_member(*root, "/error")) return root;
-  const auto code = static_cast<api_errc>(number_at(*root, "/error/err_code") & 0xffff);
-  const bool is_missing = code == api_errc::stream_not_found || code == api_errc::consumer_not_found
-                          || code == api_errc::no_message_found;
-  return error{is_missing ? errc::not_found : errc::unavailable,
-               text_at(*root, "/error/description")};
-}
-
-foreign_state state_of(json_element info) {
-  foreign_state out{number_at(info, "/state/messages"),
-                    number_at(info, "/state/bytes"),
-                    number_at(info, "/state/first_seq"),
-                    number_at(info, "/state/last_seq"),
-                    time_at(info, "/state/last_ts"),
+foreign_state state_of(json_value info) {
+  foreign_state out{bounded_number(info.at("/state/messages")),
+                    bounded_number(info.at("/state/bytes")),
+                    bounded_number(info.at("/state/first_seq")),
+                    bounded_number(info.at("/state/last_seq")),
+                    bounded_time(info.at("/state/last_ts")),
                     0,
                     {}};
   if (out.messages == 0) out.first = out.last + 1;
   const std::uint64_t range = out.last + 1 - std::min(out.first, out.last + 1);
   out.gaps = range - std::min(range, out.messages);
-  for (const json_element one : list_at(info, "/state/deleted"))
-    out.deleted.push_back(number_at(one, ""));
+  for (const json_value one : info.at("/state/deleted").items())
+    out.deleted.push_back(bounded_number(one));
   return out;
 }
 
-void add_origins(foreign_stream& to, json_element info) {
-  const auto is_idle = [](json_element origin) {
-    return member_at<std::int64_t>(origin, "/active") < 0 || has_member(origin, "/error");
+void add_origins(foreign_stream& to, json_value info) {
+  const auto is_idle = [](json_value origin) {
+    return origin["active"].signed_number() < 0 || refusal_in(origin);
   };
-  if (json_element mirror; info.at_pointer("/mirror").get(mirror) == simdjson::SUCCESS)
-    to.has_idle_origin = is_idle(mirror);
-  for (const json_element origin : list_at(info, "/sources")) {
+  if (info["mirror"].exists()) to.has_idle_origin = is_idle(info["mirror"]);
+  for (const json_value origin : info["sources"].items()) {
     to.has_idle_origin = to.has_idle_origin || is_idle(origin);
     stream_source source;
-    source.name = text_at(origin, "/name");
-    source.filter_subject = text_at(origin, "/filter_subject");
-    for (const json_element one : list_at(origin, "/subject_transforms"))
-      source.subject_transforms.push_back({text_at(one, "/src"), text_at(one, "/dest")});
-    if (has_member(origin, "/external")) source.external = {text_at(origin, "/external/api"), {}};
-    const std::uint64_t sequence = number_at(origin, "/seq");
+    source.name = origin["name"].text();
+    source.filter_subject = origin["filter_subject"].text();
+    for (const json_value one : origin["subject_transforms"].items())
+      source.subject_transforms.push_back(
+          {std::string(one["src"].text()), std::string(one["dest"].text())});
+    if (origin["external"].exists())
+      source.external = {std::string(origin.at("/external/api").text()), {}};
+    const std::uint64_t sequence = bounded_number(origin["seq"]);
     for (const stream_source& configured : to.config.sources) {
       source.consumer = configured.consumer; // the info does not show it
       if (to.tells_positions && source_key(source) == source_key(configured))
@@ -109,19 +65,20 @@ void add_origins(foreign_stream& to, json_element info) {
   }
 }
 
-result<foreign_consumer> consumer_of(json_element info) {
+result<foreign_consumer> consumer_of(json_value info) {
   foreign_consumer out;
-  out.name = text_at(info, "/name");
-  auto config = read_consumer_config(json_at(info, "/config"));
+  out.name = info["name"].text();
+  auto config = read_consumer_config(info["config"].json());
   if (!config)
     return error{errc::malformed, "consumer " + go_quote(out.name) + ": " + config.error().context};
   out.config = std::move(*config);
-  out.created = time_at(info, "/created");
-  out.summary = {
-      {number_at(info, "/delivered/consumer_seq"), number_at(info, "/delivered/stream_seq")},
-      {number_at(info, "/ack_floor/consumer_seq"), number_at(info, "/ack_floor/stream_seq")},
-      number_at(info, "/num_ack_pending")};
-  out.is_paused = member_at<bool>(info, "/paused");
+  out.created = bounded_time(info["created"]);
+  out.summary = {{bounded_number(info.at("/delivered/consumer_seq")),
+                  bounded_number(info.at("/delivered/stream_seq"))},
+                 {bounded_number(info.at("/ack_floor/consumer_seq")),
+                  bounded_number(info.at("/ack_floor/stream_seq"))},
+                 bounded_number(info["num_ack_pending"])};
+  out.is_paused = info["paused"].flag();
   return out;
 }
 
@@ -132,70 +89,48 @@ bool is_release_at_least(std::string_view version, std::uint64_t major, std::uin
   return std::pair{number(1), number(2)} >= std::pair{major, minor};
 }
 
-result<void> read_foreign_success(std::string_view json) {
-  json_reader reader;
-  if (const auto root = read_foreign_answer(reader, json); !root) return root.error();
-  return {};
-}
-
 result<foreign_stream> read_foreign_stream(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
-  auto config = read_stream_config(json_at(*root, "/config"));
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
+  auto config = read_stream_config(root["config"].json());
   if (!config) return error{errc::malformed, "its configuration: " + config.error().context};
   foreign_stream out;
   out.config = std::move(*config);
-  out.created = time_at(*root, "/created");
-  out.state = state_of(*root);
-  out.tells_positions = is_release_at_least(text_at(*root, "/config/metadata/_nats.ver"), 2, 15);
-  add_origins(out, *root);
-  out.has_group = has_member(*root, "/cluster/raft_group") && has_member(*root, "/cluster/leader");
-  out.is_growing = has_member(*root, "/cluster/desired");
-  return out;
-}
-
-result<foreign_page<std::string>> read_foreign_names(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
-  foreign_page<std::string> out{{}, number_at(*root, "/total")};
-  for (const json_element one : list_at(*root, "/streams"))
-    out.items.push_back(text_at(one, ""));
+  out.created = bounded_time(root["created"]);
+  out.state = state_of(root);
+  out.tells_positions = is_release_at_least(root.at("/config/metadata/_nats.ver").text(), 2, 15);
+  add_origins(out, root);
+  out.has_group = root.at("/cluster/raft_group").exists() && root.at("/cluster/leader").exists();
+  out.is_growing = root.at("/cluster/desired").exists();
   return out;
 }
 
 result<foreign_consumer> read_foreign_consumer(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  return root ? consumer_of(*root) : root.error();
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
+  return consumer_of(root);
 }
 
-result<foreign_page<foreign_consumer>> read_foreign_consumers(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
-  if (const auto missing = list_at(*root, "/missing"); !missing.empty())
-    return error{errc::unavailable,
-                 "consumer " + go_quote(text_at(missing.front(), "")) + " does not answer"};
-  foreign_page<foreign_consumer> out{{}, number_at(*root, "/total")};
-  for (const json_element one : list_at(*root, "/consumers")) {
+result<std::vector<foreign_consumer>> read_foreign_consumers(const page_source& pages) {
+  std::vector<foreign_consumer> out;
+  const auto ok = for_each_listed(pages, [&out](json_value one) -> result<void> {
     auto consumer = consumer_of(one);
     if (!consumer) return consumer.error();
-    out.items.push_back(std::move(*consumer));
-  }
+    out.push_back(std::move(*consumer));
+    return {};
+  });
+  if (!ok) return ok.error();
   return out;
 }
 
 result<foreign_message> read_foreign_message(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
-  auto headers = base64_decode(member_at<std::string_view>(*root, "/message/hdrs"));
-  auto body = base64_decode(member_at<std::string_view>(*root, "/message/data"));
-  foreign_message out{number_at(*root, "/message/seq"),
-                      time_at(*root, "/message/time"),
-                      text_at(*root, "/message/subject"),
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
+  auto headers = base64_decode(root.at("/message/hdrs").text());
+  auto body = base64_decode(root.at("/message/data").text());
+  foreign_message out{bounded_number(root.at("/message/seq")),
+                      bounded_time(root.at("/message/time")),
+                      std::string(root.at("/message/subject").text()),
                       {},
                       {}};
   if (!headers || !body || out.sequence == 0 || !is_sendable_subject(out.subject)
@@ -207,41 +142,21 @@ result<foreign_message> read_foreign_message(std::string_view json) {
 }
 
 result<foreign_server> read_foreign_server(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
-  return foreign_server{text_at(*root, "/server/name"), text_at(*root, "/server/ver"),
-                        number_at(*root, "/data/connections"), number_at(*root, "/data/leafnodes"),
-                        list_at(*root, "/data/gateway/gateways").size()};
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
+  return foreign_server{
+      std::string(root.at("/server/name").text()), std::string(root.at("/server/ver").text()),
+      bounded_number(root.at("/data/connections")), bounded_number(root.at("/data/leafnodes")),
+      root.at("/data/gateway/gateways").items().size()};
 }
 
 result<std::vector<std::string>> read_foreign_accounts(std::string_view json) {
-  json_reader reader;
-  const auto root = read_foreign_answer(reader, json);
-  if (!root) return root.error();
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
   std::vector<std::string> out;
-  for (const json_element one : list_at(*root, "/data/account_details"))
-    out.push_back(text_at(one, "/id"));
+  for (const json_value one : root.at("/data/account_details").items())
+    out.emplace_back(one["id"].text());
   return out;
-}
-
-std::optional<std::uint64_t> read_refused_last(std::string_view json) {
-  constexpr std::string_view lead = "wrong last sequence: ";
-  const auto refusal = read_foreign_success(json);
-  if (refusal || !refusal.error().context.starts_with(lead)) return std::nullopt;
-  const std::string& text = refusal.error().context;
-  std::uint64_t last = 0;
-  std::from_chars(text.data() + lead.size(), text.data() + text.size(), last);
-  return last;
-}
-
-result<void> read_vain_deletion(std::string_view json) {
-  result<void> answer = read_foreign_success(json);
-  // A deletion that is not permitted has the same code as the first one.
-  if (answer || answer.error().context == "no message found"
-      || answer.error().context == "sequence 0 not found")
-    return {};
-  return answer;
 }
 
 std::string foreign_call_headers(std::string_view account, std::string_view server,

@@ -1,7 +1,6 @@
 // The answers of nats-server's API, as far as a migration needs them.
 //
-// Pure, and safe on any bytes. An answer with an error becomes one with its description:
-// `not_found` for a missing stream, consumer or message, otherwise `unavailable`.
+// Pure, and safe on any bytes. Errors are those of `api_response::outcome`.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "actors/jetstream/migrate/migration_calls.hpp"
+#include "protocol/jetstream/client/api_pager.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/source_header.hpp"
 #include "protocol/result.hpp"
@@ -42,12 +42,6 @@ struct foreign_consumer {
   bool is_paused = false;
 };
 
-template <class T>
-struct foreign_page {
-  std::vector<T> items;
-  std::uint64_t total = 0;
-};
-
 struct foreign_message {
   std::uint64_t sequence = 0;
   std::int64_t time = 0;
@@ -61,21 +55,15 @@ struct foreign_server {
 
 bool is_release_at_least(std::string_view version, std::uint64_t major, std::uint64_t minor);
 
-result<void> read_foreign_success(std::string_view json);
 result<foreign_stream> read_foreign_stream(std::string_view json);
-result<foreign_page<std::string>> read_foreign_names(std::string_view json);
 result<foreign_consumer> read_foreign_consumer(std::string_view json);
 /// A consumer that does not answer is an error.
-result<foreign_page<foreign_consumer>> read_foreign_consumers(std::string_view json);
+result<std::vector<foreign_consumer>> read_foreign_consumers(const page_source& pages);
 result<foreign_message> read_foreign_message(std::string_view json);
 /// From VARZ.
 result<foreign_server> read_foreign_server(std::string_view json);
 /// From JSZ.
 result<std::vector<std::string>> read_foreign_accounts(std::string_view json);
-/// From the refusal of a publish that expects another last sequence.
-std::optional<std::uint64_t> read_refused_last(std::string_view json);
-/// The answer to the deletion of a message that does not exist. An error: the stream has not tried.
-result<void> read_vain_deletion(std::string_view json);
 
 /// The headers of a call in the system account. Of `client_headers` only those pass that the API
 /// reads: another one could name another account.

@@ -8,6 +8,7 @@
 
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
+#include "protocol/jetstream/client/api_query.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
@@ -92,24 +93,35 @@ void foreign_requests::forward(const routed_ptr& r) {
 void foreign_requests::remove_both(const routed_ptr& r, const std::function<void()>& here) {
   ask(r, r->request->subject, r->request->body, foreign_list_patience,
       [r, here](const routing::internal_message& m) {
-        const auto done = read_foreign_success(m.body());
+        const auto done = api_response(m.body()).outcome();
         if (done || done.error().code == errc::not_found) here();
         else r->respond(std::string(m.body()));
       });
 }
 
+struct foreign_requests::name_list {
+  std::string subject;
+  std::function<void(std::vector<std::string>)> then;
+  api_pager pager{};
+  std::vector<std::string> found{};
+};
+
 void foreign_requests::names(const routed_ptr& r, const std::string& subject,
-                             std::function<void(std::vector<std::string>)> then,
-                             std::vector<std::string> found) {
-  const std::string body = to_json(stream_names_request{{std::ssize(found)}, subject});
-  ask(r, "$JS.API.STREAM.NAMES", body, foreign_list_patience,
-      [this, r, subject, then = std::move(then),
-       found = std::move(found)](const routing::internal_message& m) mutable {
-        auto page = read_foreign_names(m.body());
-        if (!page) return refuse_without_foreign(*r);
-        std::ranges::move(page->items, std::back_inserter(found));
-        if (page->items.empty() || found.size() >= page->total) then(std::move(found));
-        else names(r, subject, std::move(then), std::move(found));
+                             std::function<void(std::vector<std::string>)> then) {
+  ask_page(r, std::make_shared<name_list>(name_list{subject, std::move(then)}));
+}
+
+void foreign_requests::ask_page(const routed_ptr& r, const std::shared_ptr<name_list>& list) {
+  const api_query query = stream_names_query(list->pager.offset(), list->subject);
+  ask(r, query.subject(), query.body, foreign_list_patience,
+      [this, r, list](const routing::internal_message& m) {
+        const api_response page(m.body());
+        const auto entries = list->pager.take(page);
+        if (!entries) return refuse_without_foreign(*r);
+        for (const json_value name : *entries)
+          list->found.emplace_back(name.text());
+        if (list->pager.is_done()) list->then(std::move(list->found));
+        else ask_page(r, list);
       });
 }
 
@@ -119,12 +131,12 @@ void foreign_requests::infos(const routed_ptr& r, const std::vector<std::string>
   const auto all = std::make_shared<stream_infos>();
   const auto add = [all, wanted = names.size(), then = std::move(then)](const std::string& name,
                                                                         std::string_view info) {
-    all->emplace(name, !info.empty() && read_foreign_success(info) ? info : "");
+    all->emplace(name, api_response(info).is_ok() ? info : "");
     if (all->size() == wanted) then(std::move(*all));
   };
   for (const std::string& name : names)
     ask(
-        r, "$JS.API.STREAM.INFO." + name, {}, foreign_list_patience,
+        r, stream_info_query(name).subject(), {}, foreign_list_patience,
         [add, name](const routing::internal_message& m) { add(name, m.body()); },
         [add, name] { add(name, {}); });
 }

@@ -24,16 +24,17 @@ public:
   bool is_on() const override;
   void serve(const routed_ptr& r, const std::function<void()>& here) override;
   void names(const routed_ptr& r, const std::string& subject,
-             std::function<void(std::vector<std::string>)> then,
-             std::vector<std::string> found) override;
+             std::function<void(std::vector<std::string>)> then) override;
   void infos(const routed_ptr& r, const std::vector<std::string>& names,
              std::function<void(stream_infos)> then) override;
 
 private:
+  struct name_list;
   using on_answer = std::function<void(const routing::internal_message&)>;
 
   void ask(const routed_ptr& r, const std::string& subject, const std::string& body, nanos patience,
            on_answer then, std::function<void()> otherwise = {});
+  void ask_page(const routed_ptr& r, const std::shared_ptr<name_list>& list);
   void forward(const routed_ptr& r);
   void remove_both(const routed_ptr& r, const std::function<void()>& here);
 

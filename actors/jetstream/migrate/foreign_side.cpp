@@ -121,7 +121,7 @@ result<copy_order> foreign_side::last_state(const routing::account_ptr& in,
   if (const std::string probe = probe_subject(config_); !probe.empty()) {
     const auto refusal = port_.ask({in, probe, std::string(probe_headers), {}}, rest_patience);
     if (!refusal) return error{errc::unavailable, "nats-server's stream does not answer"};
-    const std::optional<std::uint64_t> last = read_refused_last(*refusal);
+    const std::optional<std::uint64_t> last = api_response(*refusal).actual_last_sequence();
     out.last = last.value_or(0);
     if (!last && has_proposals(config_))
       if (auto ok = api_.await_proposals(name()); !ok)

@@ -134,9 +134,9 @@ private:
   result<std::string> begin_copy(const member& one) {
     for (const nanos until = steady_now() + move_lease + step_patience;;) {
       auto subject = session_.begin_copy(one.theirs.config(), one.theirs.created());
-      if (subject || steady_now() >= until || !check_interrupt()
-          || !subject.error().context.starts_with("stream name already in use"))
-        return subject;
+      if (subject || subject.error().code != errc::limit_exceeded) return subject;
+      if (steady_now() >= until || !check_interrupt())
+        return error{errc::unavailable, subject.error().context};
       run_.port.pause(10 * look_every);
     }
   }

@@ -4,10 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
-#include "protocol/json/reader.hpp"
+#include "protocol/jetstream/client/api_response.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -93,12 +92,11 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
                                       R"({"config":)" + to_json(config) + "}"},
                                      std::move(route), desk_patience);
   if (!answer) return answer.error();
-  if (auto ok = read_foreign_success(*answer); !ok) return ok.error();
-  json_reader reader;
-  const auto root = reader.read(*answer);
-  std::string_view subject;
-  if (!root || root->at_key("deliver_subject").get(subject) != simdjson::SUCCESS)
-    return error{errc::malformed, "the server of its copy has named no subject"};
+  const api_response response(*answer);
+  if (const auto ok = response.outcome(); !ok)
+    return response.is_name_taken() ? error{errc::limit_exceeded, ok.error().context} : ok.error();
+  const std::string_view subject = response["deliver_subject"].text();
+  if (subject.empty()) return error{errc::malformed, "the server of its copy has named no subject"};
   if (created != 0) copies_.emplace_back(subject);
   return std::string(subject);
 }

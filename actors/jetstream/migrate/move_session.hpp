@@ -34,7 +34,7 @@ public:
   const routing::account_ptr& account();
 
   /// Has the meta leader check the stream and choose a node, which begins the copy. Returns its
-  /// subject. `created` 0: only the check.
+  /// subject. `created` 0: only the check. `limit_exceeded`: the name is taken.
   result<std::string> begin_copy(const stream_config& config, std::int64_t created);
   /// The copy's failure is an error.
   result<copy_report> order_copy(const std::string& subject, const copy_order& order,

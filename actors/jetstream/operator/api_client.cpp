@@ -25,13 +25,6 @@ unsigned status_code_of(const bus_frame& answer) {
   return status ? status->code : 0;
 }
 
-bool will_pass(std::string_view refusal) {
-  const auto has = [refusal](std::string_view text) {
-    return refusal.find(text) != std::string::npos;
-  };
-  return has(R"("err_code":10008)") || has("too many snapshots") || has("being restored");
-}
-
 /// `attempt` returns whether it is done.
 template <class F>
 void repeat_briefly(F attempt) {
@@ -116,40 +109,36 @@ result<bus_frame> api_client::request(std::string subject, std::string headers, 
 
 result<bus_frame> api_client::next_answer() { return await(reply_); }
 
-result<std::string> api_client::call(const std::string& api, const std::string& body) {
-  result<bus_frame> answer = bus_frame{};
-  result<void> verdict;
-  repeat_briefly([&] {
-    answer = request("$JS.API." + api, {}, body);
-    if (!answer) return true;
-    if (status_code_of(*answer) != 0)
-      verdict = error{errc::unavailable, "JetStream does not answer"};
-    else verdict = read_foreign_success(answer->body);
-    return verdict || (status_code_of(*answer) == 0 && !will_pass(answer->body));
-  });
-  if (!answer) return answer.error();
-  if (!verdict) return verdict.error();
-  return std::move(answer->body);
+result<std::string> api_client::call(const api_query& query) {
+  const auto attempt = [&]() -> result<std::string> {
+    auto answer = request(query.subject(), {}, query.body);
+    if (!answer) return answer.error();
+    if (status_code_of(*answer) != 0) return error{errc::unavailable, "JetStream does not answer"};
+    return std::move(answer->body);
+  };
+  const auto wait = [this, until = bus_clock::now() + time_to_settle] {
+    std::this_thread::sleep_for(retry_pause);
+    return !is_broken_ && bus_clock::now() < until;
+  };
+  auto body = call_api(query, {attempt, wait});
+  if (body)
+    if (const auto ok = api_response(*body).outcome(); !ok) return ok.error();
+  return body;
 }
 
 result<std::vector<std::string>> api_client::stream_names() {
-  std::vector<std::string> names;
-  while (true) {
-    // Pages overlap, so that a deletion between two of them hides no other stream.
-    const std::size_t offset = names.size() - std::min<std::size_t>(names.size(), 100);
-    const auto body = call("STREAM.NAMES", "{\"offset\":" + std::to_string(offset) + "}");
-    const auto page = body ? read_foreign_names(*body) : body.error();
-    if (!page) return page.error();
-    const std::size_t had = names.size();
-    for (const std::string& name : page->items)
-      if (had == 0 || name > names[had - 1]) names.push_back(name);
-    if (names.size() == had || offset + page->items.size() >= page->total) return names;
-  }
+  return all_listed_names(
+      [this](std::uint64_t offset) { return call(stream_names_query(offset)); });
 }
 
 result<foreign_stream> api_client::stream(const std::string& name) {
-  const auto body = call("STREAM.INFO." + name);
+  const auto body = call(stream_info_query(name));
   return body ? read_foreign_stream(*body) : body.error();
+}
+
+result<std::vector<foreign_consumer>> api_client::consumers(const std::string& stream) {
+  return read_foreign_consumers(
+      [&](std::uint64_t offset) { return call(consumer_list_query(stream, offset)); });
 }
 
 result<storage::packed_archive::byte_source> api_client::snapshot(const std::string& stream,
@@ -160,8 +149,9 @@ result<storage::packed_archive::byte_source> api_client::snapshot(const std::str
   transfer_ = to;
   early_.clear();
   const auto begun =
-      call("STREAM.SNAPSHOT." + stream,
-           R"({"deliver_subject":")" + to + R"(","troupe_from":)" + std::to_string(from) + "}");
+      call({"STREAM.SNAPSHOT." + stream,
+            R"({"deliver_subject":")" + to + R"(","troupe_from":)" + std::to_string(from) + "}",
+            after_silence::fail});
   transfer_.clear();
   if (!begun) return begun.error();
   return storage::packed_archive::byte_source([this, to]() -> result<std::string> {

@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "actors/jetstream/operator/bus_socket.hpp"
+#include "protocol/jetstream/client/api_query.hpp"
 #include "protocol/nuid.hpp"
 #include "storage/backup/packed_archive.hpp"
 
@@ -30,10 +31,11 @@ public:
   result<bus_frame> request(std::string subject, std::string headers, std::string body);
   /// Further ones to the same request.
   result<bus_frame> next_answer();
-  /// The body of a success; errors as in foreign_documents.hpp. It asks again during an election.
-  result<std::string> call(const std::string& api, const std::string& body = {});
+  /// The body of a success; errors as of `api_response::outcome`. It repeats as `call_api` does.
+  result<std::string> call(const api_query& query);
   result<std::vector<std::string>> stream_names();
   result<foreign_stream> stream(const std::string& name);
+  result<std::vector<foreign_consumer>> consumers(const std::string& stream);
   /// The bytes of an archive with the messages from `from` on; 0: all. No other call in between.
   result<storage::packed_archive::byte_source> snapshot(const std::string& stream,
                                                         std::uint64_t from);

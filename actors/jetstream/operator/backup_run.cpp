@@ -181,8 +181,7 @@ private:
     for (auto gap = added.head.gaps.rbegin(); gap != added.head.gaps.rend(); ++gap)
       if (value(gap->first) <= newest && newest < value(end_of(*gap)))
         newest = value(gap->first) - 1;
-    const auto body =
-        server_.call("STREAM.MSG.GET." + earlier.name, R"({"seq":)" + std::to_string(newest) + "}");
+    const auto body = server_.call(message_query(earlier.name, newest));
     const auto message = body ? read_foreign_message(*body) : body.error();
     return message && message->time == saved_time_of(earlier, newest);
   }

@@ -8,7 +8,6 @@
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
-#include "protocol/json/writer.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
@@ -23,15 +22,12 @@ public:
       : server_(server), wishes_(wishes), out_(out), letters_(std::move(letters)) {}
 
   result<bool> run() {
-    std::string filter;
-    append_json_string(filter, wishes_.subject.empty() ? ">" : wishes_.subject);
+    const std::string filter = wishes_.subject.empty() ? ">" : wishes_.subject;
     result<void> read;
     // Those that die again meanwhile lie behind the last one.
     for (std::uint64_t next = 1; next <= letters_.state.last && !server_.is_broken()
                                  && (wishes_.count == 0 || sent_ < wishes_.count);) {
-      const auto body =
-          server_.call("STREAM.MSG.GET." + wishes_.stream,
-                       R"({"seq":)" + std::to_string(next) + R"(,"next_by_subj":)" + filter + "}");
+      const auto body = server_.call(next_message_query(wishes_.stream, next, filter));
       auto letter = body ? read_foreign_message(*body) : body.error();
       if (!letter && letter.error().code != errc::not_found) read = letter.error();
       if (!letter || letter->sequence > letters_.state.last) break;
@@ -81,7 +77,7 @@ private:
   const result<foreign_consumer>& consumer(const std::string& path) {
     if (const auto known = senders_.find(path); known != senders_.end()) return known->second;
     if (senders_.size() >= most_known_origins) senders_.clear();
-    const auto info = server_.call("CONSUMER.INFO." + path);
+    const auto info = server_.call({"CONSUMER.INFO." + path, {}, after_silence::repeat});
     return senders_.emplace(path, info ? read_foreign_consumer(*info) : info.error()).first->second;
   }
 
@@ -89,11 +85,8 @@ private:
   /// stream, or, if no stream takes it, by a mapping.
   bool may_be_renamed(const std::string& subject) {
     if (letters_.config.subject_transform || !letters_.config.sources.empty()) return true;
-    std::string request = R"({"subject":)";
-    append_json_string(request, subject);
-    const auto body = server_.call("STREAM.NAMES", request + "}");
-    const auto takers = body ? read_foreign_names(*body) : body.error();
-    return takers && takers->total == 0;
+    const auto takers = server_.call(stream_names_query(0, subject));
+    return takers && api_response(*takers)["total"].number() == 0;
   }
 
   result<void> check_sender(const foreign_message& letter, const std::string& stream,
@@ -142,9 +135,7 @@ private:
       if (auto ok = check_sender(letter, stream, subject); !ok) return ok;
     if (!wishes_.is_dry_run) {
       if (auto ok = publish(letter, stream, std::move(subject)); !ok) return ok;
-      const auto gone =
-          server_.call("STREAM.MSG.DELETE." + wishes_.stream,
-                       R"({"no_erase":true,"seq":)" + std::to_string(letter.sequence) + "}");
+      const auto gone = server_.call(message_delete_query(wishes_.stream, letter.sequence));
       if (!gone && gone.error().code != errc::not_found)
         return error{gone.error().code,
                      "it is sent back, but not deleted: " + gone.error().context};

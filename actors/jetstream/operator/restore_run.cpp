@@ -10,7 +10,6 @@
 #include "actors/observe/units.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
-#include "protocol/json/reader.hpp"
 #include "storage/backup/part_chain.hpp"
 #include "storage/tools/stream_comparison.hpp"
 
@@ -46,7 +45,7 @@ public:
     while (!answer && !server_.is_broken() && std::chrono::steady_clock::now() < until)
       answer = server_.next_answer();
     const auto body = body_of(std::move(answer));
-    return body ? read_foreign_success(*body) : body.error();
+    return body ? api_response(*body).outcome() : body.error();
   }
   /// The server refuses an archive that ends early, and is free for the next one.
   void abandon() { static_cast<void>(server_.request(subject_, {}, {})); }
@@ -199,15 +198,13 @@ private:
     stream_config config = one.config;
     if (wishes_.replicas > 0) config.num_replicas = wishes_.replicas;
     auto answer =
-        server_->call("STREAM.RESTORE." + config.name,
-                      R"({"config":)" + to_json(config) + R"(,"troupe_created":)"
-                          + std::to_string(keeps_identity ? one.saved->created : 0) + "}");
+        server_->call({"STREAM.RESTORE." + config.name,
+                       R"({"config":)" + to_json(config) + R"(,"troupe_created":)"
+                           + std::to_string(keeps_identity ? one.saved->created : 0) + "}",
+                       after_silence::fail});
     if (!answer) return answer;
-    json_reader reader;
-    const auto root = reader.read(*answer);
-    std::string_view subject;
-    if (root && root->at_pointer("/deliver_subject").get(subject) == simdjson::SUCCESS)
-      return std::string(subject);
+    if (std::string subject{api_response(*answer)["deliver_subject"].text()}; !subject.empty())
+      return subject;
     return error{errc::malformed, "the server names no subject for the restore"};
   }
 

@@ -6,9 +6,9 @@
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/client/api_response.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/value_text.hpp"
-#include "protocol/json/reader.hpp"
 #include "protocol/subject/account_functions.hpp"
 
 namespace troupe::jetstream {
@@ -26,35 +26,18 @@ constexpr std::uint64_t near_the_end = 10;
 constexpr std::uint64_t highest_origin_sequence = INT64_MAX / 2;
 
 struct consumer_created {
-  std::optional<api_error> error;
   std::uint64_t starts_after = 0;
   std::int64_t heartbeat_ns = 0;
   bool acks_by_flow_control = false;
 };
 
-std::optional<consumer_created> read_consumer_created(std::string_view json) {
-  json_reader reader;
-  const auto root = reader.read(json);
-  if (!root) return std::nullopt;
-  const auto get = [&](std::string_view pointer, auto& into) {
-    return root->at_pointer(pointer).get(into) == simdjson::SUCCESS;
-  };
-  consumer_created out;
-  std::uint64_t code = 0, number = 0;
-  std::string_view text;
-  if (get("/error/code", code)) {
-    get("/error/err_code", number);
-    get("/error/description", text);
-    out.error = {static_cast<std::uint16_t>(code), static_cast<std::uint16_t>(number),
-                 std::string(text)};
-    return out;
-  }
-  if (!get("/delivered/stream_seq", out.starts_after) || !get("/config/ack_policy", text)
-      || out.starts_after > highest_origin_sequence)
+std::optional<consumer_created> read_consumer_created(const api_response& info) {
+  const json_value start = info["delivered"]["stream_seq"], config = info["config"];
+  if (!start.is_number() || start.number() > highest_origin_sequence
+      || !config["ack_policy"].is_text())
     return std::nullopt;
-  out.acks_by_flow_control = text == "flow_control";
-  get("/config/idle_heartbeat", out.heartbeat_ns);
-  return out;
+  return consumer_created{start.number(), config["idle_heartbeat"].signed_number(),
+                          config["ack_policy"].text() == "flow_control"};
 }
 
 std::string below_prefix(const std::string& prefix, const std::string& rest) {
@@ -214,9 +197,13 @@ void source_core::delete_consumer(const std::string& name) {
 
 void source_core::on_answer(const published_message& m, std::int64_t now) {
   if (m.body.empty()) return retry(setup_error("no responders for " + api_subject("CREATE")), now);
-  const std::optional<consumer_created> made = read_consumer_created(m.body);
+  const api_response answer(m.body);
+  if (const auto& why = answer.refusal()) {
+    origin_is_old_ = answer.lacks_sourcing();
+    return on_refusal(*why, now);
+  }
+  const std::optional<consumer_created> made = read_consumer_created(answer);
   if (!made) return retry(setup_error("invalid consumer create response"), now);
-  if (made->error) return on_refusal(*made->error, now);
   if (config_.consumer && !made->acks_by_flow_control)
     return retry(make_api_error(is_mirror_ ? api_errc::mirror_consumer_requires_ack_fc
                                            : api_errc::source_consumer_requires_ack_fc),
@@ -272,14 +259,10 @@ void source_core::on_collision(const ack_subject& about, std::int64_t now) {
 }
 
 void source_core::on_refusal(api_error why, std::int64_t now) {
-  const auto code = static_cast<api_errc>(why.err_code);
-  if (code == api_errc::consumer_stream_identity_mismatch) { // a new origin
+  if (is(why, api_errc::consumer_stream_identity_mismatch)) { // a new origin
     if (is_mirror_) new_identity_.emplace();
     else at_ = {at_.key};
   }
-  // A server that ignores `sourcing` takes a second start for an update of the first.
-  origin_is_old_ = code == api_errc::required_api_level || code == api_errc::invalid_json
-                   || why.description.ends_with("can not be updated");
   retry(std::move(why), now);
 }
 

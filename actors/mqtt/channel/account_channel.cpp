@@ -188,7 +188,7 @@ void account_channel::announce(channel_member& member) {
 
 void account_channel::take_notice(std::string_view hash, std::string_view json) {
   const uint64_t key = key_of_hash(hash);
-  const api_answer notice{json_value::read(reader_, json)};
+  const api_response notice(reader_, json);
   if (!notice.is_ok() || notice["domain"].text() != finder_.domain()) return;
   const json_value client_id = notice["client_id"];
   for (auto at = by_hash_.lower_bound({key, {}}); at != by_hash_.end() && at->first == key; ++at) {
@@ -240,7 +240,7 @@ void account_channel::take(const received& in) {
 
 /// The streams of other domains take the message too. A refusal names no domain.
 void account_channel::take_pub_ack(channel_member& member, uint64_t ticket, std::string_view json) {
-  const api_answer ack{json_value::read(reader_, json)};
+  const api_response ack(reader_, json);
   const std::string_view domain = ack["domain"].text();
   const bool may_be_own = !lacks_store() && !ack.is_ok() && domain.empty();
   if (domain == retained_domain() || may_be_own) member.steps.on_written(ticket, ack);

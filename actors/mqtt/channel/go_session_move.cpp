@@ -11,7 +11,6 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/api_time.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
-#include "protocol/json/writer.hpp"
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/mqtt/topic.hpp"
@@ -23,16 +22,6 @@ namespace {
 
 constexpr std::string_view go_unreleased_stream = "$MQTT_qos2in", go_release_stream = "$MQTT_out";
 constexpr uint64_t moved_between_commits = 256;
-
-std::string request_with(std::string_view key, std::string_view text, uint64_t seq = 0) {
-  std::string json;
-  json_writer w(json);
-  w.begin_object();
-  w.member_if("seq", seq);
-  w.member(key, text);
-  w.end_object();
-  return json;
-}
 
 int64_t unix_ns_of(const json_value& time) {
   const auto parsed = parse_api_time(time.text());
@@ -49,21 +38,18 @@ packet_id packet_id_in(std::string_view text) {
 
 // -- requests
 
-void go_session_move::call(const std::string& tail, const std::string& body, api_errc allowed,
-                           api_calls::handler then) {
-  api_.call(tail, body,
-            [self = shared_from_this(), allowed, then = std::move(then)](const api_answer& answer) {
-              if (!self->target_) return;
-              if (answer.is_ok() || answer.is(allowed) || answer.is(api_errc::stream_not_found))
-                then(answer);
-              else self->fail(answer.why());
-            });
+void go_session_move::call(const api_query& query, api_errc allowed, api_calls::handler then) {
+  api_.call(query, [self = shared_from_this(), allowed,
+                    then = std::move(then)](const api_response& answer) {
+    if (!self->target_) return;
+    if (answer.is_ok() || answer.is(allowed) || answer.is(api_errc::stream_not_found)) then(answer);
+    else self->fail(answer.why());
+  });
 }
 
-void go_session_move::fetch(std::string_view stream, const std::string& body,
-                            message_handler then) {
-  call("STREAM.MSG.GET." + std::string(stream), body, api_errc::no_message_found,
-       [then = std::move(then)](const api_answer& answer) {
+void go_session_move::fetch(const api_query& query, message_handler then) {
+  call(query, api_errc::no_message_found,
+       [then = std::move(then)](const api_response& answer) {
          const json_value found = answer["message"];
          if (!found.exists()) return then(std::nullopt);
          then(go_message{found["seq"].number(), unix_ns_of(found["time"]),
@@ -75,7 +61,7 @@ void go_session_move::fetch(std::string_view stream, const std::string& body,
 
 void go_session_move::fetch_next(std::string_view stream, std::string_view filter, uint64_t from,
                                  message_handler then) {
-  fetch(stream, request_with("next_by_subj", filter, from),
+  fetch(next_message_query(stream, from, filter),
         [from, then = std::move(then)](std::optional<go_message> found) {
           then(found && found->seq >= from && found->seq < UINT64_MAX ? std::move(found)
                                                                       : std::nullopt);
@@ -95,7 +81,7 @@ void go_session_move::start(std::string_view domain) {
   hash_ = account_hash(client_id_);
   const std::string subject =
       "$MQTT.sess." + (domain.empty() ? std::string() : std::string(domain) + '.') + hash_;
-  fetch(go_session_stream, request_with("last_by_subj", subject),
+  fetch(last_message_query(go_session_stream, subject),
         [this](const std::optional<go_message>& record) { on_record(record); });
 }
 
@@ -114,17 +100,17 @@ void go_session_move::on_record(const std::optional<go_message>& record) {
 }
 
 void go_session_move::read_record(const json_value& record) {
-  record["subs"].for_each([this](std::string_view subject, const json_value& qos) {
+  for (const auto& [subject, qos] : record["subs"].members()) {
     stored_filter filter{std::string(subject)};
     filter.options.qos = static_cast<uint8_t>(std::min<uint64_t>(qos.number(), 2));
     if (is_sound(filter) && moved_.filters.size() < session_table::most_filters)
       moved_.filters.push_back(std::move(filter));
-  });
-  record["cons"].for_each([&](std::string_view sid, const json_value& config) {
+  }
+  for (const auto& [sid, config] : record["cons"].members()) {
     constexpr std::string_view parent_mark = " fwc";
     go_consumer one{std::string(config["durable_name"].text()),
                     std::string(config["filter_subject"].text())};
-    if (!is_asset_name(one.name)) return;
+    if (!is_asset_name(one.name)) continue;
     const std::string subject =
         sid.ends_with(parent_mark)
             ? std::string(sid.substr(0, sid.size() - parent_mark.size())) + ".>"
@@ -133,7 +119,7 @@ void go_session_move::read_record(const json_value& record) {
       one.qos = static_cast<uint8_t>(std::min<uint64_t>(record["subs"][subject].number(), 2));
     one.hides_dollar = hides_dollar_topics(subject);
     consumers_.push_back(std::move(one));
-  });
+  }
   has_release_consumer_ = record["pubrel"].exists();
 }
 
@@ -142,13 +128,13 @@ void go_session_move::read_record(const json_value& record) {
 void go_session_move::ask_consumer(size_t place) {
   const std::string stream(go_message_stream);
   if (place == consumers_.size())
-    return call("STREAM.INFO." + stream, {}, api_errc::stream_not_found,
-                [this](const api_answer& info) {
+    return call(stream_info_query(stream), api_errc::stream_not_found,
+                [this](const api_response& info) {
                   last_seq_ = info["state"]["last_seq"].number();
                   copy_messages();
                 });
-  call("CONSUMER.INFO." + stream + '.' + consumers_[place].name, {}, api_errc::consumer_not_found,
-       [this, place](const api_answer& info) {
+  call(consumer_info_query(stream, consumers_[place].name), api_errc::consumer_not_found,
+       [this, place](const api_response& info) {
          go_consumer& one = consumers_[place];
          const bool has_pending = info["num_ack_pending"].number() > 0;
          if (!info.is_ok()) one.qos = 0;
@@ -233,21 +219,20 @@ void go_session_move::find_releases(uint64_t from) {
 
 /// The record goes last, and before the CONNACK: a later move would undo what the client does next.
 void go_session_move::delete_old(size_t place) {
-  const auto next = [this, place](const api_answer&) { delete_old(place + 1); };
+  const auto next = [this, place](const api_response&) { delete_old(place + 1); };
   if (place < consumers_.size())
-    return call("CONSUMER.DELETE." + std::string(go_message_stream) + '.' + consumers_[place].name,
-                {}, api_errc::consumer_not_found, next);
+    return call(consumer_delete_query(go_message_stream, consumers_[place].name),
+                api_errc::consumer_not_found, next);
   const size_t stage = place - consumers_.size();
   if (stage == 0 && has_release_consumer_)
-    return call("CONSUMER.DELETE." + std::string(go_release_stream) + ".$MQTT_PUBREL_" + hash_, {},
+    return call(consumer_delete_query(go_release_stream, "$MQTT_PUBREL_" + hash_),
                 api_errc::consumer_not_found, next);
   if (stage == 0) return delete_old(place + 1);
   if (stage == 1)
-    return call("STREAM.PURGE." + std::string(go_unreleased_stream),
-                request_with("filter", unreleased_filter()), api_errc::stream_not_found, next);
-  call("STREAM.MSG.DELETE." + std::string(go_session_stream),
-       R"({"no_erase":true,"seq":)" + std::to_string(record_seq_) + '}',
-       api_errc::stream_msg_delete_failed, [this](const api_answer&) {
+    return call(stream_purge_query(go_unreleased_stream, unreleased_filter()),
+                api_errc::stream_not_found, next);
+  call(message_delete_query(go_session_stream, record_seq_), api_errc::stream_msg_delete_failed,
+       [this](const api_response&) {
          finish(moved_.was_present ? std::move(moved_) : attach_outcome{});
        });
 }

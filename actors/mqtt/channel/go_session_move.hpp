@@ -64,9 +64,8 @@ private:
   using message_handler = std::function<void(std::optional<go_message>)>;
 
   /// `then` gets answers that are no error, or that one.
-  void call(const std::string& tail, const std::string& body, api_errc allowed,
-            api_calls::handler then);
-  void fetch(std::string_view stream, const std::string& body, message_handler then);
+  void call(const api_query& query, api_errc allowed, api_calls::handler then);
+  void fetch(const api_query& query, message_handler then);
   void fetch_next(std::string_view stream, std::string_view filter, uint64_t from,
                   message_handler then);
   void after_commit(std::function<void()> then);

@@ -117,7 +117,7 @@ void step_queue::refuse_write(step& one, reason code, std::string why) {
   if (one.answer != packet_type::reserved && member_.has_client()) one.code = code;
 }
 
-void step_queue::on_written(uint64_t ticket, const api_answer& ack) {
+void step_queue::on_written(uint64_t ticket, const api_response& ack) {
   if (ack.is_transient()) return;
   is_overdue_ = false;
   const uint64_t place = (ticket >> 10) - passed_;

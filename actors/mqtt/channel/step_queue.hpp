@@ -44,7 +44,7 @@ public:
   /// Of its operations, in their order.
   void on_outcome(reason code);
   /// `ticket`: as in the reply subject of the write.
-  void on_written(uint64_t ticket, const api_answer& ack);
+  void on_written(uint64_t ticket, const api_response& ack);
   void on_tick(nanos now);
   /// True: it waits for the channel or a stream, and wants ticks.
   bool advance();

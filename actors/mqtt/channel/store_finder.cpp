@@ -56,11 +56,11 @@ void store_finder::ask_account() {
   // A subscriber to all subjects looks like a server that does not answer.
   constexpr nanos short_patience = std::chrono::milliseconds(750);
   api_.call(
-      "INFO", {}, [this](const api_answer& answer) { on_account(answer); },
+      account_info_query(), [this](const api_response& answer) { on_account(answer); },
       terms.outlook == store_outlook::possible ? short_patience : api_calls::usual_patience);
 }
 
-void store_finder::on_account(const api_answer& answer) {
+void store_finder::on_account(const api_response& answer) {
 
   if (answer.is(api_errc::not_enabled_for_account) || answer.is(api_errc::not_enabled))
     return decide(store_verdict::none, "the account has no JetStream: enable it there");
@@ -76,16 +76,15 @@ void store_finder::on_account(const api_answer& answer) {
   if (!domain.empty() && !(is_asset_name(domain) && is_line_word(domain)))
     return decide(store_verdict::none, "JetStream names a domain that is not valid");
   domain_ = domain;
-  api_.call("STREAM.NAMES", R"({"subject":"$MQTT.>"})",
-            [this](const api_answer& names) { on_names(names); });
+  api_.call(stream_names_query(0, "$MQTT.>"),
+            [this](const api_response& names) { on_names(names); });
 }
 
-void store_finder::on_names(const api_answer& answer) {
+void store_finder::on_names(const api_response& answer) {
   if (!answer.is_ok()) return try_again(answer.why());
   streams_.clear();
-  answer["streams"].for_each([this](std::string_view, const json_value& name) {
+  for (const json_value name : answer["streams"].items())
     if (name.text().starts_with("$MQTT_")) streams_.emplace(name.text());
-  });
   replicas_ = port_.terms().replicas;
   create_missing();
 }
@@ -93,20 +92,20 @@ void store_finder::on_names(const api_answer& answer) {
 void store_finder::create_missing() {
   for (const std::string_view stream : {session_stream, retained_stream})
     if (!streams_.contains(stream))
-      return api_.call("STREAM.CREATE." + std::string(stream), creation_request(stream, replicas_),
-                       [this, stream](const api_answer& answer) { on_created(stream, answer); });
+      return api_.call(stream_create_query(stream, creation_request(stream, replicas_)),
+                       [this, stream](const api_response& answer) { on_created(stream, answer); });
   if (!has_go_messages()) {
     has_go_consumers_ = false;
     return decide(store_verdict::found, {});
   }
-  api_.call("STREAM.INFO." + std::string(go_message_stream), {}, [this](const api_answer& answer) {
+  api_.call(stream_info_query(go_message_stream), [this](const api_response& answer) {
     if (answer.is_transient()) return try_again(answer.why());
     has_go_consumers_ = answer["state"]["consumer_count"].number() > 0;
     decide(store_verdict::found, {});
   });
 }
 
-void store_finder::on_created(std::string_view stream, const api_answer& answer) {
+void store_finder::on_created(std::string_view stream, const api_response& answer) {
   constexpr unsigned most_waits_for_peers = 6;
   const channel_terms& terms = port_.terms();
   if (answer.is_ok() && replicas_ < terms.replicas && answer["cluster"]["replicas"].exists())
@@ -120,7 +119,7 @@ void store_finder::on_created(std::string_view stream, const api_answer& answer)
       || (answer.is(api_errc::cluster_no_peers) && terms.awaits_peers
           && failures_ < most_waits_for_peers))
     return try_again(answer.why());
-  if (answer["error"]["description"].text().find("roll-ups") != std::string_view::npos)
+  if (answer.lacks_session_stream())
     return decide(store_verdict::none,
                   "JetStream runs on nats-server or an older Troupe: upgrade those servers");
   if (!terms.may_have_fewer || replicas_ <= 1)

@@ -44,10 +44,10 @@ public:
 
 private:
   void ask_account();
-  void on_account(const api_answer& answer);
-  void on_names(const api_answer& answer);
+  void on_account(const api_response& answer);
+  void on_names(const api_response& answer);
   void create_missing();
-  void on_created(std::string_view stream, const api_answer& answer);
+  void on_created(std::string_view stream, const api_response& answer);
   void try_again(std::string why);
   void decide(store_verdict verdict, std::string why);
 

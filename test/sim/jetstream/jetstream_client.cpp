@@ -33,20 +33,20 @@ jetstream_client::jetstream_client(client_commons& commons, size_t number, nanos
 
 // -- requests -------------------------------------------------------------------------------------
 
-uint64_t jetstream_client::api_answer::number(std::string_view pointer) const {
+uint64_t jetstream_client::api_response::number(std::string_view pointer) const {
   uint64_t found = 0;
   return json.at_pointer(pointer).get(found) == simdjson::SUCCESS ? found : 0;
 }
 
-std::string jetstream_client::api_answer::text(std::string_view pointer) const {
+std::string jetstream_client::api_response::text(std::string_view pointer) const {
   std::string_view found;
   return json.at_pointer(pointer).get(found) == simdjson::SUCCESS ? std::string(found) : "";
 }
 
-jetstream_client::api_answer jetstream_client::call(const std::string& subject,
-                                                    const std::string& body,
-                                                    const std::string& headers) {
-  api_answer answer{{++commons_.clock}};
+jetstream_client::api_response jetstream_client::call(const std::string& subject,
+                                                      const std::string& body,
+                                                      const std::string& headers) {
+  api_response answer{{++commons_.clock}};
   connection.send(subject, body, headers);
   const std::optional<received_message> got = connection.receive();
   if (!got || got->is_status) return answer;
@@ -61,11 +61,11 @@ jetstream_client::api_answer jetstream_client::call(const std::string& subject,
   return answer;
 }
 
-jetstream_client::api_answer jetstream_client::call_on(const stream_history& stream,
-                                                       const std::string& what,
-                                                       const std::string& body,
-                                                       const std::string& suffix) {
-  const api_answer answer = call("$JS.API." + what + '.' + stream.name + suffix, body);
+jetstream_client::api_response jetstream_client::call_on(const stream_history& stream,
+                                                         const std::string& what,
+                                                         const std::string& body,
+                                                         const std::string& suffix) {
+  const api_response answer = call("$JS.API." + what + '.' + stream.name + suffix, body);
   if (answer.error == stream_not_found || answer.error == consumer_not_found)
     world_.fail("a stream or consumer was lost: " + what + " of " + stream.name + " says "
                 + answer.text("/error/description"));
@@ -85,7 +85,7 @@ bool jetstream_client::order(catalog_history& stream, catalog_history::action wh
   const uint64_t label = what == remove ? catalog_history::absent : which + 1;
   stream.steps.push_back({what, label, {++commons_.clock}});
   const std::string limits = fmt::format(R"(,"max_msgs":{})", label);
-  const api_answer answer =
+  const api_response answer =
       what == remove ? call("$JS.API.STREAM.DELETE." + stream.name, {})
                      : call((what == create ? "$JS.API.STREAM.CREATE." : "$JS.API.STREAM.UPDATE.")
                                 + stream.name,
@@ -101,7 +101,7 @@ bool jetstream_client::order(catalog_history& stream, catalog_history::action wh
 
 bool jetstream_client::look_up(catalog_history& stream, bool is_settled) {
   using enum catalog_history::action;
-  const api_answer answer = call("$JS.API.STREAM.INFO." + stream.name, {});
+  const api_response answer = call("$JS.API.STREAM.INFO." + stream.name, {});
   if (answer.error == stream_not_found)
     stream.steps.push_back({read, catalog_history::absent, answer.span});
   else if (answer.is_ok() && !answer.text("/cluster/leader").empty())
@@ -136,11 +136,11 @@ std::string jetstream_client::add_write(stream_history& stream, const std::strin
   return body;
 }
 
-jetstream_client::api_answer jetstream_client::send_write(stream_history& stream,
-                                                          const std::string& body,
-                                                          const std::string& header) {
+jetstream_client::api_response jetstream_client::send_write(stream_history& stream,
+                                                            const std::string& body,
+                                                            const std::string& header) {
   stream_history::write& write = stream.writes.at(body);
-  const api_answer answer = call(write.subject, body, "NATS/1.0\r\n" + header + "\r\n\r\n");
+  const api_response answer = call(write.subject, body, "NATS/1.0\r\n" + header + "\r\n\r\n");
   if (!answer.is_ok()) return answer;
   write.was_answered = true;
   stream.sightings.push_back({answer.number("/seq"), write.subject, body, answer.span.ended});
@@ -193,7 +193,7 @@ void jetstream_client::compare_and_set(stream_history& stream, const std::string
   const std::string body = add_write(stream, subject);
   stream_history::write& write = stream.writes.at(body);
   write.expected = expected;
-  const api_answer answer =
+  const api_response answer =
       send_write(stream, body, "Nats-Expected-Last-Subject-Sequence: " + std::to_string(expected));
   if (answer.error != wrong_last_sequence) return;
   ++world_.paths[rare_path::failed_compare];
@@ -206,9 +206,9 @@ void jetstream_client::compare_and_set(stream_history& stream, const std::string
 
 // -- reads ----------------------------------------------------------------------------------------
 
-jetstream_client::api_answer jetstream_client::get(stream_history& stream,
-                                                   const std::string& body) {
-  const api_answer answer = call_on(stream, "STREAM.MSG.GET", body);
+jetstream_client::api_response jetstream_client::get(stream_history& stream,
+                                                     const std::string& body) {
+  const api_response answer = call_on(stream, "STREAM.MSG.GET", body);
   if (answer.is_ok())
     stream.sightings.push_back({answer.number("/message/seq"), answer.text("/message/subject"),
                                 base64_decode(answer.text("/message/data")).value_or(""),
@@ -218,7 +218,7 @@ jetstream_client::api_answer jetstream_client::get(stream_history& stream,
 
 std::optional<uint64_t> jetstream_client::read_last(stream_history& stream,
                                                     const std::string& subject) {
-  const api_answer answer = get(stream, R"({"last_by_subj":")" + subject + "\"}");
+  const api_response answer = get(stream, R"({"last_by_subj":")" + subject + "\"}");
   if (!answer.is_ok() && answer.error != message_not_found) return std::nullopt;
   stream.last_reads.push_back({subject, answer.number("/message/seq"), answer.span});
   return stream.last_reads.back().sequence;
@@ -239,7 +239,7 @@ std::optional<uint64_t> jetstream_client::read_last_directly(stream_history& str
 }
 
 void jetstream_client::read(stream_history& stream, uint64_t sequence) {
-  const api_answer answer = get(stream, fmt::format(R"({{"seq":{}}})", sequence));
+  const api_response answer = get(stream, fmt::format(R"({{"seq":{}}})", sequence));
   if (answer.is_ok() || answer.error == message_not_found)
     stream.sequence_reads.push_back({sequence, answer.is_ok(), answer.span});
 }
@@ -255,7 +255,7 @@ void jetstream_client::read_directly(stream_history& stream, uint64_t sequence) 
 }
 
 bool jetstream_client::read_info(stream_history& stream) {
-  const api_answer answer = call_on(stream, "STREAM.INFO", {});
+  const api_response answer = call_on(stream, "STREAM.INFO", {});
   // Any replica answers for a group without a leader, and promises nothing.
   if (!answer.is_ok() || answer.text("/cluster/leader").empty()) return false;
   stream.last_reads.push_back({{}, answer.number("/state/last_seq"), answer.span});
@@ -265,7 +265,8 @@ bool jetstream_client::read_info(stream_history& stream) {
 bool jetstream_client::read_all(stream_history& stream) {
   stream.remaining.clear();
   for (uint64_t from = 1;; from = stream.sightings.back().sequence + 1) {
-    const api_answer answer = get(stream, fmt::format(R"({{"seq":{},"next_by_subj":">"}})", from));
+    const api_response answer =
+        get(stream, fmt::format(R"({{"seq":{},"next_by_subj":">"}})", from));
     if (!answer.is_ok()) return answer.error == message_not_found;
     stream.remaining[stream.sightings.back().sequence] = stream.sightings.back().subject;
   }
@@ -277,7 +278,7 @@ bool jetstream_client::remove(stream_history& stream, uint64_t first, uint64_t l
                               const std::string& what, const std::string& body) {
   const size_t which = stream.removals.size();
   stream.removals.push_back({first, last, {++commons_.clock}});
-  const api_answer answer = call_on(stream, what, body);
+  const api_response answer = call_on(stream, what, body);
   if (answer.is_ok()) stream.removals[which].span.ended = answer.span.ended;
   return answer.is_ok();
 }
@@ -357,7 +358,7 @@ void jetstream_client::work_on(job_history& jobs, size_t batch, bool ends_each) 
 }
 
 bool jetstream_client::is_consumed(const stream_history& stream) {
-  const api_answer answer = call_on(stream, "CONSUMER.INFO", {}, ".worker");
+  const api_response answer = call_on(stream, "CONSUMER.INFO", {}, ".worker");
   return answer.is_ok() && answer.number("/num_pending") + answer.number("/num_ack_pending") == 0;
 }
 

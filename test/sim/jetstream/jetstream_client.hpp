@@ -77,7 +77,7 @@ public:
 
 private:
   /// Valid until the next call of any client.
-  struct api_answer {
+  struct api_response {
     bool is_ok() const { return span.ended != not_yet && error == 0; }
     uint64_t number(std::string_view pointer) const;
     std::string text(std::string_view pointer) const;
@@ -87,14 +87,15 @@ private:
     simdjson::dom::element json{};
   };
 
-  api_answer call(const std::string& subject, const std::string& body,
-                  const std::string& headers = {});
+  api_response call(const std::string& subject, const std::string& body,
+                    const std::string& headers = {});
   /// For a stream, or its consumer, whose creation was confirmed.
-  api_answer call_on(const stream_history& stream, const std::string& what, const std::string& body,
-                     const std::string& suffix = {});
-  api_answer get(stream_history& stream, const std::string& body);
+  api_response call_on(const stream_history& stream, const std::string& what,
+                       const std::string& body, const std::string& suffix = {});
+  api_response get(stream_history& stream, const std::string& body);
   std::string add_write(stream_history& stream, const std::string& subject);
-  api_answer send_write(stream_history& stream, const std::string& body, const std::string& header);
+  api_response send_write(stream_history& stream, const std::string& body,
+                          const std::string& header);
   bool remove(stream_history& stream, uint64_t first, uint64_t last, const std::string& what,
               const std::string& body);
   void acknowledge(stream_history& stream, uint64_t sequence, const std::string& subject);
