@@ -77,7 +77,7 @@ private:
   /// A memory stream of a release before 2.15 has none; the gets then take all.
   result<void> take_snapshot() {
     const std::string subject = "_INBOX." + nuid().next();
-    const thread_port::inbox_ptr chunks = port_.listen(account_, subject);
+    const node_bus::inbox_ptr chunks = port_.listen(account_, subject);
     if (auto ok = api_.begin_snapshot(job_.of.stream, subject); !ok)
       return job_.config.storage == storage_type::memory ? result<void>{} : ok;
     storage::restore_rules rules = limits_.rules();
@@ -209,9 +209,9 @@ private:
   restore_job& job_;
   const routing::account_ptr account_;
   restore_limits limits_;
-  thread_port port_;
+  node_bus port_;
   foreign_api api_;
-  thread_port::inbox_ptr orders_;
+  node_bus::inbox_ptr orders_;
   std::unique_ptr<storage::stream_store> store_;
   std::optional<stream_copy> copy_;
   copy_report report_;

@@ -33,7 +33,7 @@ result<void> foreign_outcome(const result<std::string>& answer) {
 
 } // namespace
 
-foreign_api::foreign_api(thread_port& port, const std::string& account)
+foreign_api::foreign_api(node_bus& port, const std::string& account)
     : port_(port), headers_(foreign_call_headers(account, port.identity().server_name,
                                                  port.identity().cluster)) {}
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/api/node_bus.hpp"
 #include "actors/jetstream/migrate/foreign_documents.hpp"
-#include "actors/jetstream/migrate/thread_port.hpp"
 #include "protocol/jetstream/client/api_query.hpp"
 
 namespace troupe::jetstream {
@@ -21,7 +21,7 @@ public:
     std::optional<api_time> until; // nothing: it resumes
   };
 
-  foreign_api(thread_port& port, const std::string& account);
+  foreign_api(node_bus& port, const std::string& account);
 
   result<std::vector<std::string>> names();
   result<foreign_stream> info(const std::string& stream, bool with_deleted = false);
@@ -42,7 +42,7 @@ private:
   bus_request request(const api_query& query) const;
   result<std::string> ask(const api_query& query);
 
-  thread_port& port_;
+  node_bus& port_;
   const std::string headers_;
 };
 

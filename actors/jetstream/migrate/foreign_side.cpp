@@ -35,7 +35,7 @@ bool has_pause_of_move(const foreign_consumer& one) {
 
 } // namespace
 
-foreign_side::foreign_side(foreign_api& api, thread_port& port, const foreign_stream& found)
+foreign_side::foreign_side(foreign_api& api, node_bus& port, const foreign_stream& found)
     : api_(api), port_(port), config_(unmoved_config(found.config)), created_(found.created),
       is_marked_(is_marked_as_moved(found.config)) {}
 

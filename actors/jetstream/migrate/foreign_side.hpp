@@ -14,7 +14,7 @@ namespace troupe::jetstream {
 class foreign_side {
 public:
   /// `found`: its info before the copy.
-  foreign_side(foreign_api& api, thread_port& port, const foreign_stream& found);
+  foreign_side(foreign_api& api, node_bus& port, const foreign_stream& found);
 
   const stream_config& config() const { return config_; }
   const std::string& name() const { return config_.name; }
@@ -48,7 +48,7 @@ private:
   moved_consumer moved(const foreign_consumer& now, const std::vector<seen_acks>& acks) const;
 
   foreign_api& api_;
-  thread_port& port_;
+  node_bus& port_;
   const stream_config config_;
   const std::int64_t created_;
   bool is_marked_;

@@ -89,7 +89,7 @@ result<void> migration_node::start(migration_options options) {
   auto journal = std::make_shared<run_journal>(options.as_json);
   const bool runs = thread_.run([this, journal, options = std::move(options)] {
     try {
-      thread_port port(parts_.front, listener(), thread_.stopping());
+      node_bus port(parts_.front, listener(), thread_.stopping());
       run_migration({*this, port, *journal, options});
     } catch (const std::exception& e) {
       journal->add({run_event::kind::failed, {}, {}, e.what()});

@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/api/node_bus.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
-#include "actors/jetstream/migrate/thread_port.hpp"
 
 namespace troupe::jetstream {
 
 struct run_parts {
   const migration_node& node;
-  thread_port& port;
+  node_bus& port;
   run_journal& journal;
   const migration_options& options;
 };
