@@ -89,7 +89,7 @@ result<int> run_stream_command(const config::operator_command& command,
     const auto fd =
         pid ? open_command(std::string(operator_bus_command), *pid, command.timeout) : pid.error();
     if (!fd) return fd.error();
-    server.emplace(*fd, command.timeout);
+    server.emplace(jetstream::make_socket_port(*fd), command.timeout);
   }
   progress_line progress;
   std::chrono::steady_clock::time_point shows_at;
@@ -98,6 +98,10 @@ result<int> run_stream_command(const config::operator_command& command,
     std::puts(run_line_text(line, command.json).c_str());
     std::fflush(stdout);
   };
+  if (server)
+    server->bus().on_exposure([&](std::string text) {
+      print({"warning", {}, {}, std::move(text)});
+    });
   const auto show = [&](const std::function<std::string()>& text) {
     const auto now = std::chrono::steady_clock::now();
     if (command.json || now < shows_at) return;

@@ -203,13 +203,16 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
 
 TEST_CASE("bytes: forwarded requests and figures are as recorded", "[bytes]") {
   recording r("requests.txt");
-  r.check("forwarded_request", forwarded_request{.subject = "$JS.API.STREAM.INFO.S",
-                                                 .headers = "headers",
-                                                 .body = "body",
-                                                 .requester = R"({"acc":"A"})",
-                                                 .purpose = request_purpose::created,
-                                                 .version = 3,
-                                                 .time_left = std::chrono::seconds(4)});
+  const forwarded_request request{.subject = "$JS.API.STREAM.INFO.S",
+                                  .headers = "headers",
+                                  .body = "body",
+                                  .requester = R"({"acc":"A"})",
+                                  .purpose = request_purpose::created,
+                                  .version = 3,
+                                  .time_left = std::chrono::seconds(4),
+                                  .sender = request_sender::detoured_command};
+  r.check("forwarded_request", request);
+  r.check("forwarded_request.2", request, codec_of_level_2<forwarded_request, encode_forwarded>{});
   r.check("detoured_request", detoured_request{.account = "account", .request = "request"});
   const stream_figures figures{
       .id = 2, .is_served = true, .messages = 3, .bytes = 4, .consumers = 5};

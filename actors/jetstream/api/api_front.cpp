@@ -70,17 +70,6 @@ bool api_front::submit(api_call call, const api_request_ptr& request) {
   return true;
 }
 
-void api_front::set_operator(client_id id, bool is_running) {
-  const std::lock_guard lock(operators_mutex_);
-  if (is_running) operators_.insert(id);
-  else operators_.erase(id);
-}
-
-bool api_front::is_operator(client_id id) const {
-  const std::lock_guard lock(operators_mutex_);
-  return operators_.contains(id);
-}
-
 bool api_front::route_again(api_call call, const api_request_ptr& request) {
   if (!queue_.enter(call, *request)) return false;
   to_router_(request);

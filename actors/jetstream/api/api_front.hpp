@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -82,13 +81,7 @@ public:
   api_queue& queue() { return queue_; }
   api_counters& counters() { return counters_; }
 
-  /// The clients that relay `troupe restore` and the like.
-  void set_operator(client_id id, bool is_running);
-  bool is_operator(client_id id) const;
-
 private:
-  mutable std::mutex operators_mutex_;
-  std::set<client_id> operators_;
   api_identity identity_;
   api_queue queue_;
   std::size_t size_factor_; // of request_bounds.hpp

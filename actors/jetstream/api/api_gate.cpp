@@ -218,26 +218,46 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
                         : is_origin;
   if (!acts || is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
-  std::string_view headers = m.headers(), body = m.payload.substr(headers.size());
+  admit({served.account,
+         std::string(m.subject),
+         std::string(m.reply),
+         {},
+         {},
+         m.producer,
+         std::move(route)},
+        m.headers(), m.payload.substr(m.headers().size()));
+  return true;
+}
+
+bool api_gate::take_from_operator(api_request request) {
+  if (!accounts_.contains(request.account->name())) return false;
+  request.route.sender = request_sender::command;
+  const std::string headers = std::exchange(request.headers, {});
+  const std::string body = std::exchange(request.body, {});
+  admit(std::move(request), headers, body);
+  return true;
+}
+
+void api_gate::admit(api_request entering, std::string_view headers, std::string_view body) {
+  const auto request = std::make_shared<api_request>(std::move(entering));
+  const api_subject what = parse_api_subject(request->subject);
+  request_route& route = request->route;
   if (body.size() > max_request_bytes) body = trimmed_request(body);
   // Each stream that a server could store has to come back by `troupe restore`.
-  route.is_bounded_restore =
-      what.call == api_call::stream_restore && !front_.is_operator(m.producer.id);
+  route.is_bounded_restore = what.call == api_call::stream_restore && !route.is_operator();
   const std::size_t factor =
       front_.size_factor() * (what.call == api_call::stream_restore ? restore_bound_factor : 1);
   const bool is_oversized =
       headers.size() + body.size() > max_request_bytes * factor
       || (route.is_bounded_restore && is_oversized_restore(body, factor))
       || (what.call != api_call::stream_restore && is_oversized_request(body, factor));
-  if (is_oversized) headers = body = {};
-  auto request = std::make_shared<const api_request>(
-      api_request{served.account, std::string(m.subject), std::string(m.reply),
-                  std::string(headers), std::string(body), m.producer, std::move(route)});
   if (is_oversized)
-    front_.respond(request, error_response(what.call, oversized_request_error(factor)));
-  else if (is_clustered()) enter_cluster(std::move(request), what);
+    return front_.respond(request, error_response(what.call, oversized_request_error(factor)));
+  request->headers = headers;
+  request->body = body;
+  // These reach one gate only, which need not be that of their stream.
+  if (is_clustered() || route.is_operator()) enter_cluster(request, what);
   else dispatch(request);
-  return true;
 }
 
 void api_gate::enter_cluster(api_request_ptr request, const api_subject& what) {
@@ -251,11 +271,16 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   routing::account& in = is_detour ? *front_.identity().system_account : *request->account;
   const request_route& route = request->route;
   const std::string subject = forward_subject(to);
-  const level_number level = front_.identity().level.get();
+  level_number level = front_.identity().level.get();
+  // The node that has sent it here knew of that level first.
+  if (route.is_operator() && request->producer.is_remote())
+    level = std::max(level, private_transfers.since);
+  const request_sender sender =
+      route.is_operator() && is_detour ? request_sender::detoured_command : route.sender;
   std::string headers = forwarded_headers(*request, front_.identity().cluster);
   std::string body = encode_forwarded({request->subject, std::move(headers), request->body,
                                        route.requester, route.purpose, route.version,
-                                       std::max(route.deadline - home_.now(), nanos{})},
+                                       std::max(route.deadline - home_.now(), nanos{}), sender},
                                       level);
   if (is_detour)
     body = encode_fields(detoured_request{request->account->name(), std::move(body)}, level);
@@ -316,14 +341,17 @@ bool api_gate::take_forwarded(const served_account& in, const routing::message& 
 
 api_request_ptr api_gate::request_of(const served_account& in, forwarded_request asked,
                                      const routing::message& m, std::string reply) const {
-  return std::make_shared<const api_request>(api_request{
-      in.account,
-      std::move(asked.subject),
-      std::move(reply),
-      std::move(asked.headers),
-      std::move(asked.body),
-      m.producer,
-      {asked.purpose, asked.version, home_.now() + asked.time_left, std::move(asked.requester)}});
+  return std::make_shared<const api_request>(api_request{in.account,
+                                                         std::move(asked.subject),
+                                                         std::move(reply),
+                                                         std::move(asked.headers),
+                                                         std::move(asked.body),
+                                                         m.producer,
+                                                         {.purpose = asked.purpose,
+                                                          .version = asked.version,
+                                                          .deadline = home_.now() + asked.time_left,
+                                                          .requester = std::move(asked.requester),
+                                                          .sender = asked.sender}});
 }
 
 /// This node asks in the client's account, and passes the answer back in the system account.
@@ -334,8 +362,13 @@ bool api_gate::take_detoured(const served_account& system, const routing::messag
   const api_subject what = parse_api_subject(asked->subject);
   if (&front_.gate_of(detour->account, what.stream) != this) return false;
   const api_call call = what.call;
-  const auto outer = std::make_shared<const api_request>(
-      api_request{system.account, asked->subject, std::string(m.reply), {}, {}, m.producer, {}});
+  const auto outer = std::make_shared<const api_request>(api_request{system.account,
+                                                                     asked->subject,
+                                                                     std::string(m.reply),
+                                                                     {},
+                                                                     {},
+                                                                     m.producer,
+                                                                     {.sender = asked->sender}});
   const auto in = accounts_.find(detour->account);
   const raft::node_id self = front_.identity().node;
   const auto number = front_.with_awaited([&](awaited_answers& all) {
@@ -418,7 +451,7 @@ void api_gate::record(const api_request_ptr& request, std::string_view response)
       ++counters->total;
       if (failed) ++counters->errors;
     }
-  if (!has_interest(*request->account, audit_subject)) return;
+  if (request->route.is_operator() || !has_interest(*request->account, audit_subject)) return;
   const auto members = [server = front_.identity().server_name, request,
                         text = std::string(response)](json_writer& w) {
     w.member("server", server);

@@ -67,6 +67,9 @@ public:
 
   /// nullptr: the stream takes no requests any more.
   void attach(const std::string& account, const std::string& stream, api_target* target);
+  /// A call of an operator's command, which is not published: no subscriber, mapping, import or
+  /// audit gets it. Outside of matches. False: the account has no gate.
+  bool take_from_operator(api_request request);
   /// Hands the request to its stream if that is attached here, otherwise to the manager.
   void dispatch(const api_request_ptr& request);
   /// Outside of matches. `start`: of that node's process. False: one of the two nodes has no gate
@@ -125,6 +128,8 @@ private:
   api_request_ptr request_of(const served_account& in, forwarded_request asked,
                              const routing::message& m, std::string reply) const;
   bool take_answer(const served_account& in, const routing::message& m);
+  /// Copies `headers` and `body` into the request, unless they are too large.
+  void admit(api_request entering, std::string_view headers, std::string_view body);
   void enter_cluster(api_request_ptr request, const api_subject& what);
   api_target* target_of(const api_request& request, const api_subject& what) const;
   void await_turn_end();

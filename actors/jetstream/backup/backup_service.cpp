@@ -13,6 +13,8 @@
 namespace troupe::jetstream {
 namespace {
 
+/// Such chunks share their connection with Raft's heartbeats. No chunk is larger.
+constexpr std::int64_t detoured_window_bytes = 1 << 20;
 constexpr std::string_view too_many_transfers = "too many snapshots and restores are under way";
 constexpr std::string_view jetstream_stops = "JetStream is stopping";
 constexpr std::string_view server_departs =
@@ -73,13 +75,20 @@ std::shared_ptr<void> backup_service::admit(const account_entry& of) {
 
 bool backup_service::run(std::shared_ptr<void> admission, std::function<void()> work) {
   if (!admission) return false;
-  return threads_.run([admission = std::move(admission), work = std::move(work)] {
+  auto job = [admission = std::move(admission), work = std::move(work)] {
     try {
       work();
     } catch (const std::exception& e) {
       log::error("A snapshot or restore failed: {}", e.what());
     }
+  };
+  if (machine_port::current == nullptr || is_stopped_) return threads_.run(std::move(job));
+  ++fibers_;
+  machine_port::current->run_on_thread([this, job = std::move(job)] {
+    job();
+    --fibers_;
   });
+  return true;
 }
 
 std::optional<api_error> backup_service::snapshot(const api_request_ptr& request, account_entry& of,
@@ -92,6 +101,8 @@ std::optional<api_error> backup_service::snapshot(const api_request_ptr& request
   if (why) return why;
   if (!stream->actor) return stream->offline_error();
   asked.chunk_size = std::min(asked.chunk_size, std::max<std::int64_t>(catalog_.max_payload, 1));
+  if (request->route.sender == request_sender::detoured_command)
+    asked.window_size = std::min(asked.window_size, detoured_window_bytes);
   const bool begun = run(admit(of), [system = parts_.system, actor = stream->actor, asked,
                                      what = make_transfer(request, name)] {
     send_snapshot(*system, actor, asked, what);
@@ -267,6 +278,7 @@ void backup_service::answer_once(const restored_ptr& restored, std::optional<api
 void backup_service::stop() {
   is_stopped_ = true;
   threads_.stop();
+  yield_until([this] { return fibers_ == 0; });
   for (const restore_job_ptr& job : std::vector(receiving_)) {
     const bool has_run = job->failure || !job->reply.empty();
     if (!job->failure) job->failure = make_api_error(api_errc::stream_restore, jetstream_stops);

@@ -74,6 +74,7 @@ private:
   std::vector<restore_job_ptr> receiving_;
   std::vector<restored_ptr> unlisted_;
   bool is_departing_ = false, is_stopped_ = false;
+  std::size_t fibers_ = 0; // transfers on a `machine_port`, where no job of a pool may wait
   wait_pool threads_{most_transfers, most_transfers};
 };
 

@@ -1,5 +1,6 @@
 // A snapshot or a restore, and its way to the client. All its messages pass the gate of the
-// requesting client, in the order of the calls.
+// requesting client, in the order of the calls. Those of an operator's command have private
+// subjects.
 #pragma once
 
 #include <atomic>
@@ -23,6 +24,7 @@ struct transfer {
 
   /// "'account > stream'", for the log.
   std::string label() const { return "'" + request->account->name() + " > " + stream + "'"; }
+  bool is_detoured() const { return request->route.sender == request_sender::detoured_command; }
   /// For the transfer's thread.
   node_bus open_bus() const;
   /// A new subject at which the client reaches the transfer.
@@ -36,7 +38,7 @@ struct transfer {
   void await_interest(node_bus& bus, const std::string& subject) const;
   /// `subject` is the client's choice. Any thread.
   void publish(std::string subject, std::string reply, std::string headers, std::string body) const;
-  /// Adds `stream` and `client` to the members.
+  /// Adds `stream` and `client` to the members. An operator's transfer only announces a new stream.
   void advise(std::string_view event, std::string_view type,
               std::function<void(json_writer&)> members) const;
   /// Adds `start` and `end` too.

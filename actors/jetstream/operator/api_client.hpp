@@ -1,61 +1,57 @@
-// The command's end of the operator's bus: a client of the JetStream API, in one account at a time.
+// A command's client of the JetStream API, in one account at a time.
 //
 // One thread, which waits.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
+#include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "actors/jetstream/migrate/foreign_documents.hpp"
-#include "actors/jetstream/operator/bus_socket.hpp"
+#include "actors/jetstream/operator/command_bus.hpp"
 #include "protocol/jetstream/client/api_query.hpp"
-#include "protocol/nuid.hpp"
 #include "storage/backup/packed_archive.hpp"
 
 namespace troupe::jetstream {
 
 class api_client {
 public:
-  /// Owns the descriptor. `patience` is for each answer.
-  api_client(int fd, std::chrono::milliseconds patience) : socket_(fd), patience_(patience) {}
+  /// `timeout` is for each answer.
+  api_client(std::unique_ptr<frame_port> port, std::chrono::nanoseconds timeout)
+      : bus_(std::move(port), timeout), timeout_(timeout) {}
 
+  command_bus& bus() { return bus_; }
+  std::chrono::nanoseconds timeout() const { return timeout_; }
   /// The server has gone: no further call can succeed.
-  bool is_broken() const { return is_broken_; }
-  result<std::vector<std::string>> accounts();
+  bool is_broken() const { return bus_.is_broken(); }
+  result<std::vector<std::string>> accounts() { return bus_.accounts(); }
   result<void> enter(const std::string& account);
 
   /// The first answer, which may be a status.
-  result<bus_frame> request(std::string subject, std::string headers, std::string body);
+  result<bus_message> request(std::string subject, std::string headers, std::string body);
   /// Further ones to the same request.
-  result<bus_frame> next_answer();
+  result<bus_message> next_answer();
   /// The body of a success; errors as of `api_response::outcome`. It repeats as `call_api` does.
   result<std::string> call(const api_query& query);
   result<std::vector<std::string>> stream_names();
   result<foreign_stream> stream(const std::string& name);
   result<std::vector<foreign_consumer>> consumers(const std::string& stream);
-  /// The bytes of an archive with the messages from `from` on; 0: all. No other call in between.
+  /// The bytes of an archive with the messages from `from` on; 0: all. It ends the one before.
   result<storage::packed_archive::byte_source> snapshot(const std::string& stream,
                                                         std::uint64_t from);
 
 private:
-  result<void> send(const bus_frame& frame);
-  /// An empty `subject`: the next `done`.
-  result<bus_frame> await(const std::string& subject);
-  result<void> wait_for_socket(short events, std::chrono::steady_clock::time_point until);
-  result<std::string> order(const bus_frame& frame);
-  std::string new_inbox() { return inbox_ + std::to_string(++requests_); }
-  error broken(const error& why);
+  /// `make_body` is called for each attempt.
+  result<std::string> call(const api_query& query, const std::function<std::string()>& make_body);
+  /// False: the time is up, or the server has gone.
+  bool pause_before_retry(std::chrono::nanoseconds until);
 
-  bus_socket socket_;
-  const std::chrono::milliseconds patience_;
-  const std::string inbox_ = "_TROUPE." + nuid().next() + ".";
-  std::string reply_, transfer_;
-  std::deque<bus_frame> early_; // chunks that have overtaken the answer to their request
-  std::uint64_t requests_ = 0;
-  bool is_broken_ = false;
+  command_bus bus_;
+  const std::chrono::nanoseconds timeout_;
+  command_bus::inbox_ptr answers_; // of the last request
 };
 
 } // namespace troupe::jetstream

@@ -24,6 +24,9 @@ struct bus_frame {
   std::string subject{}, reply{}, headers{}, body{};
 };
 
+/// The `body` of the `done` for an `enter`: whether clients can read along. 0.1.0 sends none.
+inline constexpr std::string_view private_session = "private", exposed_session = "exposed";
+
 void fields(auto& io, bus_frame& x) { io(x.what, x.subject, x.reply, x.headers, x.body); }
 
 /// With its size in front.

@@ -1,31 +1,25 @@
-// The server's end of an operator's command: a thread and an internal client, which publish and
-// subscribe for it in any account. The caller has checked who is at the other end.
+// The server's end of the sockets of operators' commands: a thread and a `command_session` for
+// each. The caller has checked who is at the other end.
 //
 // Thread: any.
 #pragma once
 
-#include <functional>
 #include <memory>
-#include <string>
-#include <vector>
+#include <utility>
 
 #include "actors/fetch/wait_pool.hpp"
-#include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/operator/command_session.hpp"
 
 namespace troupe::jetstream {
 
 class operator_bus {
 public:
-  struct parts {
-    std::shared_ptr<api_front> front;
-    std::function<client_id()> next_id;
-    /// nullptr: it is not known, or not yet.
-    std::function<routing::account_ptr(const std::string&)> find_account;
-  };
-  using account_lister = std::function<result<std::vector<std::string>>()>;
+  using parts = command_session::parts;
+  using account_lister = command_session::account_lister;
 
   explicit operator_bus(parts own) : parts_(std::move(own)) {}
 
+  const parts& server() const { return parts_; }
   /// Serves a copy of the descriptor until its other end closes.
   result<void> adopt(int fd, account_lister accounts);
   /// While the reactors run. Waits for the threads.

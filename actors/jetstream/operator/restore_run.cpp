@@ -8,6 +8,7 @@
 #include "actors/jetstream/operator/copy_order.hpp"
 #include "actors/jetstream/operator/operator_runs.hpp"
 #include "actors/observe/units.hpp"
+#include "actors/reactor/reactor.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "storage/backup/part_chain.hpp"
@@ -32,17 +33,16 @@ public:
   }
   /// The server ends a restore that is silent.
   result<void> keep_going() {
-    const bool is_due = std::chrono::steady_clock::now() - sent_at_ > std::chrono::seconds(1);
+    const bool is_due = steady_now() - sent_at_ > std::chrono::seconds(1);
     return plain_.size() >= chunk_bytes || is_due ? flush() : result<void>{};
   }
   result<void> finish() {
     storage::append_archive_entry(plain_, {});
     if (auto ok = flush(); !ok) return ok;
     // The answer comes when the replicas have the stream.
-    const auto until =
-        std::chrono::steady_clock::now() + std::chrono::seconds(bytes_ / least_copy_rate);
+    const auto until = steady_now() + std::chrono::seconds(bytes_ / least_copy_rate);
     auto answer = server_.request(subject_, {}, {});
-    while (!answer && !server_.is_broken() && std::chrono::steady_clock::now() < until)
+    while (!answer && !server_.is_broken() && steady_now() < until)
       answer = server_.next_answer();
     const auto body = body_of(std::move(answer));
     return body ? api_response(*body).outcome() : body.error();
@@ -63,11 +63,11 @@ private:
       if (const auto ok = body_of(server_.request(subject_, {}, packed.substr(at, chunk_bytes)));
           !ok)
         return ok.error();
-    sent_at_ = std::chrono::steady_clock::now();
+    sent_at_ = steady_now();
     return {};
   }
 
-  static result<std::string> body_of(result<bus_frame> answer) {
+  static result<std::string> body_of(result<bus_message> answer) {
     if (!answer) return answer.error();
     if (parse_header_status(answer->headers))
       return error{errc::unavailable, "the server has given the restore up; see its log"};
@@ -79,7 +79,7 @@ private:
   const std::unique_ptr<s2_writer> s2_ = std::make_unique<s2_writer>();
   std::string plain_;
   std::size_t bytes_ = 0;
-  std::chrono::steady_clock::time_point sent_at_ = std::chrono::steady_clock::now();
+  nanos sent_at_ = steady_now();
 };
 
 bool removes_by_itself(const stream_config& config) {

@@ -25,12 +25,22 @@ enum class request_purpose : std::uint8_t {
       5, // a restore that copies nats-server's stream; `version` is the time of its creation
 };
 
+inline constexpr level_feature private_transfers{
+    2, "no client sees a backup or restore pass between servers"};
+
+enum class request_sender : std::uint8_t {
+  client = 0,
+  command = 1,          // `troupe backup` and the like: no client may see the request or its data
+  detoured_command = 2, // the same, from beyond a leaf connection
+};
+
 struct forwarded_request {
   std::string subject, headers, body;
   std::string requester; // JSON, for advisories; may be empty
   request_purpose purpose = request_purpose::as_asked;
   std::uint64_t version = 0;
   std::chrono::nanoseconds time_left{};
+  request_sender sender = request_sender::client;
 };
 
 /// The same in the system account, across a leaf connection.

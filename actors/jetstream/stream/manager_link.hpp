@@ -54,7 +54,9 @@ struct request_route {
   std::string requester{};             // JSON, if the account audits
   std::shared_ptr<restore_ticket> restore{};
   bool is_bounded_restore = false; // it is a client's, at the node where it has entered
+  request_sender sender = request_sender::client;
 
+  bool is_operator() const { return sender != request_sender::client; }
   /// Call it before a restore's last answer, so that its client finds the reservation gone.
   void close_restore() const {
     if (restore) restore->is_closed = true;
