@@ -51,9 +51,19 @@ inline constexpr level_feature copied_ids{
 inline constexpr level_feature kept_consumers{
     2, "the catalog keeps the durable consumers of memory streams"};
 inline constexpr level_feature spreading_leaders{2, "leaders spread out again after restarts"};
+inline constexpr level_feature private_transfers{
+    2, "no client sees a backup or restore pass between servers"};
+inline constexpr level_feature migrated_jobs{2, "a migration keeps failed jobs"};
+inline constexpr level_feature addressed_redrive{
+    2, "a redriven job goes only to the consumers where it died"};
+bool is_pinned_stream(const stream_config& config); // in jetstream/pinned_options.cpp
+bool is_pinned_consumer(const consumer_config& config);
+inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pinned_stream,
+                                              is_pinned_consumer};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,  copied_ids,
-    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls, held_publishes};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,     copied_ids,
+    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,    pinned_options,
+    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

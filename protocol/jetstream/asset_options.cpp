@@ -1,6 +1,7 @@
 #include "protocol/jetstream/asset_options.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 
 #include "protocol/jetstream/asset_metadata.hpp"
@@ -15,25 +16,28 @@ constexpr unsigned highest_key_token = 32;
 constexpr std::size_t longest_dead_letter_subject = 1024;
 constexpr std::string_view needs_explicit_acks = "needs the ack policy explicit";
 
-/// `take(key, value)` returns what is wrong, an empty text, or nothing for an unknown key.
-template <class F>
-std::vector<ignored_option> read_options(const asset_metadata& metadata, F take) {
-  std::vector<ignored_option> ignored;
-  for (auto at = metadata.lower_bound(std::string(option_prefix));
-       at != metadata.end() && at->first.starts_with(option_prefix); ++at) {
-    const std::optional<std::string_view> why = take(at->first, at->second);
-    if (!why) ignored.push_back({at->first, "is unknown", true});
-    else if (!why->empty()) ignored.push_back({at->first, std::string(*why)});
-  }
-  return ignored;
-}
-
 /// `obstacle`: why it cannot be on, if so.
 std::string_view take_switch(std::string_view value, std::string_view obstacle, bool& to) {
   if (value == "false") return {};
   if (value != "true") return "must be true or false";
   to = obstacle.empty();
   return obstacle;
+}
+
+/// `take(key, value)` returns what is wrong, an empty text, or nothing for an unknown key.
+template <class F>
+std::vector<ignored_option> read_options(const asset_metadata& metadata, F take) {
+  std::vector<ignored_option> ignored;
+  for (auto at = metadata.lower_bound(std::string(option_prefix));
+       at != metadata.end() && at->first.starts_with(option_prefix); ++at) {
+    bool is_pinned = false;
+    const std::optional<std::string_view> why = at->first == pinned_key
+                                                    ? take_switch(at->second, {}, is_pinned)
+                                                    : take(at->first, at->second);
+    if (!why) ignored.push_back({at->first, "is unknown", true});
+    else if (!why->empty()) ignored.push_back({at->first, std::string(*why)});
+  }
+  return ignored;
 }
 
 std::string_view take_dead_letter(std::string_view value, const consumer_config& config,
@@ -82,6 +86,19 @@ std::optional<std::string> first_malformed(const std::vector<ignored_option>& al
   return "metadata " + found->key + " " + found->why;
 }
 
+asset_metadata without_ignored(const asset_metadata& metadata,
+                               const std::vector<ignored_option>& ignored) {
+  asset_metadata out;
+  for (const std::string_view key : known_option_keys) {
+    const auto found = metadata.find(std::string(key));
+    if (found != metadata.end() && (found->second != "false" || key == dead_letter_key))
+      out.insert(*found);
+  }
+  for (const ignored_option& one : ignored)
+    out.erase(one.key);
+  return out;
+}
+
 } // namespace
 
 consumer_options options_of(const consumer_config& config) {
@@ -107,6 +124,27 @@ stream_options options_of(const stream_config& config) {
                            out.linearizable);
       });
   return out;
+}
+
+asset_metadata options_in_force(const consumer_config& config) {
+  return without_ignored(config.metadata, options_of(config).ignored);
+}
+
+asset_metadata options_in_force(const stream_config& config) {
+  return without_ignored(config.metadata, options_of(config).ignored);
+}
+
+bool lacks_key_tokens(const consumer_config& config, const stream_config& stream) {
+  const auto bits = static_cast<std::uint32_t>(options_of(config).order_by.value_or(key_tokens{}));
+  const auto is_short = [bits](const std::string& filter) {
+    return filter != any_tail && !filter.ends_with(".>")
+           && token_buffer(filter).size() < static_cast<std::size_t>(std::bit_width(bits));
+  };
+  const auto are_short = [&](const std::vector<std::string>& filters) {
+    return !filters.empty() && std::ranges::all_of(filters, is_short);
+  };
+  return are_short(config.filters())
+         || (stream.sources.empty() && !stream.subject_transform && are_short(stream.subjects));
 }
 
 bool is_linearizable(const stream_config& config) {

@@ -4,6 +4,7 @@
 // has no effect, like an unknown key. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "protocol/jetstream/api_error.hpp"
+#include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 
@@ -21,6 +23,9 @@ inline constexpr std::string_view dead_letter_key = "troupe.dead_letter";
 inline constexpr std::string_view order_by_key = "troupe.order_by";
 inline constexpr std::string_view nak_backoff_key = "troupe.nak_backoff";
 inline constexpr std::string_view linearizable_key = "troupe.linearizable";
+inline constexpr std::string_view pinned_key = "troupe.pinned"; // see pinned_options.hpp
+inline constexpr std::array known_option_keys{dead_letter_key, order_by_key, nak_backoff_key,
+                                              linearizable_key, pinned_key};
 
 /// The tokens of a subject that make its key: bit 0 is the first one. 0: the whole subject.
 enum class key_tokens : std::uint32_t {};
@@ -44,11 +49,18 @@ struct stream_options {
 
 consumer_options options_of(const consumer_config& config);
 stream_options options_of(const stream_config& config);
+/// The keys that have an effect, with their values.
+asset_metadata options_in_force(const consumer_config& config);
+asset_metadata options_in_force(const stream_config& config);
 /// O(log keys), for each turn.
 bool is_linearizable(const stream_config& config);
 
 std::optional<api_error> check_options(const consumer_config& config, const stream_config& stream);
 std::optional<api_error> check_options(const stream_config& config);
+
+/// By the filters or the stream's subjects, no new message can have all tokens of
+/// `troupe.order_by`.
+bool lacks_key_tokens(const consumer_config& config, const stream_config& stream);
 
 /// Whether one of the stream's subjects matches this literal one.
 bool stores_subject(const stream_config& stream, std::string_view subject);

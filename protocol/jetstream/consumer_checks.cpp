@@ -270,4 +270,9 @@ refusal check_consumer_fields(const consumer_config& config, const stream_config
   return check_priority(config);
 }
 
+refusal add_pinned(consumer_config& config, const asset_metadata& kept) {
+  config.metadata.insert(kept.begin(), kept.end());
+  return kept.empty() ? std::nullopt : check_metadata(config);
+}
+
 } // namespace troupe

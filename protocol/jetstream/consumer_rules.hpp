@@ -13,6 +13,7 @@
 
 #include "protocol/jetstream/api_error.hpp"
 #include "protocol/jetstream/api_subject.hpp"
+#include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/limits.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
@@ -79,5 +80,8 @@ void set_required_api_level(consumer_config& config);
 int64_t replicas_of(const consumer_config& config, const stream_config& stream);
 /// The consumer's `num_replicas`, or the stream's if the stream no longer allows that number.
 int64_t fitting_replicas(const consumer_config& config, const stream_config& stream);
+
+/// Adds the result of resolve_pinned() to a checked configuration, which may become too large.
+std::optional<api_error> add_pinned(consumer_config& config, const asset_metadata& kept);
 
 } // namespace troupe

@@ -6,6 +6,7 @@
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/line_rules.hpp"
+#include "protocol/jetstream/pinned_options.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/session_stream_rules.hpp"
@@ -312,6 +313,11 @@ refusal check_stream_fields(stream_config& config, const stream_rules_context& c
   return check_placement(config);
 }
 
+refusal add_pinned(stream_config& config, const asset_metadata& kept) {
+  config.metadata.insert(kept.begin(), kept.end());
+  return kept.empty() ? std::nullopt : check_name_and_texts(config);
+}
+
 } // namespace
 
 bool is_asset_name(std::string_view name) {
@@ -336,10 +342,13 @@ refusal check_stream_create(std::string_view name, stream_config& config,
     return make_api_error(api_errc::maximum_streams_limit);
   }
   if (refusal e = check_storage(config, context, nullptr)) return e;
+  const stream_config* const existing = context.find_stream ? context.find_stream(name) : nullptr;
+  const asset_metadata kept =
+      resolve_pinned(config.metadata, existing != nullptr ? &existing->metadata : nullptr);
   if (refusal e = check_stream_config(config, context)) return e;
+  if (refusal e = add_pinned(config, kept)) return e;
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);
-  const stream_config* const existing = context.find_stream ? context.find_stream(name) : nullptr;
   if (existing == nullptr) return check_storage(config, context, nullptr);
   if (is_same_stream(config, *existing)) return std::nullopt;
   return make_api_error(api_errc::stream_name_exist);
@@ -347,11 +356,14 @@ refusal check_stream_create(std::string_view name, stream_config& config,
 
 refusal check_stream_update(std::string_view name, stream_config& config,
                             const stream_config* existing, const stream_rules_context& context) {
+  const asset_metadata kept =
+      resolve_pinned(config.metadata, existing != nullptr ? &existing->metadata : nullptr);
   if (refusal e = check_stream_config(config, context)) return e;
   if (name != config.name) return make_api_error(api_errc::stream_mismatch);
   if (existing == nullptr) return make_api_error(api_errc::stream_not_found);
   // The Go server checks what it has filled in as well, but only here.
   if (refusal e = check_stream_fields(config, context, true)) return e;
+  if (refusal e = add_pinned(config, kept)) return e;
   set_required_api_level(config);
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);

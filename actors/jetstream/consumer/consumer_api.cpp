@@ -10,6 +10,7 @@
 #include "protocol/jetstream/consumer_rules.hpp"
 #include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/jetstream/level_rules.hpp"
+#include "protocol/jetstream/pinned_options.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/source_header.hpp"
 
@@ -154,14 +155,17 @@ std::optional<api_error> check_own_rules(const consumer_call& call, create_consu
   context.keeps_filters =
       call.progress.has_compared_filters
       || (old != nullptr && old->config().filter_subjects == asked.config.filter_subjects);
-  return check_consumer_config(asked.config, stream, context);
+  const asset_metadata kept =
+      resolve_pinned(asked.config.metadata, old != nullptr ? &old->config().metadata : nullptr);
+  if (auto why = check_consumer_config(asked.config, stream, context)) return why;
+  if (auto why = check_level(asked.config, call.limits.level.get())) return why;
+  return add_pinned(asked.config, kept);
 }
 
 std::optional<api_error> check_rules(const consumer_call& call, create_consumer_request& asked,
                                      consumer_set& consumers, const consumer_core* old) {
   const stream_config& stream = consumers.stream().config();
   consumer_rules_context context = rules_context_of(call, asked, stream);
-  if (auto why = check_level(asked.config, call.limits.level.get())) return why;
   if (auto why = check_dead_letter(call, asked.config, old)) return why;
   if (consumers.watcher() != nullptr && asked.config.is_durable()
       && (old == nullptr || to_json(asked.config).size() > to_json(old->config()).size()))
