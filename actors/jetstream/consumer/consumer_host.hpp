@@ -1,6 +1,7 @@
 // The stream, as its consumers see it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -28,6 +29,8 @@ struct consumer_settings {
   std::function<void(const std::string& name)> on_created{}; // may be empty
   /// Durable ones with `mem_storage` are in the log, so that they last as long as their stream.
   bool logs_durables = false;
+  /// For each consumer with order per key: see key_order.hpp.
+  std::size_t key_list_bytes = 4 << 20;
 };
 
 struct consumer_host {

@@ -13,6 +13,10 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t matches_ahead_of_a_key = 32;
+/// A key may always list so much, however long the lists of the others are.
+constexpr std::size_t own_list_bytes = 64;
+constexpr std::size_t notable_keys_of_a_kind = 10, most_compared_keys = 65'536;
+constexpr std::size_t longest_shown_key = 256;
 /// For each busy key. Beyond it the index is asked, which reads no bodies.
 constexpr std::int64_t most_read_cost = 4096;
 constexpr delivery_step budget_is_spent{delivery_step::outcome::more};
@@ -62,7 +66,7 @@ key_order::key_order(consumer_host& host, ack_ledger& ledger, const message_curs
   std::ranges::sort(unread_, std::greater<>{});
   if (ledger_.held().empty()) return;
   scan_ = ledger_.held().begin()->first;
-  scan_end_ = cursor_.position();
+  scan_end_ = count_end_ = cursor_.position();
   has_guessed_ = true;
 }
 
@@ -85,6 +89,34 @@ bool key_order::is_waiting(stream_seq seq, std::string_view subject) const {
   return at != lanes_.end() && at->second.held != stream_seq{} && seq >= at->second.held;
 }
 
+void key_order::describe(observe::job_snapshot& out) const {
+  out.held_keys = ledger_.held().size();
+  out.held_messages = waiting();
+  out.has_seen_key = has_seen_key_;
+  out.has_missed_key = has_missed_key_;
+}
+
+std::vector<observe::held_key> key_order::notable_keys() const {
+  std::vector<const lane*> all;
+  std::size_t compared = 0;
+  for (auto at = lanes_.begin(); at != lanes_.end() && compared++ < most_compared_keys; ++at)
+    if (at->second.held != stream_seq{}) all.push_back(&at->second);
+  const auto oldest = [](const lane* in) { return in->unacked > 0 ? in->delivered : in->held; };
+  const auto few_from = [&](auto at) {
+    return std::ranges::next(at, notable_keys_of_a_kind, all.end());
+  };
+  const auto hot = few_from(all.begin()), end = few_from(hot);
+  std::ranges::partial_sort(all, hot, {}, oldest);
+  std::ranges::partial_sort(hot, end, all.end(), std::greater<>{}, &lane::behind);
+  std::vector<observe::held_key> out;
+  for (const lane* in : std::span(all.begin(), end)) {
+    const ack_ledger::message* pending = ledger_.pending().find(oldest(in));
+    out.push_back({std::string(in->key.substr(0, longest_shown_key)), in->behind + 1,
+                   value(oldest(in)), pending != nullptr ? pending->deliveries : 0});
+  }
+  return out;
+}
+
 // The lanes.
 
 void key_order::file(lane& in) {
@@ -100,14 +132,31 @@ void key_order::hold(lane& in, stream_seq seq) {
 }
 
 void key_order::note(lane& in, stream_seq seq) {
-  in.stands_at_own = in.ahead.size() >= matches_ahead_of_a_key;
+  const std::size_t bytes = in.ahead.bytes();
+  in.stands_at_own = bytes >= own_list_bytes && list_bytes_ >= host_.settings.key_list_bytes;
   in.search = in.stands_at_own ? seq : seq + 1;
   if (in.stands_at_own) in.knows_all = false;
-  else in.ahead.push_back(seq);
+  else in.ahead.push(seq);
+  list_bytes_ += in.ahead.bytes() - bytes;
+}
+
+void key_order::drop_next(lane& in) {
+  list_bytes_ -= in.ahead.bytes();
+  in.ahead.pop();
+  list_bytes_ += in.ahead.bytes();
+}
+
+stream_seq key_order::search_end(const lane& in) const {
+  return is_scanning() ? scan_end_ : std::max(in.last, damaged_) + 1;
+}
+
+void key_order::offer(lane& in, stream_seq seq) {
+  if (has_listed_all(in) && in.search <= seq) note(in, seq);
+  in.last = seq;
 }
 
 void key_order::uncount(lane& in, stream_seq seq) {
-  if (in.behind == 0 || (scan_ <= seq && seq < scan_end_)) return;
+  if (in.behind == 0 || (scan_ <= seq && seq < count_end_)) return;
   --in.behind;
   --behind_;
 }
@@ -118,17 +167,23 @@ bool key_order::holds_back(stream_seq seq, std::string_view subject) {
   if (in->held == stream_seq{}) {
     hold(*in, seq);
     in->knows_all = true;
-  } else {
-    if (in->knows_all) note(*in, seq);
-    ++in->behind;
-    ++behind_;
+    return true;
   }
+  ++in->behind;
+  ++behind_;
+  if (in->knows_all) note(*in, seq);
+  if (in->knows_all) return true;
+  if (is_scanning()) scan_end_ = seq + 1;
+  else offer(*in, seq);
   return true;
 }
 
 void key_order::on_delivered(stream_seq seq, std::string_view subject) {
   lane& in = lane_of(subject);
   ++in.unacked;
+  in.delivered = seq;
+  if (!has_seen_key_)
+    (token_buffer(subject).size() < width_of(tokens_) ? has_missed_key_ : has_seen_key_) = true;
   ready_.erase(in.held);
   pending_[seq] = &in;
 }
@@ -141,16 +196,31 @@ void key_order::on_done(stream_seq seq) {
 }
 
 key_order::progress key_order::find_successor(lane& in, std::int64_t& budget) {
-  in.ahead.erase(in.ahead.begin(), std::ranges::find_if(in.ahead, [this](stream_seq seq) {
-                   return host_.store.contains(seq);
-                 }));
+  while (!in.ahead.empty() && !host_.store.contains(in.ahead.front())) {
+    drop_next(in);
+    if ((budget -= cost_of_search_step) <= 0) return budget_is_spent;
+  }
   if (!in.ahead.empty() || in.knows_all) return std::nullopt;
+  if (const progress stop = search_beside_scan(in, budget)) return stop;
   // The index finds one subject at once, but has to try all subjects for a key of tokens.
   if (tokens_ != key_tokens{})
     if (const progress stop = read_on(in, budget)) return stop;
-  if (in.ahead.empty())
-    if (const progress stop = ask_index(in, budget)) return stop;
-  in.knows_all = in.search >= cursor_.position();
+  if (const progress stop = ask_index(in, budget)) return stop;
+  in.knows_all = in.search >= search_end(in);
+  return std::nullopt;
+}
+
+/// The index may answer long before the scan, but only for one key. So the scan gets as much work
+/// as each search has taken, and all searches together cost about one scan.
+key_order::progress key_order::search_beside_scan(lane& in, std::int64_t& budget) {
+  while (is_scanning() && in.ahead.empty() && in.search < scan_end_) {
+    const std::int64_t before = budget;
+    const bool scans = scan_debt_ > 0;
+    if (has_listed_all(in)) in.search = std::max(in.search, scan_);
+    const progress stop = scans ? scan_one(budget) : ask_index(in, budget);
+    scan_debt_ += scans ? budget - before : before - budget;
+    if (stop) return stop;
+  }
   return std::nullopt;
 }
 
@@ -159,9 +229,10 @@ key_order::progress key_order::read_on(lane& in, std::int64_t& budget) {
   const auto is_in_step = [this](const lane& one, stream_seq at) {
     return read_from_ <= one.search && (one.stands_at_own ? one.search == at : one.search <= at);
   };
+  const stream_seq end = search_end(in);
+  if (!in.ahead.empty() || in.search >= end) return std::nullopt;
   if (!is_in_step(in, read_end_)) read_from_ = read_end_ = in.search;
   in.stands_at_own = false;
-  const stream_seq end = cursor_.position();
   while (in.ahead.empty() && read_end_ < end
          && in.read_cost < most_read_cost * std::ssize(lanes_)) {
     in.search = read_end_;
@@ -189,20 +260,20 @@ key_order::progress key_order::read_on(lane& in, std::int64_t& budget) {
 key_order::progress key_order::ask_index(lane& in, std::int64_t& budget) {
   using found = storage::search_result::outcome;
   const storage::stream_store& store = host_.store;
-  if (in.search >= cursor_.position()) return std::nullopt;
+  const stream_seq end = search_end(in);
+  if (!in.ahead.empty() || in.search >= end) return std::nullopt;
   read_from_ = read_end_ = {}; // the lane moves without read_on()
   in.stands_at_own = false;
   if (!in.find)
     in.find =
         std::make_unique<finder>(finder{storage::subject_filters(filters_of_key(in.key, tokens_)),
                                         storage::match_search(matches_ahead_of_a_key)});
-  while (in.search < cursor_.position()) {
+  while (in.search < end) {
     const std::uint64_t steps = store.index().steps;
     const auto next = in.find->matches.next(store, in.find->filters, in.search, items_per_step);
     budget -= static_cast<std::int64_t>(store.index().steps - steps + 1) * cost_of_search_step;
-    in.search = next.what == found::none ? cursor_.position()
-                                         : std::clamp(next.sequence, in.search, cursor_.position());
-    if (in.search == cursor_.position()) break;
+    in.search = next.what == found::none ? end : std::clamp(next.sequence, in.search, end);
+    if (in.search == end) break;
     if (next.what == found::needs_read) return read_first(in.search);
     if (next.what == found::found) {
       const result<storage::message_view> m = store.read(in.search);
@@ -228,7 +299,7 @@ void key_order::move_up(lane& in) {
   if (!in.ahead.empty()) {
     uncount(in, in.ahead.front());
     hold(in, in.ahead.front());
-    in.ahead.erase(in.ahead.begin());
+    drop_next(in);
   } else {
     behind_ -= std::exchange(in.behind, 0);
     in.held = {};
@@ -303,7 +374,10 @@ key_order::progress key_order::scan_one(std::int64_t& budget) {
   const result<storage::message_view> m = host_.store.read(seq);
   if (!m && !is_gone_or_damaged(m.error())) return read_first(seq);
   scan_ = seq + 1;
-  if (!m) return std::nullopt;
+  if (!m) {
+    damaged_ = seq;
+    return std::nullopt;
+  }
   budget -= std::ssize(m->headers) + std::ssize(m->body);
   if (!cursor_.matches(m->subject)) return std::nullopt;
   const auto lost =
@@ -315,6 +389,8 @@ key_order::progress key_order::scan_one(std::int64_t& budget) {
     ledger_.ack(keyless_.extract(lost).mapped());
   } else if (lane* const in = find_lane(m->subject);
              in != nullptr && in->held != stream_seq{} && in->held < seq) {
+    if (!in->knows_all) offer(*in, seq);
+    if (seq >= count_end_) return std::nullopt;
     ++in->behind;
     ++behind_;
   }
@@ -323,7 +399,7 @@ key_order::progress key_order::scan_one(std::int64_t& budget) {
 
 key_order::progress key_order::prepare(std::int64_t& budget) {
   if (const progress stop = learn_keys(budget)) return stop;
-  while (!keyless_.empty() && scan_ < scan_end_)
+  while (!keyless_.empty() && is_scanning())
     if (const progress stop = scan_one(budget)) return stop;
   for (const auto& [hash, seq] : std::exchange(keyless_, {}))
     ledger_.ack(seq);
@@ -339,7 +415,7 @@ key_order::progress key_order::prepare(std::int64_t& budget) {
 
 key_order::progress key_order::recount(std::int64_t& budget) {
   if (ledger_.held().empty()) scan_ = scan_end_;
-  while (scan_ < scan_end_)
+  while (is_scanning())
     if (const progress stop = scan_one(budget)) return stop;
   return std::nullopt;
 }
