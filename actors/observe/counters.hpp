@@ -48,8 +48,9 @@ struct alignas(64) reactor_counters {
   per_kind slow_consumers;    // closed because they did not read
   per_kind stale_connections; // closed because they did not answer PING
   relaxed_u64 stalls;         // times a producer was held back
+  relaxed_u64 paced_msgs;     // that have waited for a rate limit
   relaxed_u64 auth_errors;
-  relaxed_u64 failures;       // things that a shard could not do and left out
+  relaxed_u64 failures; // things that a shard could not do and left out
 
   relaxed_i64 connections;       // open now
   relaxed_u64 total_connections; // ever accepted
@@ -76,8 +77,8 @@ struct link_counters {
 /// Traffic of one account's sessions on one reactor, and of its links on the account's reactor.
 struct account_traffic {
   relaxed_u64 in_msgs, in_bytes, out_msgs, out_bytes, slow_consumers;
-  relaxed_i64 subscriptions;  // live now
-  relaxed_i64 remote_subscriptions;  // that other servers have announced
+  relaxed_i64 subscriptions;        // live now
+  relaxed_i64 remote_subscriptions; // that other servers have announced
   link_counters routes, leafs, gateways;
 };
 

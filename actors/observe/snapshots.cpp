@@ -28,6 +28,7 @@ reactor_snapshot& reactor_snapshot::operator+=(const reactor_snapshot& x) {
   add(slow_consumers, x.slow_consumers);
   add(stale_connections, x.stale_connections);
   stalls += x.stalls;
+  paced_msgs += x.paced_msgs;
   auth_errors += x.auth_errors;
   failures += x.failures;
   connections += x.connections;
@@ -48,6 +49,7 @@ reactor_snapshot snapshot_of(const reactor_counters& c, unsigned index) {
   s.slow_consumers = read(c.slow_consumers);
   s.stale_connections = read(c.stale_connections);
   s.stalls = c.stalls.load();
+  s.paced_msgs = c.paced_msgs.load();
   s.auth_errors = c.auth_errors.load();
   s.failures = c.failures.load();
   s.connections = c.connections.load();

@@ -4,8 +4,8 @@
 // wall clock, spans are nanoseconds. Rendering (field order, omitted fields) is http/'s business.
 #pragma once
 
-#include "actors/observe/link_traffic.hpp"
 #include "actors/observe/counters.hpp"
+#include "actors/observe/link_traffic.hpp"
 #include "actors/observe/process_port.hpp"
 #include "config/options.hpp"
 
@@ -83,7 +83,8 @@ struct connection_snapshot {
   std::string mqtt_client;
   std::string proxy_key;
   unsigned reactor = 0; // where it lives; not shown in /connz
-  // The publishers that a lagging connection holds: clients, consumers, other servers. Not in /connz.
+  // The publishers that a lagging connection holds: clients, consumers, other servers. Not in
+  // /connz.
   std::vector<uint64_t> held_cids;
   uint32_t held_consumers = 0, held_elsewhere = 0;
 };
@@ -109,6 +110,7 @@ struct reactor_snapshot {
   kind_counts slow_consumers;
   kind_counts stale_connections;
   uint64_t stalls = 0;
+  uint64_t paced_msgs = 0;
   uint64_t auth_errors = 0;
   uint64_t failures = 0;
   int64_t connections = 0;
@@ -158,7 +160,7 @@ struct actor_snapshot {
   nanoseconds uptime{0};
   std::vector<actor_snapshot> children;
   std::optional<link_figures> link = {};
-  std::optional<unsigned> reactor = {}; // of a pinned actor
+  std::optional<unsigned> reactor = {};         // of a pinned actor
   std::optional<nanoseconds> longest_turn = {}; // of a reactor, lately
 };
 
@@ -172,14 +174,14 @@ struct listen_address {
 /// One account, as in /accountz and /accstatz.
 struct account_snapshot {
   std::string name;
-  std::string name_tag;  // of its token; empty: it has none
+  std::string name_tag; // of its token; empty: it has none
   bool is_system = false;
   int64_t connections = 0, leafnodes = 0, total_connections = 0;
   uint32_t subscriptions = 0;
   int64_t sent_msgs = 0, sent_bytes = 0, received_msgs = 0, received_bytes = 0;
   link_traffic routes, leafs, gateways;
   int64_t slow_consumers = 0;
-  wall_time updated{};   // when its rules were last set
+  wall_time updated{}; // when its rules were last set
   sublist_stats stats;
   std::shared_ptr<const config::account_options> rules; // nullptr: none
 };
@@ -208,7 +210,7 @@ struct node_snapshot {
   std::vector<std::string> connect_urls, ws_connect_urls;
   std::optional<wall_time> tls_cert_not_after; // of the clients' listener
   std::optional<wall_time> websocket_cert_not_after, mqtt_cert_not_after;
-  std::optional<ocsp_cache_snapshot> ocsp_cache;  // none where answers are not kept
+  std::optional<ocsp_cache_snapshot> ocsp_cache; // none where answers are not kept
   std::vector<listen_address> listeners;
   wall_time start{};
   wall_time config_load_time{};

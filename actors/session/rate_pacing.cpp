@@ -110,7 +110,11 @@ bool rate_pacing::admit(std::size_t bytes) {
   if (waits()) return false;
   const nanos now = client_.home().now();
   if (was_behind_) last_busy_ = now;
-  if (gate_.admit(bytes, now, is_lifted_ ? nanos::max() - now : credit_)) return true;
+  if (gate_.holds_message()) resumed_at_ = now;
+  if (gate_.admit(bytes, now, is_lifted_ ? nanos::max() - now : credit_)) {
+    if (resumed_at_ == now) client_.hub().counters().paced_msgs.add(1);
+    return true;
+  }
   until_ = std::max(gate_.due(), now + shortest_rate_pause);
   has_waited_ = true;
   client_.update_interest();

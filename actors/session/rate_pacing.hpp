@@ -60,6 +60,8 @@ private:
   rate_gate gate_;
   ack_allowance acks_;
   nanos until_ = nanos::max(), reports_at_ = nanos::min();
+  nanos resumed_at_ = nanos::min(); // the messages of that turn have waited behind the held one
+
   nanos credit_{0};          // a debt that it need not wait for
   std::uint64_t pauses_ = 0; // since the last report
   bool has_waited_ = false;

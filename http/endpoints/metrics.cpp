@@ -28,7 +28,8 @@ double unix_seconds(observe::wall_time t) {
 /// From the first one on.
 void write_reloads(metrics_writer& w, const reload_outcomes& reloads) {
   if (reloads.done + reloads.failed == 0) return;
-  w.family("troupe_config_last_reload_successful", gauge, "0 if the last reload failed: the next start may fail too.");
+  w.family("troupe_config_last_reload_successful", gauge,
+           "0 if the last reload failed: the next start may fail too.");
   w.sample(reloads.last_failed ? 0 : 1);
   w.family("troupe_config_reloads", counter, "Reloads of the configuration.");
   w.sample({{"result", "done"}}, reloads.done);
@@ -86,8 +87,7 @@ void write_per_reactor(metrics_writer& w, const metrics_view& view) {
        [](r s) { return s.in_msgs; }},
       {"troupe_received_bytes", counter, "Payload and headers taken in.", "bytes",
        [](r s) { return s.in_bytes; }},
-      {"troupe_sent_messages", counter, "Messages delivered.", "",
-       [](r s) { return s.out_msgs; }},
+      {"troupe_sent_messages", counter, "Messages delivered.", "", [](r s) { return s.out_msgs; }},
       {"troupe_sent_bytes", counter, "Payload and headers delivered.", "bytes",
        [](r s) { return s.out_bytes; }},
       {"troupe_forwarded_messages", counter, "Messages handed to another reactor.", "",
@@ -96,6 +96,8 @@ void write_per_reactor(metrics_writer& w, const metrics_view& view) {
        [](r s) { return s.forwarded_batches; }},
       {"troupe_producer_stalls", counter, "Times a producer was held back for slow consumers.", "",
        [](r s) { return s.stalls; }},
+      {"troupe_paced_messages", counter, "Messages that have waited for a rate limit.", "",
+       [](r s) { return s.paced_msgs; }},
       {"troupe_auth_errors", counter, "Logins refused.", "", [](r s) { return s.auth_errors; }},
       {"troupe_failures", counter, "Messages and interest left out after an internal failure.", "",
        [](r s) { return s.failures; }},
@@ -224,8 +226,12 @@ void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster) {
     figures& f = servers[r.name()];
     f.rtt_seconds = std::max(f.rtt_seconds, std::chrono::duration<double>(r.rtt).count());
     f.losses = std::max(f.losses, r.losses);
-    const std::array<uint64_t, 6> more{static_cast<uint64_t>(r.pending_bytes), r.in_msgs, r.in_bytes,
-                                       r.out_msgs, r.out_bytes, r.dropped_msgs};
+    const std::array<uint64_t, 6> more{static_cast<uint64_t>(r.pending_bytes),
+                                       r.in_msgs,
+                                       r.in_bytes,
+                                       r.out_msgs,
+                                       r.out_bytes,
+                                       r.dropped_msgs};
     std::ranges::transform(f.sums, more, f.sums.begin(), std::plus{});
   };
   std::ranges::for_each(cluster.routes, add);
@@ -234,7 +240,8 @@ void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster) {
   w.sample(cluster.routes.size());
   w.family("troupe_routes_missing", gauge, "Routes in the configuration that are not there.");
   w.sample(cluster.missing.size());
-  w.family("troupe_route_round_trip_seconds", gauge, "What a PING and its answer last took.", "seconds");
+  w.family("troupe_route_round_trip_seconds", gauge, "What a PING and its answer last took.",
+           "seconds");
   for (auto& [name, f] : servers)
     w.sample({{"peer", name}}, f.rtt_seconds);
   w.family("troupe_route_losses", counter, "Times a connection to the other server was lost.");
@@ -249,10 +256,12 @@ void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster) {
   static constexpr std::array<row, 6> rows{{
       {"troupe_route_pending_bytes", gauge, "Bytes that wait for the other server.", "bytes"},
       {"troupe_route_received_messages", counter, "Messages from the other server.", ""},
-      {"troupe_route_received_bytes", counter, "Payload and headers from the other server.", "bytes"},
+      {"troupe_route_received_bytes", counter, "Payload and headers from the other server.",
+       "bytes"},
       {"troupe_route_sent_messages", counter, "Messages to the other server.", ""},
       {"troupe_route_sent_bytes", counter, "Payload and headers to the other server.", "bytes"},
-      {"troupe_route_dropped_messages", counter, "Messages dropped as the other server lagged behind.", ""},
+      {"troupe_route_dropped_messages", counter,
+       "Messages dropped as the other server lagged behind.", ""},
   }};
   for (size_t i = 0; i < rows.size(); ++i) {
     w.family(rows[i].name, rows[i].type, rows[i].help, rows[i].unit);
