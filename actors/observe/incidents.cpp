@@ -41,6 +41,16 @@ void incident_table::add(incident event, wall_time now) {
   entries.push_back(std::move(event));
 }
 
+void incident_table::withdraw(const incident& event) {
+  std::erase_if(kinds_[static_cast<size_t>(event.kind)].entries,
+                [&](const incident& e) { return is_repetition(e, event); });
+}
+
+void withdraw_incident(const incident& event) {
+  const std::lock_guard lock(process_incidents_mutex);
+  process_incidents.withdraw(event);
+}
+
 void record_incident(incident event) {
   const std::lock_guard lock(process_incidents_mutex);
   process_incidents.add(std::move(event), wall_now());

@@ -27,6 +27,7 @@ enum class incident_kind : uint8_t {
   dead_letters,
   rate_limited,
   tag_ignored,
+  option_removed,
   replication_refused,
   old_store,
   ids_lost,
@@ -62,6 +63,8 @@ public:
   };
 
   void add(incident event, wall_time now);
+  /// Its cause is mended. The totals stay.
+  void withdraw(const incident& event);
   const of_kind& operator[](incident_kind kind) const { return kinds_[static_cast<size_t>(kind)]; }
 
 private:
@@ -70,6 +73,7 @@ private:
 
 /// The table of the process. Any thread: its lock is held for one update or one copy.
 void record_incident(incident event);
+void withdraw_incident(const incident& event);
 incident_table recorded_incidents();
 
 } // namespace troupe::observe

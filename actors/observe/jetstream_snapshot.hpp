@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/observe/job_snapshot.hpp"
 #include "actors/observe/meta_snapshot.hpp"
 #include "config/jetstream_options.hpp"
 #include "protocol/jetstream/account_info.hpp"
@@ -32,6 +33,8 @@ struct stream_snapshot {
   oldest_message oldest{};                                     // of the consumer that a query names
   std::map<std::string, std::string> offline_consumers{};      // the first few, with their reasons
   std::map<std::string, restart_record> restarted_consumers{}; // the first few
+  std::map<std::string, job_snapshot> jobs{};                  // of consumers with such options
+  std::vector<held_key> keys{};                                // of the consumer that a query names
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {

@@ -34,11 +34,26 @@ void write_node_sample(json_writer& w, const node_sample& now, const node_sample
   w.end_object();
 }
 
+void write_held_keys(json_writer& w, const std::vector<observe::held_key>& keys) {
+  w.key("keys");
+  w.begin_array();
+  for (const observe::held_key& one : keys) {
+    w.begin_object();
+    w.member("key", one.key);
+    w.member("waiting", one.waiting);
+    w.member("seq", one.sequence);
+    w.member("deliveries", one.deliveries);
+    w.end_object();
+  }
+  w.end_array();
+}
+
 void write_consumer_page(json_writer& w, const observe::stream_snapshot& stream,
                          const consumer_info& consumer, const std::deque<backlog_sample>& history) {
   w.key("consumer");
   write_json(w, consumer);
   w.member("leads", !stream.is_follower());
+  if (!stream.keys.empty()) write_held_keys(w, stream.keys);
   if (stream.oldest.sequence != 0) {
     w.key("oldest");
     w.begin_object();

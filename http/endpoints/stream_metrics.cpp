@@ -87,6 +87,45 @@ void write_store_metrics(metrics_writer& w, const observe::store_snapshot& store
     w.sample({{"account", loss.account}, {"stream", loss.stream}}, loss.messages);
 }
 
+struct job_series {
+  std::string_view account, stream, consumer;
+  const observe::job_snapshot* figures;
+};
+
+/// With a bound of their own, so that plain consumers do not crowd them out.
+std::vector<job_series> job_series_of(const observe::jetstream_snapshot& all) {
+  std::vector<job_series> out;
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_snapshot& stream : account.streams)
+      for (const consumer_info& c : stream.consumers)
+        if (const auto at = stream.jobs.find(c.name);
+            at != stream.jobs.end() && c.config.is_durable() && out.size() < metrics_assets_max)
+          out.push_back({account.name, c.stream_name, c.name, &at->second});
+  return out;
+}
+
+void write_job_metrics(metrics_writer& w, std::span<const job_series> all) {
+  using jobs = observe::job_snapshot;
+  const auto family = [&](const char* name, metric_type type, const char* help,
+                          uint64_t jobs::*member) {
+    w.family(name, type, help);
+    for (const job_series& one : all)
+      w.sample({{"account", one.account}, {"stream", one.stream}, {"consumer", one.consumer}},
+               one.figures->*member);
+  };
+  constexpr auto gauge = metric_type::gauge, counter = metric_type::counter;
+  family("troupe_consumer_dead_letters", counter, "Dead letters that their stream has confirmed.",
+         &jobs::stored_letters);
+  family("troupe_consumer_lost_dead_letters", counter,
+         "Messages removed before their dead letters were stored.", &jobs::lost_letters);
+  family("troupe_consumer_waiting_dead_letters", gauge, "Dead letters not confirmed yet.",
+         &jobs::waiting_letters);
+  family("troupe_consumer_held_keys", gauge, "Keys whose messages wait for an earlier one.",
+         &jobs::held_keys);
+  family("troupe_consumer_held_messages", gauge, "Messages that wait for their keys.",
+         &jobs::held_messages);
+}
+
 } // namespace
 
 void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapshot& all) {
@@ -115,6 +154,7 @@ void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapsho
       w.sample({{"account", account}, {"stream", info->stream_name}, {"consumer", info->name}},
                row.value(*info));
   }
+  write_job_metrics(w, job_series_of(all));
 }
 
 } // namespace troupe::http

@@ -148,6 +148,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"dead_letters", "warning", "times",
      "Create a stream for the subject in `troupe.dead_letter`, or make room in it. Letters that "
      "wait are sent again by themselves."},
+    {"option_removed", "warning", "times",
+     "If that was not meant, set the key again together with `troupe.pinned=true`. It then "
+     "outlasts the updates of applications."},
     {"option_ignored", "warning", "",
      "Correct or remove it, with `nats stream edit`, `nats consumer edit` or `nsc edit`."},
     {"rate_limited", "warning", "times",

@@ -65,6 +65,7 @@ enum class problem_kind : uint8_t {
   consumer_lagging,
   acks_dropped,
   dead_letters,
+  option_removed,
   option_ignored,
   rate_limited,
   line_refused,

@@ -16,7 +16,7 @@ namespace troupe::http {
 namespace {
 
 constexpr std::chrono::seconds client_patience{2}, link_patience{2};
-/// An origin that scales or moves is away for a moment.
+/// An origin, or the stream of dead letters, that scales or moves is away for a moment.
 constexpr std::chrono::seconds origin_patience{2};
 constexpr std::chrono::seconds stall_patience{30}, lag_patience{60};
 constexpr std::chrono::days certificate_notice{14};
@@ -153,7 +153,9 @@ private:
     for (const auto& e : all[event::publishes_dropped].entries)
       add_incident(kind::handover_failed, e, "Publishes without a reply subject were given up");
     for (const auto& e : all[event::dead_letters].entries)
-      add_of_consumer(kind::dead_letters, e, ": dead letters " + e.reason);
+      add_of_asset(kind::dead_letters, e, ": dead letters " + e.reason);
+    for (const auto& e : all[event::option_removed].entries)
+      add_of_asset(kind::option_removed, e, " has lost " + e.reason);
     for (const auto& e : all[event::rate_limited].entries)
       add_paced(e);
     for (const auto& e : all[event::tag_ignored].entries)
@@ -183,12 +185,14 @@ private:
 
   void add_dropped_acks(observe::incident e) {
     e.detail = "they waited for reads from the disk, and were too many or the consumer ended";
-    add_of_consumer(kind::acks_dropped, e, " drops acks");
+    add_of_asset(kind::acks_dropped, e, " drops acks");
   }
 
-  void add_of_consumer(kind what, const observe::incident& e, const std::string& predicate) {
+  void add_of_asset(kind what, const observe::incident& e, const std::string& predicate) {
     const size_t first = found_.size();
-    add_incident(what, e, consumer_title(e.consumer, e.stream) + predicate);
+    const std::string owner =
+        e.consumer.empty() ? "Stream " + go_quote(e.stream) : consumer_title(e.consumer, e.stream);
+    add_incident(what, e, owner + predicate);
     attribute(first, &problem::stream, e.stream);
     attribute(first, &problem::consumer, e.consumer);
   }
@@ -387,6 +391,8 @@ private:
       const size_t of_consumer = found_.size();
       const std::string name = consumer_title(consumer.name, config.name);
       check_options(options_of(consumer.config).ignored, name);
+      if (const auto jobs = stream.jobs.find(consumer.name); jobs != stream.jobs.end())
+        check_jobs(jobs->second, consumer.config, config, name);
       check_progress(consumer, name);
       attribute(of_consumer, &problem::consumer, consumer.name);
     }
@@ -408,6 +414,22 @@ private:
     std::string why = go_quote(ignored.front().key.substr(0, 200)) + " " + ignored.front().why;
     if (ignored.size() > 1) why += fmt::format(", and {} more have no effect", ignored.size() - 1);
     add(kind::option_ignored, owner + " has an option without effect", std::move(why));
+  }
+
+  void check_jobs(const observe::job_snapshot& jobs, const consumer_config& config,
+                  const stream_config& stream, const std::string& owner) {
+    const auto setting = [&](std::string_view key) {
+      return fmt::format("{} is {}", key,
+                         go_quote(config.metadata.at(std::string(key)).substr(0, 200)));
+    };
+    // Letters that wait are a problem of their own.
+    if (jobs.lacks_letter_target && jobs.waiting_letters == 0)
+      add(kind::option_ignored, owner + " has no stream for its dead letters",
+          setting(dead_letter_key) + ", and no other stream takes that subject")
+          .patience = origin_patience;
+    if (!jobs.has_seen_key && (jobs.has_missed_key || lacks_key_tokens(config, stream)))
+      add(kind::option_ignored, owner + " orders by a token that its subjects lack",
+          setting(order_by_key) + ", so each subject is a key of its own");
   }
 
   void check_progress(const consumer_info& c, const std::string& name) {

@@ -41,7 +41,8 @@ import { ratesOf, withTraffic } from "./rates.js";
  *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number, ack_policy: string,
  *   ack_wait?: number, backoff?: number[], metadata?: Record<string, string>}}} Consumer
  * @typedef {{stream_seq: number, consumer_seq: number, last_active?: string}} Position
- * @typedef {{consumer: Consumer, leads: boolean, oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage
+ * @typedef {{key: string, waiting: number, seq: number, deliveries: number}} HeldKey
+ * @typedef {{consumer: Consumer, leads: boolean, keys?: HeldKey[], oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage
  * @typedef {{name: string, account?: string, lag?: number, active?: number, filter_subject?: string, external?: {api: string},
  *   error?: {description: string}}} Origin
  * @typedef {{account: string, name: string, subjects: string[], storage: string, leader?: string, servers: {name: string, offline?: boolean}[],

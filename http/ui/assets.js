@@ -101,6 +101,7 @@ export async function consumer(place) {
   const { minutes, chips } = spanChips(place, samples);
   return {
     nodes: [...top, heading("State"), consumerFacts(page, c, status.now), configuration(c.config),
+      ...(page.keys ? [heading("Oldest and busiest keys"), table(columns.heldKeys, page.keys)] : []),
       el("div", { class: "heading" }, heading("Lag"), ...chips),
       page.leads ? el("div", { class: "charts" },
         chart({ title: "Unprocessed", format: count, series: [["num_pending", ""]] }, samples, minutes * 60e3),

@@ -119,6 +119,14 @@ function contentOf(s) {
   return [own, origins && `${s.config?.mirror ? "a mirror of" : "from"} ${origins}`].filter(Boolean).join("; ");
 }
 
+/** @type {Column<import("./api.js").HeldKey>[]} */
+export const heldKeys = [
+  { title: "Key", value: (k) => k.key, wrap: true },
+  { title: "Waiting", value: (k) => k.waiting, format: whole },
+  { title: "Oldest sequence", value: (k) => k.seq, format: whole },
+  { title: "Its deliveries", value: (k) => k.deliveries, format: whole, hot: (k) => k.deliveries > 1 },
+];
+
 /** @type {Column<Origin>[]} */
 export const origins = [
   { title: "Stream", value: (o) => o.name + (o.external ? ` at ${o.external.api}` : ""), to: (o) => !o.external && ["stream", { acc: o.account, name: o.name }] },

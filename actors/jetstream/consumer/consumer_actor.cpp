@@ -4,6 +4,8 @@
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/dropped_acks.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/observe/removed_options.hpp"
+#include "actors/observe/units.hpp"
 #include "actors/session/client_hub.hpp"
 #include "config/version.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -64,6 +66,9 @@ void consumer_actor::subscribe() {
 void consumer_actor::follow_config() {
   subscribe();
   const consumer_config& config = core_->config();
+  observe::report_removed_options(tools_.bus.account_name(), tools_.settings.stream, core_->name(),
+                                  std::exchange(options_, options_in_force(config)),
+                                  config.metadata);
   if (!config.is_push()) return;
   routing::shard_core& shard = tools_.bus.shard().core();
   shard.clear_notification(interest_watch_);
@@ -195,7 +200,10 @@ void consumer_actor::report_letters(const letter_trouble& trouble) const {
       log::warn("Consumer {} of stream {}: dead letters {}: {}", go_quote(core_->name()),
                 go_quote(tools_.settings.stream), reason, go_quote(detail));
   };
-  report(trouble.failures, "wait", trouble.cause);
+  if (trouble.failures > 0)
+    report(trouble.failures, "wait",
+           fmt::format("{} for {}: {}", observe::format_count(trouble.waiting, "letter"),
+                       trouble.subject.substr(0, 200), trouble.cause));
   report(trouble.lost, "are lost", "their stream has removed them before another one had them");
 }
 

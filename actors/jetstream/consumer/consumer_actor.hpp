@@ -108,6 +108,7 @@ private:
   worker_pacing workers_;
   waiting_acks waiting_acks_;
   read_turns reads_;
+  asset_metadata options_; // those in force
   std::exception_ptr failure_;
   std::uint64_t interest_watch_ = 0;
   std::uint64_t full_links_ = 0; // by reactor

@@ -77,6 +77,9 @@ public:
   bool is_idle() const { return undelivered() == 0 && ledger_.pending().size() == 0; }
   bool has_ignored_options() const { return has_ignored_options_; }
   bool sends_dead_letters() const { return letters_ != nullptr; }
+  /// These two are null without their options.
+  const dead_letters* letters() const { return letters_.get(); }
+  const key_order* order() const { return order_.get(); }
   bool has_waiting_letters() const { return letters_ && ledger_.exhausted() > 0; }
   /// Messages wait for earlier ones of their keys.
   bool holds_messages() const { return !ledger_.held().empty(); }

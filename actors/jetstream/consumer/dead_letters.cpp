@@ -53,6 +53,7 @@ bool dead_letters::on_reply(std::string_view subject, std::string_view headers,
     retries_left_ += 2;
   }
   land(at);
+  stored_ += verdict->is_stored ? 1 : 0;
   if (verdict->is_stored) confirmed_.push_back(seq);
   else fail(seq, std::move(verdict->refusal), now);
   return true;
@@ -144,14 +145,19 @@ std::optional<delivery_step> dead_letters::work(std::int64_t& budget, std::int64
   return std::nullopt;
 }
 
+std::string dead_letters::destination(stream_seq seq) const {
+  // Each attempt reaches the same stream, which knows a duplicate. A letter that the weights would
+  // lose takes the first destination.
+  std::string to = host_.port.map(from_.subject, value(seq)).value_or(from_.subject);
+  if (to.empty()) to = host_.port.map(from_.subject, 0).value_or(from_.subject);
+  return is_closed_to_letters(to) ? std::string() : to;
+}
+
 void dead_letters::send(const storage::message_view& m, const ack_ledger::message& dead,
                         bool is_retry, std::int64_t now) {
   if (is_retry) --retries_left_;
-  // Each attempt reaches the same stream, which knows a duplicate. A letter that the weights would
-  // lose takes the first destination.
-  std::string to = host_.port.map(from_.subject, value(m.sequence)).value_or(from_.subject);
-  if (to.empty()) to = host_.port.map(from_.subject, 0).value_or(from_.subject);
-  if (to.empty() || is_closed_to_letters(to))
+  std::string to = destination(m.sequence);
+  if (to.empty())
     return fail(m.sequence, "a mapping drops it, or leads to a subject with $ or _ in front", now);
   if (host_.stores && host_.stores(to))
     return fail(m.sequence, "the consumer's own stream has that subject", now);
@@ -175,8 +181,23 @@ void dead_letters::send(const storage::message_view& m, const ack_ledger::messag
                    from_.reply_prefix + std::to_string(value(m.sequence)), true});
 }
 
+void dead_letters::describe(observe::job_snapshot& out) const {
+  out.stored_letters = stored_;
+  out.lost_letters = reported_losses_ + trouble_.lost;
+  out.waiting_letters = ledger_.exhausted();
+  // Interest, and not the catalog: the stream may lie behind an import or a leaf connection.
+  const std::string to = destination({});
+  out.lacks_letter_target =
+      to.empty() || (host_.stores && host_.stores(to)) || !host_.port.has_interest(to);
+}
+
 letter_trouble dead_letters::take_trouble(std::int64_t now) {
   letter_trouble out = std::exchange(trouble_, {});
+  reported_losses_ += out.lost;
+  if (out.failures > 0) {
+    out.subject = from_.subject;
+    out.waiting = ledger_.exhausted();
+  }
   out.is_worth_a_line = out.failures + out.lost > 0 && now >= logs_at_;
   if (out.is_worth_a_line) logs_at_ = later_by(now, std::chrono::minutes(1));
   return out;

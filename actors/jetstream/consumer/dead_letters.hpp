@@ -20,13 +20,16 @@
 #include "actors/jetstream/consumer/consumer_host.hpp"
 #include "actors/jetstream/consumer/delivery_step.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
+#include "actors/observe/job_snapshot.hpp"
 
 namespace troupe::jetstream {
 
 /// Since the last report.
 struct letter_trouble {
   std::uint64_t failures = 0, lost = 0;
-  std::string cause;            // of the last failure
+  std::string cause;   // of the last failure
+  std::string subject; // these two only with failures
+  std::uint64_t waiting = 0;
   bool is_worth_a_line = false; // in the log: at most one a minute
 };
 
@@ -59,6 +62,7 @@ public:
   std::optional<delivery_step> work(std::int64_t& budget, std::int64_t now);
   std::int64_t next_deadline() const;
   letter_trouble take_trouble(std::int64_t now);
+  void describe(observe::job_snapshot& out) const;
 
 private:
   struct flight {
@@ -69,6 +73,8 @@ private:
   using flights = std::map<stream_seq, flight>;
 
   bool has_room() const;
+  /// After the account's mappings; empty: they drop it, or lead where no letter may go.
+  std::string destination(stream_seq seq) const;
   std::deque<stream_seq>* next_queue(std::int64_t now);
   void send(const storage::message_view& m, const ack_ledger::message& dead, bool is_retry,
             std::int64_t now);
@@ -86,6 +92,7 @@ private:
   std::int64_t retry_at_ = never, logs_at_ = INT64_MIN;
   unsigned pauses_ = 0; // since the last retry that was confirmed
   letter_trouble trouble_;
+  std::uint64_t stored_ = 0, reported_losses_ = 0;
 };
 
 } // namespace troupe::jetstream

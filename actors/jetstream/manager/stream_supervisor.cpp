@@ -9,8 +9,10 @@
 #include "actors/jetstream/api/stream_link.hpp"
 #include "actors/jetstream/imported/held_copies.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
+#include "actors/observe/removed_options.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -27,6 +29,17 @@ stream_config config_of(const storage::stream_meta& meta) {
   auto config = read_stream_config(meta.config);
   if (config && meta.unsupported.empty()) return std::move(*config);
   return outline_stream_config(meta.name, meta.config);
+}
+
+void report_options(const storage::stream_meta& before, const storage::stream_meta& now) {
+  if (before.config.empty() || before.created != now.created) return;
+  if (before.config.find(option_prefix) == std::string::npos
+      && now.config.find(option_prefix) == std::string::npos)
+    return;
+  const stream_config config = config_of(now);
+  if (config.name != now.name) return; // it is unreadable
+  observe::report_removed_options(now.account, now.name, {}, options_in_force(config_of(before)),
+                                  config.metadata);
 }
 
 } // namespace
@@ -225,6 +238,7 @@ void stream_supervisor::publish(slot& s) {
   stream_entry& stream = s.of.streams[s.name];
   const bool is_enrolled =
       stream.meta.config == now.meta.config && s.of.registry.find(s.name) != nullptr;
+  const auto before = is_enrolled ? std::nullopt : std::optional(stream.meta);
   static_cast<local_stream&>(stream) = std::move(now);
   if (stream.actor_id == 0) ended = std::exchange(stream.actor, nullptr);
   lock.unlock();
@@ -232,7 +246,9 @@ void stream_supervisor::publish(slot& s) {
     stream.successor.legacy.batches.clear();
     stream.successor.legacy.pulls.clear();
   }
-  if (!is_enrolled) enroll(s.of, stream);
+  if (!before) return;
+  enroll(s.of, stream);
+  report_options(*before, stream.meta);
 }
 
 /// Registers the configuration, and the meter of its tier.

@@ -31,10 +31,13 @@ public:
     const auto& all = consumers.all();
     if (!only_busy_) out_->consumers.reserve(all.size());
     auto at = all.lower_bound(next_);
-    for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n)
-      if (!at->second.config().direct
-          && (!only_busy_ || !at->second.is_idle() || at->second.has_ignored_options()))
+    for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n) {
+      const consumer_core& one = at->second;
+      if (one.config().direct) continue;
+      const bool has_jobs = add_jobs(one);
+      if (!only_busy_ || !one.is_idle() || one.has_ignored_options() || has_jobs)
         out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
+    }
     if (at != all.end()) {
       next_ = at->first;
       return false;
@@ -53,6 +56,7 @@ public:
     consumer_core* const one = consumers.find(name);
     if (one == nullptr) return;
     out_->consumers.push_back(one->info(out_->info.ts.unix_ns()));
+    if (one->order() != nullptr) out_->keys = one->order()->notable_keys();
     const stream_seq oldest = one->oldest_message();
     out_->oldest.sequence = value(oldest);
     if (auto place = consumers.stream().store().place_of(oldest))
@@ -66,6 +70,18 @@ public:
   std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }
 
 private:
+  /// False if it has no such figures, or a survey does not need them.
+  bool add_jobs(const consumer_core& one) {
+    if (one.letters() == nullptr && one.order() == nullptr) return false;
+    observe::job_snapshot jobs;
+    if (one.letters() != nullptr) one.letters()->describe(jobs);
+    if (one.order() != nullptr) one.order()->describe(jobs);
+    if (only_busy_ && !jobs.lacks_letter_target && (one.order() == nullptr || jobs.has_seen_key))
+      return false;
+    out_->jobs[one.name()] = jobs;
+    return true;
+  }
+
   std::shared_ptr<observe::stream_snapshot> out_ = std::make_shared<observe::stream_snapshot>();
   std::string next_;
   bool only_busy_;
