@@ -5,6 +5,7 @@
 
 #include "actors/cluster/route_role.hpp"
 #include "actors/cluster/route_tally.hpp"
+#include "actors/links/jetstream_border.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -61,6 +62,7 @@ void cluster_actor::on_exit() {
 
 /// The routes first: a peer answers the INFO about new permissions with more interest.
 void cluster_actor::apply(const cluster_rules_ptr& rules) {
+  changed_ = changed_ || rules->migrates != parts_.rules->migrates;
   parts_.rules = rules;
   for (const auto& [id, link] : links_.all())
     links_.tell(link, rules);
@@ -161,8 +163,19 @@ void cluster_actor::rename_cluster(std::string_view name) {
   changed_ = true;
 }
 
+/// A client at nats-server would read the old state of moved streams. That outlasts the option, so
+/// such a server stays hidden until one of the two restarts.
+void cluster_actor::hide_migration_origins() {
+  if (!parts_.rules->migrates) return;
+  unadvertised_.clear();
+  for (const auto& [id, peer] : topology_.peers().all())
+    if (links::linked_server_of(peer.info).runs == linked_server::software::nats_server)
+      unadvertised_.insert(id);
+}
+
 void cluster_actor::tell_change() {
   changed_ = false;
+  hide_migration_origins();
   if (!parts_.on_change) return;
   const peer_info& self = topology_.self();
   auto view = std::make_shared<cluster_view>();
@@ -172,7 +185,8 @@ void cluster_actor::tell_change() {
   // A server that advertises nothing keeps the others' addresses from its clients too.
   const bool advertises = !self.connect_urls.empty();
   for (const auto& [id, peer] : topology_.peers().all()) {
-    if (!advertises || peer.slots.empty() || peer.info.lame_duck) continue;
+    if (!advertises || peer.slots.empty() || peer.info.lame_duck || unadvertised_.contains(id))
+      continue;
     const auto add = [](std::vector<std::string>& to, const std::vector<std::string>& more) {
       for (const std::string& url : more)
         if (std::ranges::find(to, url) == to.end()) to.push_back(url);
@@ -187,8 +201,11 @@ void cluster_actor::tell_change() {
   parts_.on_change(view);
   if (!parts_.listeners.on_peers) return;
   std::vector<peer_info> peers;
-  for (const auto& [id, peer] : topology_.peers().all())
-    if (!peer.slots.empty()) peers.push_back(peer.info);
+  for (const auto& [id, peer] : topology_.peers().all()) {
+    if (peer.slots.empty()) continue;
+    peers.push_back(peer.info);
+    if (unadvertised_.contains(id)) peers.back().leafnode_urls.clear();
+  }
   parts_.listeners.on_peers(self.cluster, std::move(peers));
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -102,6 +103,7 @@ private:
   caf::result<actor_report_ptr> describe();
   /// At the end of each event: tells what changed, and wakes in time for what comes next.
   void arm();
+  void hide_migration_origins();
   void tell_change();
   void on_timer(nanos now);
   static void timer_fired(void* self, nanos now);
@@ -116,6 +118,7 @@ private:
   nanos retry_listener_at_{};
   bool changed_ = true;                              // since clients were told of the servers
   bool met_clients_ = false, met_websocket_ = false; // addresses of others, at some time
+  std::set<std::string> unadvertised_;               // server ids
   bool stopping_ = false;
   nanos started_{};
 };

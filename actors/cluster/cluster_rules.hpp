@@ -21,6 +21,7 @@ struct cluster_rules {
   int64_t dial_reports = 3600, redial_reports = 1;
   tls_context_ptr tls; // nullptr: routes are in clear
   route_permissions_ptr permissions;
+  bool migrates = false; // `jetstream.migrate`
 };
 using cluster_rules_ptr = std::shared_ptr<const cluster_rules>;
 

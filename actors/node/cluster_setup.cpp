@@ -114,6 +114,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   rules.topology.pass = own.pass;
   rules.topology.connect_retries = own.connect_retries;
   rules.topology.connect_backoff = own.connect_backoff;
+  rules.migrates = o.jetstream && o.js.migrate;
   rules.dial_reports = o.connect_error_reports;
   rules.redial_reports = o.reconnect_error_reports;
   rules.route.compression = compression_of(own.compression);
