@@ -46,6 +46,11 @@ result<int> run_migrate(const config::operator_command& command, pid_t server) {
     const auto answer = ask({knew_of_signal ? interrupt_run : read_journal});
     progress.clear();
     if (!answer && !knew_of_signal && migrate_was_interrupted != 0) continue;
+    if (!answer && answer.error().code == errc::unavailable)
+      return error{errc::unavailable,
+                   "the server (process " + std::to_string(server)
+                       + ") has ended or no longer answers, so the run has broken off. A stream "
+                         "in its pause may take no messages until you run the command again"};
     if (!answer) return answer.error();
     const auto page = decode_fields<jetstream::journal_page>(*answer);
     if (!page) return error{errc::malformed, "the server runs another release of Troupe"};
