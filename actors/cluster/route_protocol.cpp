@@ -134,10 +134,12 @@ void route_protocol::answered() {
   connection().report(parts_.supervisor, route_pong{connection().id()});
 }
 
-/// A private message from nats-server is a client's, unless a gateway may have brought it there.
+/// A private message from nats-server is a client's, unless a gateway may have brought it there,
+/// or a migration has asked for it.
 void route_protocol::deliver(const peer_op& message) {
   if (is_private_subject(message.subject) && !core_.is_troupe()
-      && parts_.rules->topology.self.gateway_url.empty())
+      && parts_.rules->topology.self.gateway_url.empty()
+      && !(migration_ && message.subject.starts_with(migration_inbox_prefix)))
     return;
   if (migration_ && message.header_bytes > 0
       && !migration_->lets_in(message.account.empty() ? account_ : message.account, message.subject,

@@ -21,9 +21,12 @@ void await_urls(link_tally& tally, const std::vector<std::string>& urls) {
   }
 }
 
-void log_other_jetstream(const observe::jetstream_peer& peer) {
+void log_other_jetstream(const observe::jetstream_peer& peer, api_border border) {
   using enum observe::jetstream_peer::relation;
   if (peer.is == replicates) return;
+  if (border == api_border::migrating)
+    return log::info("Migration: nats-server {} serves the streams that have not moved here",
+                     go_quote(peer.name));
   const std::string text = "JetStream is enabled both here and on server " + go_quote(peer.name)
                            + ": " + observe::describe_separation(peer);
   if (peer.is == nats_server) log::warn("{}", text);
@@ -105,7 +108,7 @@ void link_roster::recount(std::unique_lock<std::mutex> lock) {
   lock.unlock();
   for (const observe::jetstream_peer& peer : now->jetstream_peers)
     if (has_jetstream && std::ranges::count(before->jetstream_peers, peer) == 0)
-      log_other_jetstream(peer);
+      log_other_jetstream(peer, now->border_to(peer.server_id));
   if (on_borders_
       && (before->borders != now->borders || before->foreign_clusters != now->foreign_clusters))
     on_borders_();

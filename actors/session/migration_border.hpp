@@ -14,6 +14,9 @@
 
 namespace troupe {
 
+/// The private subjects on which nats-server sends its snapshots and answers to a migration.
+inline constexpr std::string_view migration_inbox_prefix = "$NRG.T.N.";
+
 class migration_border {
 public:
   /// Whether this cluster is known to lack a stream of an account.
@@ -34,7 +37,8 @@ public:
     const std::lock_guard lock(mutex_);
     if (!stream.empty()) return lacks_ && lacks_(account, stream);
     return account == system_account_
-           && (subject.starts_with("$JS.API.STREAM.") || subject.starts_with("$JS.API.CONSUMER."));
+           && (subject.starts_with("$JS.API.STREAM.") || subject.starts_with("$JS.API.CONSUMER.")
+               || subject == "$JS.API.INFO");
   }
 
   /// A paused consumer of nats-server goes on sending heartbeats, which contradict its successor's.

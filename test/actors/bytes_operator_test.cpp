@@ -25,7 +25,8 @@ TEST_CASE("bytes: the calls of a migration are as recorded", "[bytes]") {
   r.check("desk_answer", desk_answer{.refusal = "refusal", .may_repeat = true, .acks = {acks}});
   const consumer_summary summary{.delivered = consumer_mark{.consumer = 3, .stream = 4},
                                  .floor = consumer_mark{.consumer = 5, .stream = 6},
-                                 .pending = 7};
+                                 .pending = 7,
+                                 .redelivered = 13};
   const moved_consumer consumer{
       .name = "name", .config = "config", .created = 8, .summary = summary, .acked = {span}};
   r.check("copy_order", copy_order{.step = copy_step::serve,
@@ -42,6 +43,14 @@ TEST_CASE("bytes: the calls of a migration are as recorded", "[bytes]") {
                         .is_following = on == "is_following",
                         .is_near = on == "is_near",
                         .repeats = {repeated_messages{.consumer = "consumer", .count = 6}}});
+  r.check("consumer_summary.2", summary,
+          test::recorded::codec_of_level_2<consumer_summary, encode_fields>{});
+  r.check("copy_report.2",
+          copy_report{
+              .failure = {},
+              .repeats = {{.consumer = "a", .count = 2, .oldest = 3}},
+              .failed = {{.consumer = "b", .kept = 4, .awaited = 5, .shared = 6, .unnamed = 7}}},
+          test::recorded::codec_of_level_2<copy_report, encode_fields>{});
 }
 
 TEST_CASE("bytes: the messages on the command sockets are as recorded", "[bytes]") {

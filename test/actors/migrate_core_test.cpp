@@ -123,10 +123,11 @@ TEST_CASE("migration: a hold takes the traffic of its streams alone") {
   core.hold();
   for (const char* subject :
        {"s.a", "$JS.ACK.S.C.1.2.3.4.5", "$JS.ACK._.hash.S.C.1.2.3.4.5", "$JS.FC.S.C.x",
-        "$JS.FC._.hash.S.C.x", "$JS.API.CONSUMER.MSG.NEXT.S.C", "$JS.API.DIRECT.GET.S.s.a"})
+        "$JS.FC._.hash.S.C.x", "$JS.API.CONSUMER.MSG.NEXT.S.C", "$JS.API.DIRECT.GET.S.s.a",
+        "$JS.API.STREAM.PURGE.S"})
     CHECK(core.is_held(subject));
   for (const char* subject : {"t.a", "$JS.ACK.T.S.1.2.3.4.5", "$JS.API.CONSUMER.MSG.NEXT.T.C",
-                              "$JS.API.STREAM.INFO.S", "$TROUPE.MOVED.S"})
+                              "$JS.API.STREAM.INFO.S", "$JS.API.STREAM.PURGE.T", "$TROUPE.MOVED.S"})
     CHECK(!core.is_held(subject));
   core.end();
   CHECK(!core.is_held("s.a"));

@@ -3,8 +3,11 @@
 #include <caf/actor_cast.hpp>
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <utility>
+
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -75,8 +78,37 @@ result<std::string> node_bus::ask(bus_request request, nanos timeout) {
   return std::move(ask_all(std::move(one), timeout).front());
 }
 
+std::vector<result<std::string>>
+node_bus::ask_privately(std::string_view prefix, std::vector<bus_request> requests, nanos timeout) {
+  std::vector<result<std::string>> bodies(requests.size(), silence_of(timeout));
+  if (requests.empty()) return bodies;
+  const std::string stem = std::string(prefix) + nuid().next() + '.';
+  const inbox_ptr box = listen(requests.front().in, stem + '*');
+  gate_.post([box, stem, requests = std::move(requests)](api_gate& gate) {
+    for (std::size_t n = 0; n < requests.size(); ++n) {
+      const bus_request& one = requests[n];
+      const std::string reply = stem + std::to_string(n);
+      if (!gate.client().publish(*one.in, {one.subject, reply, one.headers, one.body, true}))
+        box->add({.subject = reply});
+    }
+  });
+  const nanos until = steady_now() + timeout;
+  for (std::size_t left = bodies.size(); left > 0 && steady_now() < until;) {
+    auto got = receive(*box, until - steady_now());
+    if (!got) break;
+    std::size_t n = SIZE_MAX;
+    const std::string_view number = std::string_view(got->subject).substr(stem.size());
+    std::from_chars(number.data(), number.data() + number.size(), n);
+    if (n >= bodies.size() || bodies[n] || bodies[n].error().code != errc::io_failed) continue;
+    if (got->body.empty()) bodies[n] = error{errc::unavailable, "no responders"};
+    else bodies[n] = std::move(got->body);
+    --left;
+  }
+  return bodies;
+}
+
 result<std::string> node_bus::call(bus_request request, request_route route, nanos timeout) {
-  const std::string reply = "_INBOX." + nuid().next();
+  const std::string reply = std::string(answer_prefix) + nuid().next();
   const inbox_ptr answers = listen(request.in, reply);
   auto asked = std::make_shared<const api_request>(api_request{std::move(request.in),
                                                                std::move(request.subject),

@@ -46,6 +46,9 @@ public:
   /// The bodies of the answers. Errors: `io_failed` after silence, otherwise `unavailable`.
   std::vector<result<std::string>> ask_all(std::vector<bus_request> requests, nanos timeout);
   result<std::string> ask(bus_request request, nanos timeout);
+  /// As `ask_all`, within one account. The replies are two tokens behind that private prefix.
+  std::vector<result<std::string>> ask_privately(std::string_view prefix,
+                                                 std::vector<bus_request> requests, nanos timeout);
   /// A call of this cluster's API, which takes it with that route.
   result<std::string> call(bus_request request, request_route route, nanos timeout);
   void send(bus_request message) const;

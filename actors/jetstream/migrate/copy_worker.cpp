@@ -6,11 +6,12 @@
 
 #include "actors/jetstream/backup/restore_limits.hpp"
 #include "actors/jetstream/migrate/foreign_api.hpp"
-#include "actors/jetstream/migrate/position_core.hpp"
 #include "actors/jetstream/migrate/stream_copy.hpp"
+#include "actors/jetstream/migrate/transfer_readers.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/session/migration_border.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "storage/backup/stream_restore.hpp"
@@ -26,8 +27,8 @@ constexpr std::uint64_t largest_copied_message = 64 << 20;
 
 class copy_worker final : private copied_origin {
 public:
-  copy_worker(restore_job& job, const routing::internal_handle& listener)
-      : job_(job), account_(job.of.request->account), limits_(job),
+  copy_worker(restore_job& job, const routing::internal_handle& listener, const link_census& census)
+      : job_(job), census_(census), account_(job.of.request->account), limits_(job),
         port_(job.of.front, listener, *job.of.stopping), api_(port_, account_->name()) {}
 
   result<void> run() {
@@ -48,7 +49,10 @@ public:
 
 private:
   result<void> copy() {
-    if (auto ok = take_snapshot(); !ok) return ok;
+    // A snapshot passes the stream's account at nats-server, and gets pass the system account.
+    const auto readers = transfer_readers(port_, census_, account_->name());
+    if (!readers) return readers.error();
+    if (auto ok = readers->empty() ? take_snapshot() : result<void>{}; !ok) return ok;
     auto store = storage::stream_store::open(*job_.place.files, job_.place.store);
     if (!store) return store.error();
     store_ = std::move(*store);
@@ -76,7 +80,7 @@ private:
 
   /// A memory stream of a release before 2.15 has none; the gets then take all.
   result<void> take_snapshot() {
-    const std::string subject = "_INBOX." + nuid().next();
+    const std::string subject = std::string(migration_inbox_prefix) + nuid().next() + ".0";
     const node_bus::inbox_ptr chunks = port_.listen(account_, subject);
     if (auto ok = api_.begin_snapshot(job_.of.stream, subject); !ok)
       return job_.config.storage == storage_type::memory ? result<void>{} : ok;
@@ -102,50 +106,25 @@ private:
   result<void> finish(const copy_order& order) {
     const bool is_fed = job_.config.mirror || !job_.config.sources.empty();
     if (auto ok = copy_->settle(order.last, is_fed); !ok) return ok;
+    auto found = find_positions(job_.config.retention, order.consumers, *copy_, cluster_time());
+    if (!found) return found.error();
+    report_.repeats = std::move(found->repeats);
+    report_.failed = std::move(found->failed);
     std::vector<storage::stored_consumer> consumers;
     for (const moved_consumer& one : order.consumers) {
-      auto stored = position(one);
-      if (!stored)
-        return error{stored.error().code,
-                     "consumer " + go_quote(one.name) + ": " + stored.error().context};
-      consumers.push_back(std::move(*stored));
+      storage::consumer_state& state = found->states[consumers.size()];
+      consumers.push_back({{}, one.name, one.config, one.created, std::move(state)});
+      const result<void> ok = is_asset_name(one.name)
+                                  ? limits_.admit(consumers.back())
+                                  : error{errc::malformed, "its name is invalid"};
+      if (!ok)
+        return error{ok.error().code, "consumer " + go_quote(one.name) + ": " + ok.error().context};
     }
     if (!order.source_checkpoint.empty())
       consumers.push_back(
           {{}, std::string(storage::source_checkpoint_name), order.source_checkpoint, 0, {}});
     return storage::write_restored_consumers(*job_.place.files, job_.place.store,
                                              store_->totals().last, consumers);
-  }
-
-  /// Before its first ack nats-server shows a floor of 0, wherever the consumer has begun.
-  result<std::uint64_t> start_of(const consumer_config& config, std::int64_t created) const {
-    if (config.deliver == deliver_policy::new_messages) return copy_->first_at(created);
-    if (config.opt_start_time) return copy_->first_at(config.opt_start_time->unix_ns());
-    return config.opt_start_seq;
-  }
-
-  result<storage::stored_consumer> position(const moved_consumer& of) {
-    storage::stored_consumer out{{}, of.name, of.config, of.created, {}};
-    const auto config = read_consumer_config(of.config);
-    if (!config) return config.error();
-    if (!is_asset_name(of.name)) return error{errc::malformed, "its name is invalid"};
-    if (auto ok = limits_.admit(out); !ok) return ok.error();
-    const consumer_summary& summary = of.summary;
-    const auto start =
-        summary.floor.stream == 0 ? start_of(*config, of.created) : result<std::uint64_t>(0U);
-    if (!start) return start.error();
-    const std::uint64_t end = summary.pending > 0 ? summary.delivered.stream : 0;
-    auto kept =
-        copy_->matching(config->filters(), {std::max(summary.floor.stream + 1, *start), end});
-    if (kept && *start > 1 && kept->size() < summary.pending) // the servers' clocks differ
-      kept = copy_->matching(config->filters(), {1, end});
-    if (!kept) return kept.error();
-    found_position found = find_position(of, config->ack, std::move(*kept), cluster_time());
-    // A work queue has removed what was acknowledged.
-    if (found.surplus > 0 && job_.config.retention != retention_policy::workqueue)
-      report_.repeats.push_back({of.name, found.surplus});
-    out.state = std::move(found.state);
-    return out;
   }
 
   // Orders.
@@ -183,7 +162,9 @@ private:
       report_.behind = copy_->behind();
     }
     is_told_ = is_told_ || (!report_.failure.empty() && !reply.empty());
-    port_.answer(account_, reply, encode_fields(report_, port_.level()));
+    std::string body = encode_fields(report_, port_.level());
+    if (reply.starts_with(copy_answer_prefix)) port_.send({account_, reply, {}, std::move(body)});
+    else port_.answer(account_, reply, std::move(body));
   }
 
   // copied_origin
@@ -207,6 +188,7 @@ private:
   static constexpr int most_failures = 3;
 
   restore_job& job_;
+  const link_census& census_;
   const routing::account_ptr account_;
   restore_limits limits_;
   node_bus port_;
@@ -224,9 +206,10 @@ private:
 
 } // namespace
 
-void copy_foreign_stream(restore_job& job, const routing::internal_handle& listener) {
+void copy_foreign_stream(restore_job& job, const routing::internal_handle& listener,
+                         const link_census& census) {
   log::info("Stream {} is being copied from nats-server", job.of.label());
-  const result<void> done = copy_worker(job, listener).run();
+  const result<void> done = copy_worker(job, listener, census).run();
   if (!done && !job.failure)
     job.failure = make_api_error(api_errc::stream_restore, done.error().context);
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/reactor/machine_port.hpp"
+#include "actors/session/migration_border.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -50,6 +51,12 @@ result<std::string> foreign_api::ask(const api_query& query) {
   return call_api(query, {send, wait});
 }
 
+result<api_response> foreign_api::account_info() {
+  const auto answer = ask(account_info_query());
+  if (auto ok = foreign_outcome(answer); !ok) return ok.error();
+  return api_response(*answer);
+}
+
 result<std::vector<std::string>> foreign_api::names() {
   return of_nats_server(
       all_listed_names([this](std::uint64_t offset) { return ask(stream_names_query(offset)); }));
@@ -91,12 +98,14 @@ result<void> foreign_api::pause(const std::string& stream, std::span<const pause
 }
 
 std::vector<result<foreign_message>>
-foreign_api::next_messages(const std::string& stream, std::span<const std::uint64_t> sequences) {
+foreign_api::next_messages(const std::string& stream, std::span<const std::uint64_t> sequences,
+                           std::string_view filter) {
   std::vector<bus_request> calls;
   for (const std::uint64_t sequence : sequences)
-    calls.push_back(request(next_message_query(stream, sequence, ">")));
+    calls.push_back(request(next_message_query(stream, sequence, filter)));
   std::vector<result<foreign_message>> out;
-  for (const auto& answer : port_.ask_all(std::move(calls), foreign_patience))
+  for (const auto& answer :
+       port_.ask_privately(migration_inbox_prefix, std::move(calls), foreign_patience))
     out.push_back(read_foreign(answer, read_foreign_message));
   return out;
 }

@@ -23,6 +23,7 @@ public:
 
   foreign_api(node_bus& port, const std::string& account);
 
+  result<api_response> account_info();
   result<std::vector<std::string>> names();
   result<foreign_stream> info(const std::string& stream, bool with_deleted = false);
   /// Without those of mirrors and sources that their streams make anew.
@@ -33,9 +34,10 @@ public:
   result<void> await_proposals(const std::string& stream);
   /// A consumer that is gone is no error.
   result<void> pause(const std::string& stream, std::span<const pause_change> changes);
-  /// For each sequence the first message at or after it, or `not_found`.
+  /// For each sequence the first message at or after it, or `not_found`. The answers are private.
   std::vector<result<foreign_message>> next_messages(const std::string& stream,
-                                                     std::span<const std::uint64_t> sequences);
+                                                     std::span<const std::uint64_t> sequences,
+                                                     std::string_view filter = ">");
   result<void> begin_snapshot(const std::string& stream, const std::string& deliver_subject);
 
 private:

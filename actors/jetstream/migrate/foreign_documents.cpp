@@ -78,6 +78,8 @@ result<foreign_consumer> consumer_of(json_value info) {
                  {bounded_number(info.at("/ack_floor/consumer_seq")),
                   bounded_number(info.at("/ack_floor/stream_seq"))},
                  bounded_number(info["num_ack_pending"])};
+  out.summary.redelivered = info["num_redelivered"].number();
+  out.undelivered = info["num_pending"].number();
   out.is_paused = info["paused"].flag();
   return out;
 }

@@ -39,6 +39,7 @@ struct foreign_consumer {
   consumer_config config;
   std::int64_t created = 0;
   consumer_summary summary;
+  std::uint64_t undelivered = 0;
   bool is_paused = false;
 };
 

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
-#include "actors/jetstream/migrate/position_core.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "storage/source_checkpoint.hpp"
 
@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::seconds rest_patience{3};
 /// Deliveries and acks that nats-server has taken pass its Raft groups in between.
 constexpr std::chrono::milliseconds between_lists{20};
+constexpr std::chrono::milliseconds between_ack_checks{50};
 
 const foreign_consumer* find_consumer(const std::vector<foreign_consumer>& sorted,
                                       const std::string& name) {
@@ -46,16 +47,47 @@ result<void> foreign_side::begin_watch() {
   return {};
 }
 
-result<bool> foreign_side::knows_all_acks() {
-  const auto is_known = [this](const foreign_consumer& now) {
-    const foreign_consumer* const then = find_consumer(watched_, now.name);
-    return then == nullptr || jetstream::knows_all_acks(now.config.ack, then->summary, now.summary);
-  };
-  if (config_.retention == retention_policy::workqueue || std::ranges::all_of(watched_, is_known))
-    return true;
+bool foreign_side::knows_all_acks(const std::vector<foreign_consumer>& now) const {
+  if (config_.retention == retention_policy::workqueue) return true;
+  // An interest stream shows a consumer's failed jobs once the others have passed them too.
+  std::uint64_t to_pass = 0;
+  if (config_.retention == retention_policy::interest && watched_.size() > 1)
+    for (const foreign_consumer& one : watched_)
+      if (may_have_failed_jobs(one.config, one.summary))
+        to_pass = std::max(to_pass, one.summary.delivered.stream);
+  return std::ranges::all_of(now, [&](const foreign_consumer& one) {
+    if (one.summary.floor.stream < to_pass && one.summary.pending + one.undelivered > 0)
+      return false;
+    const foreign_consumer* const then = find_consumer(watched_, one.name);
+    return then == nullptr || jetstream::knows_all_acks(one.config.ack, then->summary, one.summary);
+  });
+}
+
+result<void> foreign_side::await_acks(nanos until, const run_journal& journal) {
+  for (bool is_known = knows_all_acks(watched_); !is_known && steady_now() < until;) {
+    if (journal.is_interrupted() || port_.is_stopping())
+      return error{errc::unavailable, "interrupted"};
+    port_.pause(between_ack_checks);
+    const auto all = api_.consumers(name());
+    if (!all) return all.error();
+    is_known = knows_all_acks(*all);
+  }
+  return {};
+}
+
+result<std::vector<moved_consumer>> foreign_side::expected_consumers() {
   const auto all = api_.consumers(name());
   if (!all) return all.error();
-  return std::ranges::all_of(*all, is_known);
+  std::vector<moved_consumer> out;
+  for (const foreign_consumer& now : *all) {
+    const foreign_consumer* const watched = find_consumer(watched_, now.name);
+    const consumer_summary then = watched != nullptr ? watched->summary : consumer_summary{};
+    moved_consumer& one = out.emplace_back(moved(now, {}));
+    one.acked = {{then.delivered.stream + 1, now.summary.delivered.stream}};
+    if (one.summary.pending > 0) one.summary.pending = then.pending;
+    one.summary.redelivered = std::min(one.summary.redelivered, then.redelivered);
+  }
+  return out;
 }
 
 result<void> foreign_side::begin_stop() {
@@ -121,7 +153,11 @@ result<copy_order> foreign_side::last_state(const routing::account_ptr& in,
   if (const std::string probe = probe_subject(config_); !probe.empty()) {
     const auto refusal = port_.ask({in, probe, std::string(probe_headers), {}}, rest_patience);
     if (!refusal) return error{errc::unavailable, "nats-server's stream does not answer"};
-    const std::optional<std::uint64_t> last = api_response(*refusal).actual_last_sequence();
+    const api_response response(*refusal);
+    // This refusal overtakes the publishes that wait in the stream's queue.
+    if (response.is(api_errc::stream_too_many_requests))
+      return error{errc::limit_exceeded, "nats-server's stream is overloaded. Slow its publishers"};
+    const std::optional<std::uint64_t> last = response.actual_last_sequence();
     out.last = last.value_or(0);
     if (!last && has_proposals(config_))
       if (auto ok = api_.await_proposals(name()); !ok)

@@ -8,11 +8,14 @@
 #include <vector>
 
 #include "actors/jetstream/migrate/foreign_api.hpp"
+#include "actors/jetstream/migrate/run_journal.hpp"
 
 namespace troupe::jetstream {
 
 class foreign_side {
 public:
+  static constexpr std::chrono::seconds acks_timeout{10};
+
   /// `found`: its info before the copy.
   foreign_side(foreign_api& api, node_bus& port, const foreign_stream& found);
 
@@ -22,8 +25,10 @@ public:
 
   /// Call it once the nodes note the acks.
   result<void> begin_watch();
-  /// Whether the acks since then will tell each consumer's position.
-  result<bool> knows_all_acks();
+  /// Waits until the acks since then will tell each consumer's position, or that `steady_now`.
+  result<void> await_acks(nanos until, const run_journal& journal);
+  /// For a dry run: the consumers as if each delivery since then had its ack.
+  result<std::vector<moved_consumer>> expected_consumers();
 
   // In this order, while the traffic is held.
 
@@ -44,6 +49,7 @@ public:
   result<void> unmark();
 
 private:
+  bool knows_all_acks(const std::vector<foreign_consumer>& now) const;
   result<std::vector<foreign_consumer>> consumers_at_rest();
   moved_consumer moved(const foreign_consumer& now, const std::vector<seen_acks>& acks) const;
 

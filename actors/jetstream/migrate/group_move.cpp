@@ -7,17 +7,18 @@
 #include <deque>
 #include <utility>
 
+#include "actors/jetstream/migrate/comparison_core.hpp"
+#include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_side.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
-#include "protocol/client/go_quote.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::seconds step_patience{2}, load_patience{5}, acks_patience{10};
+constexpr std::chrono::seconds step_patience{2}, load_patience{5};
 constexpr std::chrono::seconds report_answered_within{15}, finish_patience{60}, start_patience{30};
 constexpr std::chrono::seconds gains_within{30};
 constexpr std::chrono::milliseconds look_every{10}, replicas_awaited_in_pause{150};
@@ -44,25 +45,24 @@ public:
 
   bool is_past_return() const { return is_past_return_; }
 
-  /// Waits for the replicas, and compares both sides once more.
-  bool conclude() {
-    bool is_equal = true;
+  /// Compares both sides, and waits for the replicas.
+  void conclude() {
     for (member& one : members_) {
+      const std::string difference = difference_of(one);
       run_.journal.set_progress(label_of(one) + ": its replicas are being filled");
       while (!run_.journal.is_interrupted() && !run_.port.is_stopping() && is_growing(one))
         run_.port.pause(5 * look_every);
-      const std::string difference = difference_of(one);
-      is_equal = is_equal && difference.empty();
-      const std::string figures = fmt::format(
-          "{} up to sequence {}, {}; paused for {}",
-          observe::format_count(one.report.messages, "message"), one.report.last,
-          observe::format_count(one.consumers, "consumer"), observe::format_span(pause_));
+      const std::string figures =
+          fmt::format("{} up to sequence {}, {}{}; paused for {}{}",
+                      observe::format_count(one.report.messages, "message"), one.report.last,
+                      observe::format_count(one.consumers.size(), "consumer"),
+                      failed_jobs_text(one.report.failed), observe::format_span(pause_),
+                      difference.empty() ? "; compared" : "");
       note(run_event::kind::moved, one, figures);
-      for (const repeated_messages& again : one.report.repeats)
-        note(run_event::kind::warning, one, repeats_text(again));
+      for (const move_remark& remark : position_remarks(one.report.repeats, one.report.failed))
+        note(run_event::kind::warning, one, remark.text);
       if (!difference.empty()) note(run_event::kind::failed, one, difference);
     }
-    return is_equal;
   }
 
 private:
@@ -71,17 +71,14 @@ private:
     std::uint64_t bytes = 0; // of nats-server, for the progress
     std::string copy{};      // its subject
     copy_report report{};
-    std::size_t consumers = 0;
+    std::vector<moved_consumer> consumers{};
+    result<served_stream> served = served_stream{}; // at the end of the pause
   };
 
   std::string label_of(const member& one) const { return account_ + " > " + one.theirs.name(); }
   void note(run_event::kind what, const member& of, std::string text) const {
     run_.journal.add({what, account_, of.theirs.name(), std::move(text),
                       what == run_event::kind::moved ? pause_ : nanos{}});
-  }
-  static std::string repeats_text(const repeated_messages& again) {
-    return fmt::format("consumer {} gets {} again that it has acknowledged",
-                       go_quote(again.consumer), observe::format_count(again.count, "message"));
   }
   result<void> check_interrupt() const {
     if (!run_.journal.is_interrupted() && !run_.port.is_stopping()) return {};
@@ -169,21 +166,18 @@ private:
   }
 
   result<void> watch() {
-    const nanos until = steady_now() + acks_patience;
-    for (member& one : members_)
-      for (; steady_now() < until; run_.port.pause(5 * look_every)) {
-        if (auto ok = check_interrupt(); !ok) return ok;
-        const auto is_known = one.theirs.knows_all_acks();
-        if (!is_known) return is_known.error();
-        if (*is_known) break;
-        run_.journal.set_progress(label_of(one) + ": waiting for its oldest deliveries' acks");
-      }
+    const nanos until = steady_now() + foreign_side::acks_timeout;
+    for (member& one : members_) {
+      run_.journal.set_progress(label_of(one) + ": waiting for its oldest deliveries' acks");
+      if (auto ok = one.theirs.await_acks(until, run_.journal); !ok) return ok;
+    }
     return check_interrupt();
   }
 
   // The pause.
 
   result<void> complete_copies() {
+    run_.journal.set_progress(label_of(members_.front()) + ": paused");
     if (auto ok = order(desk_step::hold); !ok) return ok;
     std::ranges::sort(acks_, {}, &seen_acks::consumer);
     is_holding_ = true;
@@ -198,17 +192,17 @@ private:
   }
 
   result<void> finish(member& one) {
-    const auto last = one.theirs.last_state(session_.account(), acks_);
+    auto last = one.theirs.last_state(session_.account(), acks_);
     if (!last) return last.error();
     auto report = session_.order_copy(one.copy, *last, finish_patience);
     if (!report) return report.error();
     one.report = std::move(*report);
-    one.consumers = last->consumers.size();
-    if (one.report.repeats.empty() || run_.options.is_forced) return {};
-    return error{errc::unavailable,
-                 "an old delivery has no ack, and nats-server does not tell which later ones have: "
-                     + repeats_text(one.report.repeats.front())
-                     + ". Acknowledge or terminate that delivery, or accept this with --force"};
+    one.consumers = std::move(last->consumers);
+    for (const move_remark& remark : position_remarks(one.report.repeats, one.report.failed))
+      if (!remark.remedy.empty() && !run_.options.is_forced)
+        return error{errc::unavailable,
+                     remark.text + ". " + remark.remedy + "; or accept that with --force"};
+    return {};
   }
 
   error give_back(error why) {
@@ -234,6 +228,8 @@ private:
       if (auto ok = await_start(one); !ok) done = ok;
     }
     const nanos until = steady_now() + replicas_awaited_in_pause;
+    for (member& one : members_)
+      if (done) one.served = own_state(one);
     for (const member& one : members_)
       while (done && steady_now() < until && is_growing(one))
         run_.port.pause(look_every);
@@ -248,6 +244,16 @@ private:
         run_.port.call({session_.account(), "$JS.API.STREAM.INFO." + one.theirs.name(), {}, {}}, {},
                        load_patience);
     return answer ? read_foreign_stream(*answer) : answer.error();
+  }
+
+  result<served_stream> own_state(const member& one) {
+    const std::string& name = one.theirs.name();
+    auto consumers = read_foreign_consumers(
+        [&](std::uint64_t offset) { return session_.call(consumer_list_query(name, offset)); });
+    const auto answer = consumers ? session_.call(stream_info_query(name)) : consumers.error();
+    auto info = answer ? read_foreign_stream(*answer) : answer.error();
+    if (!info) return info.error();
+    return served_stream{std::move(*info), std::move(*consumers)};
   }
 
   /// A stream with replicas starts anew when its group begins. A copy of a member has to reach that
@@ -274,18 +280,10 @@ private:
   }
 
   std::string difference_of(const member& one) {
-    const stream_config& config = one.theirs.config();
-    const auto theirs = api_.info(config.name);
-    const bool goes_on = config.mirror || !config.sources.empty() || config.allow_msg_schedules
-                         || config.subject_delete_marker_ttl.count() > 0;
-    if (theirs && !goes_on && theirs->state.last != one.report.last)
-      return fmt::format("nats-server has stored the sequences {} to {} after the copy. Troupe "
-                         "LACKS them; read them there with `nats stream get`",
-                         one.report.last + 1, theirs->state.last);
-    const auto ours = own_info(one);
-    if (ours && ours->state.last < one.report.last)
-      return fmt::format("Troupe serves it only up to sequence {}", ours->state.last);
-    return {};
+    const auto theirs = one.served ? api_.info(one.theirs.name()) : one.served.error();
+    if (theirs) return moved_difference(*theirs, one.consumers, one.report, *one.served);
+    return "it has moved, but was not compared: " + theirs.error().context
+           + ". Keep nats-server, and run the command again";
   }
 
   const run_parts& run_;
@@ -300,7 +298,7 @@ private:
 
 } // namespace
 
-bool move_streams(const run_parts& run, const std::string& account,
+void move_streams(const run_parts& run, const std::string& account,
                   const std::vector<std::string>& streams) {
   constexpr int most_attempts = 3;
   for (int attempt = 1;; ++attempt) {
@@ -316,7 +314,7 @@ bool move_streams(const run_parts& run, const std::string& account,
                            + (mover.is_past_return()
                                   ? ". nats-server no longer serves it; run the command again"
                                   : "")});
-    return false;
+    return;
   }
 }
 

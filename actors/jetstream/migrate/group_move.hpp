@@ -11,8 +11,8 @@
 
 namespace troupe::jetstream {
 
-/// `streams`: origins first. Writes the outcome of each into the journal. True if they have moved.
-bool move_streams(const run_parts& run, const std::string& account,
+/// `streams`: origins first. Writes the outcome of each into the journal.
+void move_streams(const run_parts& run, const std::string& account,
                   const std::vector<std::string>& streams);
 
 } // namespace troupe::jetstream

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "protocol/codec/field_codec.hpp"
@@ -20,6 +21,9 @@ inline constexpr std::chrono::seconds move_lease{10};
 inline std::string desk_subject(raft::node_id node) {
   return std::string(raft::subject_prefix) + "M." + raft::to_text(node);
 }
+
+/// In the stream's account. Without `private_transfers` a copy answers only to a public inbox.
+inline constexpr std::string_view copy_answer_prefix = "$NRG.T.CA.";
 
 struct sequence_span {
   std::uint64_t first = 0, last = 0;
@@ -73,6 +77,7 @@ struct consumer_mark {
 struct consumer_summary {
   consumer_mark delivered, floor;
   std::uint64_t pending = 0;
+  std::uint64_t redelivered = 0; // pending or failed; always 0 with `max_deliver` 1
   bool operator==(const consumer_summary&) const = default;
 };
 
@@ -97,6 +102,17 @@ struct copy_order {
 struct repeated_messages {
   std::string consumer;
   std::uint64_t count = 0;
+  std::uint64_t oldest = 0; // the sequence of the delivery that holds the ack floor
+};
+
+/// The numbers of a consumer's messages that have used up `max_deliver`.
+struct failed_jobs {
+  std::string consumer;
+  std::uint64_t kept = 0;
+  // Those of `kept` that the stream may have kept for another consumer instead.
+  std::uint64_t awaited = 0; // which has yet to acknowledge them
+  std::uint64_t shared = 0;  // where they may have failed
+  std::uint64_t unnamed = 0; // at most so many more count as acknowledged
 };
 
 struct copy_report {
@@ -105,6 +121,7 @@ struct copy_report {
   std::uint64_t behind = 0; // sequences
   bool is_following = false, is_near = false;
   std::vector<repeated_messages> repeats{};
+  std::vector<failed_jobs> failed{};
 };
 
 void fields(auto& io, sequence_span& x) { io(x.first, x.last); }
@@ -113,12 +130,20 @@ void fields(auto& io, moving_stream& x) { io(x.name, x.subjects, x.probe, x.push
 void fields(auto& io, desk_order& x) { io(x.move, x.step, x.account, x.streams); }
 void fields(auto& io, desk_answer& x) { io(x.refusal, x.may_repeat, x.acks); }
 void fields(auto& io, consumer_mark& x) { io(x.consumer, x.stream); }
-void fields(auto& io, consumer_summary& x) { io(x.delivered, x.floor, x.pending); }
+void fields(auto& io, consumer_summary& x) {
+  io(x.delivered, x.floor, x.pending);
+  io.since(migrated_jobs.since, x.redelivered);
+}
 void fields(auto& io, moved_consumer& x) { io(x.name, x.config, x.created, x.summary, x.acked); }
 void fields(auto& io, copy_order& x) { io(x.step, x.last, x.consumers, x.source_checkpoint); }
-void fields(auto& io, repeated_messages& x) { io(x.consumer, x.count); }
+void fields(auto& io, repeated_messages& x) {
+  io(x.consumer, x.count);
+  io.since(migrated_jobs.since, x.oldest);
+}
+void fields(auto& io, failed_jobs& x) { io(x.consumer, x.kept, x.awaited, x.shared, x.unnamed); }
 void fields(auto& io, copy_report& x) {
   io(x.failure, x.messages, x.bytes, x.last, x.behind, x.is_following, x.is_near, x.repeats);
+  io.since(migrated_jobs.since, x.failed);
 }
 
 } // namespace troupe::jetstream

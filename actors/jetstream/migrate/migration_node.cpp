@@ -57,7 +57,9 @@ void migration_node::stop() {
                              [desk = desk_](api_gate& gate) { desk->end_guards(gate); });
 }
 
-void migration_node::copy(restore_job& job) const { copy_foreign_stream(job, listener()); }
+void migration_node::copy(restore_job& job) const {
+  copy_foreign_stream(job, listener(), *parts_.census());
+}
 
 std::unique_ptr<unmoved_streams> migration_node::connect(const meta_context& context,
                                                          api_router& router) {
@@ -79,6 +81,16 @@ std::shared_ptr<run_journal> migration_node::journal() const {
   return journal_;
 }
 
+observe::migration_progress migration_node::progress() const {
+  observe::migration_progress out;
+  out.is_on = is_on_;
+  const link_census_ptr census = parts_.census();
+  for (const auto& [id, border] : census->borders)
+    if (border == api_border::migrating) out.origins.insert(id);
+  if (const auto run = journal()) out.run = run->progress();
+  return out;
+}
+
 result<void> migration_node::start(migration_options options) {
   if (!is_on_)
     return error{errc::unavailable, "set `migrate: true` in the jetstream block of each server of "
@@ -86,7 +98,7 @@ result<void> migration_node::start(migration_options options) {
   const std::lock_guard lock(mutex_);
   if (journal_ && !journal_->has_ended())
     return error{errc::unavailable, "another `troupe migrate` is under way, or is just ending"};
-  auto journal = std::make_shared<run_journal>(options.as_json);
+  auto journal = std::make_shared<run_journal>(options);
   const bool runs = thread_.run([this, journal, options = std::move(options)] {
     try {
       node_bus port(parts_.front, listener(), thread_.stopping());

@@ -55,6 +55,7 @@ public:
   result<void> start(migration_options options);
   /// nullptr: there has been no run.
   std::shared_ptr<run_journal> journal() const;
+  observe::migration_progress progress() const;
 
 private:
   const parts parts_;

@@ -8,10 +8,14 @@
 #include <set>
 #include <utility>
 
+#include "actors/jetstream/migrate/comparison_core.hpp"
+#include "actors/jetstream/migrate/dry_run.hpp"
 #include "actors/jetstream/migrate/foreign_api.hpp"
 #include "actors/jetstream/migrate/group_move.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/migrate/plan_core.hpp"
+#include "actors/jetstream/migrate/room_core.hpp"
+#include "actors/jetstream/migrate/transfer_readers.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -33,10 +37,13 @@ public:
   void run() {
     if (auto ok = survey(); !ok) return fail({}, {}, ok.error().context);
     if (is_blocked_ && !run_.options.is_dry_run) return;
+    name_readers(run_.port.identity().system_account->name(),
+                 "the gets of the transfer pass this account, and can be read by ");
     for (const std::string& account : accounts_)
       list(account);
     if (!has_found_wanted_ && !(run_.options.account + run_.options.stream).empty())
       return fail(run_.options.account, run_.options.stream, "nats-server has no such stream");
+    show_figures();
     for (const move_group& group : plan_moves(streams_))
       if (std::ranges::any_of(group.streams, [this](std::size_t n) {
             return is_wanted(streams_[n].account, streams_[n].config.name);
@@ -50,10 +57,14 @@ private:
   void fail(const std::string& account, const std::string& stream, std::string why) const {
     run_.journal.add({run_event::kind::failed, account, stream, std::move(why)});
   }
+  void warn(const std::string& account, const std::string& stream, std::string text) const {
+    run_.journal.add({run_event::kind::warning, account, stream, std::move(text)});
+  }
+  void show_figures() const { run_.journal.set_figures(moved_ + earlier_, left_, bytes_left_); }
   /// False: only --force goes on in spite of it.
   bool accepts(const std::string& account, const std::string& stream,
                const std::string& risk) const {
-    if (run_.options.is_forced) run_.journal.add({run_event::kind::warning, account, stream, risk});
+    if (run_.options.is_forced) warn(account, stream, risk);
     else fail(account, stream, risk + "; or accept that with --force");
     return run_.options.is_forced;
   }
@@ -113,6 +124,11 @@ private:
 
   /// Messages from leaf nodes and gateways pass no guard.
   void survey_own(const std::string& id) {
+    const auto status = ask_server<api_response>(id, ".STATUSZ", "", [](std::string_view json) {
+      return result<api_response>(api_response(json));
+    });
+    if (!status) warn({}, {}, status.error().context + ". Its room is not checked");
+    room_.add_server(status ? status->at("/data/jetstream") : json_value{});
     const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
     if (server && server->leaf_nodes + server->gateways > 0)
       is_blocked_ |= !accepts(
@@ -148,6 +164,12 @@ private:
     return {};
   }
 
+  void name_readers(const std::string& account, const char* lead) const {
+    const auto readers = transfer_readers(run_.port, *run_.node.shared().census(), account);
+    if (!readers) fail(account, {}, readers.error().context);
+    else if (!readers->empty()) warn(account, {}, lead + *readers);
+  }
+
   std::shared_ptr<const listed_stream> listing(const std::string& account,
                                                const std::string& name) const {
     return run_.node.shared().tools->cluster->board->find(account, name);
@@ -159,16 +181,27 @@ private:
       return !now || (!now->is_changing && std::ssize(now->peers) >= now->replicas);
     };
     if (settles(is_filled)) return;
-    is_complete_ = false;
     fail(account, name,
          "it has moved, but its replicas are not filled yet. Keep nats-server, see `troupe "
          "status`, and run the command again");
   }
 
+  /// Its run may have broken off before the comparison. Clients may have changed all else since.
+  void check_moved_before(const std::string& account, const foreign_stream& theirs) const {
+    const std::string& name = theirs.config.name;
+    if (theirs.config.storage == storage_type::memory) return; // a restart may have emptied it
+    move_session session(run_, account);
+    if (!session.account()) static_cast<void>(session.order(desk_step::prepare, survey_patience));
+    const auto answer = session.call(stream_info_query(name));
+    const auto ours = answer ? read_foreign_stream(*answer) : answer.error();
+    const std::string why = ours ? late_messages(theirs, ours->state.last)
+                                 : "it has moved, but was not compared: " + ours.error().context;
+    if (!why.empty()) fail(account, name, why);
+  }
+
   void list(const std::string& account) {
     foreign_api api(run_.port, account);
     const auto names = api.names();
-    is_complete_ = is_complete_ && names;
     if (!names) return fail(account, {}, names.error().context);
     for (const std::string& name : *names) {
       if (is_interrupted()) return;
@@ -181,9 +214,11 @@ private:
       if (info && is_here && is_marked_as_moved(info->config)) {
         ++earlier_;
         check_replicas(account, name);
+        if (counts) check_moved_before(account, *info);
         continue;
       }
       ++left_;
+      if (info) bytes_left_ += info->state.bytes;
       if (info && !is_here) {
         streams_.push_back({account, unmoved_config(info->config), info->tells_positions});
         states_.push_back(info->state);
@@ -209,18 +244,49 @@ private:
                        "retention `limits`, both sides would take its messages. Move with a stop",
                        go_quote(origin))))
         return;
-    if (run_.options.is_dry_run) {
-      for (const std::size_t n : group.streams)
-        rehearse(n, names);
-      return;
-    }
-    if (!move_streams(run_, account, names)) is_complete_ = false;
-    for (const std::string& name : names) {
-      if (!listing(account, name)) continue;
+    if (surveyed_accounts_.insert(account).second) survey_account(account);
+    room_core room = room_;
+    for (const std::size_t n : group.streams)
+      if (const auto ok = room.take(account, streams_[n].config, states_[n].bytes);
+          !ok && !accepts(account, streams_[n].config.name, ok.error().context))
+        return;
+    if (run_.options.is_dry_run ? rehearse(account, names) : move(group, names))
+      room_ = std::move(room);
+  }
+
+  void survey_account(const std::string& account) {
+    name_readers(account, "its streams are copied by gets, which is slower, since a snapshot "
+                          "could be read by ");
+    const auto info = move_session(run_, account).call(account_info_query());
+    const api_response response = info ? api_response(*info) : api_response();
+    if (response.is_ok()) room_.add_account(account, response);
+    else
+      warn(account, {},
+           "its room is not checked: " + (info ? response.why() : info.error().context));
+  }
+
+  /// True if any of its streams is here now.
+  bool move(const move_group& group, const std::vector<std::string>& names) {
+    const std::string& account = streams_[group.streams.front()].account;
+    const std::size_t before = moved_;
+    move_streams(run_, account, names);
+    for (const std::size_t n : group.streams) {
+      if (!listing(account, streams_[n].config.name)) continue;
       ++moved_;
       --left_;
-      check_replicas(account, name);
+      bytes_left_ -= states_[n].bytes;
+      show_figures();
+      check_replicas(account, streams_[n].config.name);
     }
+    return moved_ > before;
+  }
+
+  bool keeps_failed_jobs(const planned_stream& stream) const {
+    if (run_.port.level() >= migrated_jobs.since) return true;
+    const auto all = foreign_api(run_.port, stream.account).consumers(stream.config.name);
+    return all && std::ranges::none_of(*all, [](const foreign_consumer& one) {
+             return may_have_failed_jobs(one.config, one.summary);
+           });
   }
 
   bool may_move(const planned_stream& one) const {
@@ -240,6 +306,11 @@ private:
                     "nats-server does not tell how far its sources have come, so finished messages "
                     "may come again. Upgrade it to 2.15, or move with a stop"))
       return false;
+    if (!keeps_failed_jobs(one)
+        && !accepts(one.account, name,
+                    "it may have failed jobs, which are LOST at this cluster's protocol level. Run "
+                    "`troupe cluster upgrade`"))
+      return false;
     move_session session(run_, one.account);
     if (!session.order(desk_step::prepare, survey_patience)) return true; // the move says why
     const routing::account_links_ptr links =
@@ -255,37 +326,49 @@ private:
     return true;
   }
 
-  void rehearse(std::size_t n, const std::vector<std::string>& group) {
-    const std::string& account = streams_[n].account;
-    const stream_config& config = streams_[n].config;
-    move_session session(run_, account);
-    const auto prepared = session.order(desk_step::prepare, survey_patience);
-    const auto placed = prepared ? session.begin_copy(config, 0) : prepared.error();
-    const auto consumers =
-        placed ? foreign_api(run_.port, account).consumers(config.name) : placed.error();
-    if (!consumers) return fail(account, config.name, consumers.error().context);
-    std::string text =
-        fmt::format("{}, {}, {}", observe::format_count(states_[n].messages, "message"),
-                    observe::format_bytes(static_cast<double>(states_[n].bytes)),
-                    observe::format_count(consumers->size(), "consumer"));
-    if (group.front() != config.name) text += "; in one pause with " + group.front();
-    run_.journal.add({run_event::kind::would_move, account, config.name, std::move(text)});
+  /// The streams of a group move together or not at all.
+  bool rehearse(const std::string& account, const std::vector<std::string>& group) const {
+    std::vector<run_event> events;
+    bool would_move = true;
+    for (const std::string& name : group) {
+      auto found = dry_run_stream(run_, account, name);
+      if (!found) {
+        fail(account, name, found.error().context);
+        would_move = false;
+        continue;
+      }
+      for (const move_remark& remark : found->remarks)
+        if (remark.remedy.empty()) warn(account, name, remark.text);
+        else would_move &= accepts(account, name, remark.text + ". " + remark.remedy);
+      if (group.front() != name) found->figures += "; in one pause with " + group.front();
+      events.push_back({run_event::kind::would_move, account, name, std::move(found->figures)});
+    }
+    if (would_move)
+      for (const run_event& event : events)
+        run_.journal.add(event);
+    return would_move;
   }
 
   void summarize() const {
     std::string text = fmt::format("Streams: {} moved now, {} before, {} left at nats-server",
                                    moved_, earlier_, left_);
-    if (left_ == 0 && is_complete_ && !is_interrupted())
+    if (left_ == 0 && run_.journal.progress().failures == 0)
       text += ". Remove `migrate` from each server, and reload";
+    if (left_ > 0 && run_.options.is_dry_run)
+      text += fmt::format(". A user who connects to nats-server during the run, and may subscribe "
+                          "to `{}>`, could read the transfer",
+                          migration_inbox_prefix);
     run_.journal.add({run_event::kind::summary, {}, {}, std::move(text)});
   }
 
   const run_parts& run_;
-  std::set<std::string> accounts_;
+  std::set<std::string> accounts_, surveyed_accounts_;
+  room_core room_;
+  std::uint64_t bytes_left_ = 0;
   std::vector<planned_stream> streams_;
   std::vector<foreign_state> states_; // of `streams_`
   std::size_t moved_ = 0, earlier_ = 0, left_ = 0;
-  bool is_blocked_ = false, has_found_wanted_ = false, is_complete_ = true;
+  bool is_blocked_ = false, has_found_wanted_ = false;
 };
 
 } // namespace

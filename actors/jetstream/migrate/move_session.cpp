@@ -103,12 +103,28 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
 
 result<copy_report> move_session::order_copy(const std::string& subject, const copy_order& order,
                                              nanos patience) {
-  const auto answer =
-      run_.port.ask({account(), subject, {}, encode_fields(order, run_.port.level())}, patience);
+  const bus_request request{account(), subject, {}, encode_fields(order, run_.port.level())};
+  const auto answer = run_.port.level() >= private_transfers.since
+                          ? run_.port.ask_privately(copy_answer_prefix, {request}, patience).front()
+                          : run_.port.ask(request, patience);
   auto report = answer ? decode_fields<copy_report>(*answer) : std::nullopt;
   if (!report) return error{errc::io_failed, "the server that copies it does not answer"};
   if (!report->failure.empty()) return error{errc::unavailable, report->failure};
   return std::move(*report);
+}
+
+result<std::string> move_session::call(const api_query& query) {
+  if (!account()) return error{errc::unavailable, "its account is not known here"};
+  request_route route;
+  route.sender = request_sender::command;
+  const auto send = [&] {
+    return run_.port.call({account(), query.subject(), {}, query.body}, route, desk_patience);
+  };
+  const auto wait = [this, until = steady_now() + desk_patience] {
+    run_.port.pause(ask_again_after);
+    return !run_.port.is_stopping() && steady_now() < until;
+  };
+  return call_api(query, {send, wait});
 }
 
 } // namespace troupe::jetstream

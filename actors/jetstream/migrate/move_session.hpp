@@ -10,6 +10,7 @@
 
 #include "actors/jetstream/api/node_bus.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
+#include "protocol/jetstream/client/api_query.hpp"
 
 namespace troupe::jetstream {
 
@@ -39,6 +40,8 @@ public:
   /// The copy's failure is an error.
   result<copy_report> order_copy(const std::string& subject, const copy_order& order,
                                  nanos patience);
+  /// A call of this cluster's API, after the step `prepare`.
+  result<std::string> call(const api_query& query);
 
 private:
   bus_request request_to(raft::node_id node, const desk_order& order) const;

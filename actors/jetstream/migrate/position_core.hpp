@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "actors/jetstream/migrate/migration_calls.hpp"
@@ -21,10 +22,21 @@ struct found_position {
   std::uint64_t surplus = 0; // of its pending messages, so many were acknowledged
 };
 
+std::uint64_t deliveries_above_floor(const consumer_summary& of);
+
+/// The last `most` of these sorted sequences, less those whose ack a node has seen.
+std::vector<std::uint64_t> without_seen_acks(const moved_consumer& consumer, ack_policy policy,
+                                             std::vector<std::uint64_t> sequences,
+                                             std::uint64_t most);
+
 /// `kept`: the stream's messages above the floor and up to the last delivery that match the
 /// consumer's filters, in order. Their ack waits begin at `now`.
 found_position find_position(const moved_consumer& consumer, ack_policy policy,
                              std::vector<std::uint64_t> kept, std::int64_t now);
+
+/// Adds them as exhausted messages. They are sorted, and lie before the pending ones.
+void add_failed_jobs(storage::consumer_state& state, std::span<const std::uint64_t> failed,
+                     std::int64_t max_deliver);
 
 /// Whether `find_position` will have no surplus, if all acks were seen since the summary `watched`.
 bool knows_all_acks(ack_policy policy, const consumer_summary& watched,

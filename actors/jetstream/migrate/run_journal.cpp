@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/json/writer.hpp"
 
@@ -23,7 +24,12 @@ std::string journal_text(std::string text) {
 
 } // namespace
 
-run_journal::run_journal(bool as_json) : as_json_(as_json), read_at_(steady_now()) {}
+run_journal::run_journal(const migration_options& options)
+    : as_json_(options.as_json), read_at_(steady_now()) {
+  progress_.start = static_cast<std::uint64_t>(cluster_time() / 1'000'000);
+  progress_.is_running = true;
+  progress_.is_dry_run = options.is_dry_run;
+}
 
 void run_journal::add(const run_event& event) {
   static constexpr std::array words{"moved", "would move", "warning", "failed", "summary"};
@@ -45,24 +51,36 @@ void run_journal::add(const run_event& event) {
     w.end_object();
   }
   const std::lock_guard lock(mutex_);
-  has_failed_ = has_failed_ || event.what == run_event::kind::failed;
+  if (event.what == run_event::kind::failed) ++progress_.failures;
   lines_.push_back(line + '\n');
-  progress_.clear();
+  progress_.step.clear();
 }
 
 void run_journal::set_progress(std::string text) {
   const std::lock_guard lock(mutex_);
-  progress_ = journal_text(std::move(text));
+  progress_.step = journal_text(std::move(text));
+}
+
+void run_journal::set_figures(std::uint64_t moved, std::uint64_t left, std::uint64_t bytes_left) {
+  const std::lock_guard lock(mutex_);
+  progress_.moved = moved;
+  progress_.left = left;
+  progress_.bytes_left = bytes_left;
+}
+
+observe::migration_run_progress run_journal::progress() const {
+  const std::lock_guard lock(mutex_);
+  return progress_;
 }
 
 void run_journal::end() {
   const std::lock_guard lock(mutex_);
-  has_ended_ = true;
+  progress_.is_running = false;
 }
 
 bool run_journal::has_ended() const {
   const std::lock_guard lock(mutex_);
-  return has_ended_;
+  return !progress_.is_running;
 }
 
 journal_page run_journal::read() {
@@ -73,9 +91,9 @@ journal_page run_journal::read() {
          && (out.lines.empty() || out.lines.size() + lines_.front().size() <= journal_page_bytes);
        lines_.pop_front())
     out.lines += lines_.front();
-  out.progress = progress_;
-  out.has_ended = has_ended_ && lines_.empty();
-  out.has_failed = has_failed_;
+  out.progress = progress_.step;
+  out.has_ended = !progress_.is_running && lines_.empty();
+  out.has_failed = progress_.failures > 0;
   return out;
 }
 

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "actors/observe/migration_progress.hpp"
 #include "protocol/codec/field_codec.hpp"
 
 namespace troupe::jetstream {
@@ -43,11 +44,13 @@ void fields(auto& io, journal_page& x) { io(x.lines, x.progress, x.has_ended, x.
 
 class run_journal {
 public:
-  explicit run_journal(bool as_json);
+  explicit run_journal(const migration_options& options);
 
   /// Goes to the log too.
   void add(const run_event& event);
   void set_progress(std::string text);
+  void set_figures(std::uint64_t moved, std::uint64_t left, std::uint64_t bytes_left);
+  observe::migration_run_progress progress() const;
   void end();
   bool has_ended() const;
 
@@ -61,9 +64,9 @@ private:
   const bool as_json_;
   mutable std::mutex mutex_;
   std::deque<std::string> lines_;
-  std::string progress_;
+  observe::migration_run_progress progress_;
   std::chrono::nanoseconds read_at_;
-  bool has_ended_ = false, has_failed_ = false, is_interrupted_ = false;
+  bool is_interrupted_ = false;
 };
 
 } // namespace troupe::jetstream

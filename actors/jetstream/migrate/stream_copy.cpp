@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t most_gets_at_once = 256, window_bytes = 4 << 20;
 constexpr std::uint64_t copy_commit_bytes = 8 << 20;
-constexpr std::size_t copy_search_steps = 4096, most_matching = 1'000'000;
+constexpr std::size_t copy_search_steps = 4096;
 constexpr int most_settling_rounds = 2000;
 /// A get costs at least as much as so many sequences in a list, which has to fit into a message.
 constexpr std::uint64_t listed_for_a_get = 50, longest_list = 2'000'000;
@@ -23,9 +23,9 @@ constexpr std::uint64_t listed_for_a_get = 50, longest_list = 2'000'000;
 
 std::uint64_t stream_copy::behind() const { return theirs_.last - std::min(theirs_.last, last()); }
 
-std::size_t stream_copy::window() const {
-  const std::uint64_t usual = theirs_.bytes / std::max<std::uint64_t>(theirs_.messages, 1);
-  return std::clamp<std::size_t>(window_bytes / (std::max(usual, largest_) + 1), 1,
+std::size_t gets_at_once(const foreign_state& of, std::size_t largest) {
+  const std::uint64_t usual = of.bytes / std::max<std::uint64_t>(of.messages, 1);
+  return std::clamp<std::size_t>(window_bytes / (std::max(usual, largest) + 1), 1,
                                  most_gets_at_once);
 }
 
@@ -76,8 +76,7 @@ result<std::vector<std::uint64_t>> stream_copy::matching(std::span<const std::st
       const auto next = next_match(filter, from);
       if (!next) return next.error();
       if (*next == 0 || *next > within.last) break;
-      if (out.size() == most_matching)
-        return error{errc::limit_exceeded, "more than a million messages follow its ack floor"};
+      if (out.size() == most_matching) return too_many_matches();
       out.push_back(*next);
     }
   std::ranges::sort(out);

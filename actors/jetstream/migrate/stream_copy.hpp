@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "storage/stream_store.hpp"
 
@@ -30,7 +31,10 @@ protected:
   ~copied_origin() = default;
 };
 
-class stream_copy {
+/// `largest`: the bytes of the largest message of late.
+std::size_t gets_at_once(const foreign_state& of, std::size_t largest = 0);
+
+class stream_copy final : public message_index {
 public:
   struct rules {
     std::int64_t max_msgs_per_subject = 0;
@@ -49,11 +53,9 @@ public:
   result<void> settle(std::uint64_t last, bool is_fed);
   /// By the latest state of the origin.
   std::uint64_t behind() const;
-  /// Of the first message that is not older.
-  result<std::uint64_t> first_at(std::int64_t time) const;
-  /// The sequences of the messages in the span that match any filter; no filter matches all.
+  result<std::uint64_t> first_at(std::int64_t time) const override;
   result<std::vector<std::uint64_t>> matching(std::span<const std::string> filters,
-                                              sequence_span within) const;
+                                              sequence_span within) const override;
 
 private:
   std::uint64_t last() const { return value(store_.totals().last); }
@@ -69,7 +71,7 @@ private:
   result<void> load(stream_seq sequence) const;
   /// 0: there is none.
   result<std::uint64_t> next_match(std::string_view filter, std::uint64_t from) const;
-  std::size_t window() const;
+  std::size_t window() const { return gets_at_once(theirs_, largest_); }
 
   storage::stream_store& store_;
   copied_origin& origin_;

@@ -17,6 +17,14 @@ namespace {
 constexpr std::size_t reads_per_reader = 4, longest_noted_subject = 512;
 constexpr std::chrono::hours longest_noted_read{24 * 30};
 
+/// The moved stream would take these before it is compared. Its mirrors and sources have to create
+/// and reset their consumers within the pause.
+bool spoils_comparison(api_call call) {
+  using enum api_call;
+  return call == stream_update || call == stream_purge || call == message_delete
+         || call == consumer_delete || call == consumer_pause;
+}
+
 } // namespace
 
 void traffic_core::watch(std::span<const moving_stream> streams) {
@@ -40,8 +48,10 @@ bool traffic_core::is_held(std::string_view subject) const {
   if (!is_holding_) return false;
   if (const std::string_view stream = stream_of_traffic(subject); !stream.empty())
     return watched_.contains(stream);
-  // The router holds the calls of the API.
-  return !subject.starts_with("$JS.API.") && subjects_.contains(subject);
+  if (!subject.starts_with("$JS.API.")) return subjects_.contains(subject);
+  // The router holds the other calls, until the catalog has the stream.
+  const api_subject what = parse_api_subject(subject);
+  return spoils_comparison(what.call) && watched_.contains(what.stream);
 }
 
 void traffic_core::note(const passing_message& m, nanos now) {
