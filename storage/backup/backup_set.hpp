@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "protocol/result.hpp"
+#include "storage/data_key.hpp"
 #include "storage/files/file_system.hpp"
 
 namespace troupe::storage {
@@ -20,6 +21,7 @@ struct backup_part {
   std::uint64_t bytes = 0;
   std::uint64_t from = 0;            // earlier messages are in earlier parts
   std::uint64_t first = 0, last = 0; // of its messages; 0: it has none
+  std::string sum{}, salt{};         // see part_file.hpp; the first release wrote neither
 };
 
 struct saved_stream {
@@ -43,31 +45,57 @@ struct backup_manifest {
   std::string time;
   std::vector<saved_stream> streams;
   std::vector<unsaved_stream> failed;
+  bool is_partial = false; // the operator chose an account or a stream
+
+  /// An empty run does not count: the server may have lost its store.
+  bool is_complete() const { return !is_partial && failed.empty() && !streams.empty(); }
 };
 
 class backup_set {
 public:
-  backup_set(file_system& files, std::string directory)
-      : files_(files), directory_(std::move(directory)) {}
+  /// `key`: from read_backup_key(); empty: the directory is not encrypted.
+  backup_set(file_system& files, std::string directory, std::string key = {})
+      : files_(files), directory_(std::move(directory)), key_(std::move(key)) {}
 
   file_system& files() const { return files_; }
+  const std::string& directory() const { return directory_; }
+  std::string folder_of(std::uint64_t run) const;
+  std::string manifest_of(std::uint64_t run) const { return folder_of(run) + "/manifest.json"; }
   std::string path_of(const backup_part& part) const;
+  const char* part_suffix() const { return is_encrypted() ? ".sealed" : ".s2"; }
 
-  /// The last run that has ended; 0: none. Refuses a directory with other files and no run.
+  bool is_encrypted() const { return !key_.empty(); }
+  /// nullptr without encryption.
+  data_key_ptr key_for(const std::string& salt) const;
+
+  /// The newest first. Refuses a directory with other files and no run.
+  result<std::vector<std::uint64_t>> run_folders() const;
+  /// False for one that was interrupted or freed.
+  result<bool> has_ended(std::uint64_t run) const;
+  /// The last run that has ended; 0: none.
   result<std::uint64_t> last_run() const;
+  /// `unauthorized`: the key is missing, wrong or not wanted.
   result<backup_manifest> read(std::uint64_t run) const;
+  /// Keeps others from freeing a run that has ended. Read-only file systems share the hold.
+  result<std::shared_ptr<void>> hold(std::uint64_t run) const {
+    return files_.lock(manifest_of(run));
+  }
 
   /// Makes the directory, and keeps other backups out of it.
   result<std::shared_ptr<void>> lock() const;
   /// Removes what an interrupted run of that number has left.
   result<void> begin(std::uint64_t run) const;
+  /// Reads the manifest again.
   result<void> commit(std::uint64_t run, const backup_manifest& manifest) const;
+  /// Removes the last run, which has failed; its manifest goes first.
+  result<void> discard(std::uint64_t run) const;
 
 private:
-  std::string folder_of(std::uint64_t run) const;
+  /// The text of the manifest, decrypted.
+  result<std::string> read_text(std::uint64_t run) const;
 
   file_system& files_;
-  std::string directory_;
+  std::string directory_, key_;
 };
 
 } // namespace troupe::storage

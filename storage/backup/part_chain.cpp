@@ -11,7 +11,7 @@
 namespace troupe::storage {
 namespace {
 
-constexpr std::size_t part_read_bytes = 256 << 10, most_head_bytes = std::size_t{512} << 20;
+constexpr std::size_t most_head_bytes = std::size_t{512} << 20;
 constexpr std::uint64_t highest_gap_number = std::uint64_t{1} << 62;
 
 result<std::vector<sequence_range>> read_gaps(std::string_view bytes) {
@@ -95,6 +95,18 @@ std::uint64_t archive_head::messages_before(std::uint64_t from) const {
   return count;
 }
 
+result<void> walk_documents(std::string_view documents,
+                            const std::function<result<void>(const archive_entry&)>& visit) {
+  archive_reader reader;
+  reader.add(documents);
+  while (true) {
+    const auto entry = reader.next();
+    if (!entry) return entry.error();
+    if (!*entry) return {};
+    if (auto ok = visit(**entry); !ok) return ok;
+  }
+}
+
 result<void> walk_archive(packed_archive::byte_source bytes, const archive_visitor& visit) {
   packed_archive archive(std::move(bytes));
   archive_head head;
@@ -105,16 +117,6 @@ result<void> walk_archive(packed_archive::byte_source bytes, const archive_visit
   for (; entry && !is_archive_end(*entry); entry = archive.next())
     if (auto ok = visit.on_message(*entry); !ok) return ok;
   return entry ? result<void>{} : entry.error();
-}
-
-packed_archive::byte_source bytes_of(const backup_set& set, const backup_part& part) {
-  return [opened = set.files().open(set.path_of(part)),
-          offset = std::uint64_t{0}]() mutable -> result<std::string> {
-    if (!opened) return opened.error();
-    auto bytes = read_part(**opened, offset, part_read_bytes);
-    if (bytes) offset += bytes->size();
-    return bytes;
-  };
 }
 
 result<void> walk_chain(const backup_set& set, const saved_stream& stream,
@@ -135,7 +137,8 @@ result<void> walk_chain(const backup_set& set, const saved_stream& stream,
   for (const backup_part& part : stream.parts) {
     result<void> visited;
     const auto take = [&](const message_view& m) {
-      if (!filter.takes(m.sequence, &part == &last)) return visited = on_skip();
+      if (!filter.takes(m.sequence, &part == &last))
+        return visited = on_skip ? on_skip() : result<void>{};
       ++messages;
       return visited = visit.on_message(m);
     };

@@ -11,7 +11,7 @@
 
 #include "protocol/jetstream/stream_info.hpp"
 #include "storage/backup/backup_set.hpp"
-#include "storage/backup/packed_archive.hpp"
+#include "storage/backup/part_file.hpp"
 #include "storage/sequence_range.hpp"
 
 namespace troupe::storage {
@@ -41,6 +41,10 @@ struct archive_head {
   std::uint64_t messages_before(std::uint64_t from) const;
 };
 
+/// The entries of `archive_head::documents`.
+result<void> walk_documents(std::string_view documents,
+                            const std::function<result<void>(const archive_entry&)>& visit);
+
 /// `on_head` is called once, before the first message.
 struct archive_visitor {
   std::function<result<void>(archive_head)> on_head;
@@ -48,11 +52,10 @@ struct archive_visitor {
 };
 result<void> walk_archive(packed_archive::byte_source bytes, const archive_visitor& visit);
 
-packed_archive::byte_source bytes_of(const backup_set& set, const backup_part& part);
-
 /// The head of the last part, and then the messages that the stream had with it. `on_skip` is
 /// called for each other one. It is an error if their number is not the manifest's.
 result<void> walk_chain(const backup_set& set, const saved_stream& stream,
-                        const archive_visitor& visit, const std::function<result<void>()>& on_skip);
+                        const archive_visitor& visit,
+                        const std::function<result<void>()>& on_skip = {});
 
 } // namespace troupe::storage

@@ -279,7 +279,8 @@ result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {
   const int flags = access_ == file_access::read_only ? O_RDONLY : O_RDWR | O_CREAT;
   auto held = std::make_shared<descriptor>(::open(path.c_str(), flags | O_CLOEXEC, 0600));
   if (held->fd < 0) return failure("opening", path);
-  if (uninterrupted([&] { return ::flock(held->fd, LOCK_EX | LOCK_NB); }) == 0)
+  const int kind = access_ == file_access::read_only ? LOCK_SH : LOCK_EX;
+  if (uninterrupted([&] { return ::flock(held->fd, kind | LOCK_NB); }) == 0)
     return std::shared_ptr<void>{std::move(held)};
   if (errno == EWOULDBLOCK)
     return error{errc::unavailable, path + " is locked: another process uses this folder"};

@@ -24,7 +24,7 @@ struct blind_reads {
 
 class posix_file_system final : public file_system {
 public:
-  /// How open() and lock() open their files.
+  /// How open() and lock() open their files. Readers share a lock.
   explicit posix_file_system(file_access access = file_access::read_write) : access_(access) {}
 
   result<std::shared_ptr<file>> create(const std::string& path) override;
