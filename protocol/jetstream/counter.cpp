@@ -13,7 +13,6 @@ namespace troupe {
 namespace {
 
 constexpr std::string_view increment_header = "Nats-Incr";
-constexpr std::string_view counter_sources_header = "Nats-Counter-Sources";
 constexpr std::string_view counter_start = R"({"val":")", counter_end = R"("})";
 
 struct signed_digits {

@@ -9,6 +9,8 @@
 
 namespace troupe {
 
+inline constexpr std::string_view counter_sources_header = "Nats-Counter-Sources";
+
 /// Digits, with or without a sign.
 bool is_counter_number(std::string_view text);
 /// Without a plus and leading zeros. A text that is no number counts as 0.

@@ -8,6 +8,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/client/api_response.hpp"
 #include "protocol/jetstream/line_rules.hpp"
+#include "protocol/jetstream/sourcing_name.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/account_functions.hpp"
 
@@ -90,14 +91,9 @@ const std::string& source_core::consumer_name() {
   return consumer_name_;
 }
 
-/// The name that nats-server would choose, so that an imported store finds its consumer again.
 std::string source_core::stable_name() const {
-  const stream_config& stream = host_.stream.config();
-  std::string id = account_hash(stream.name + " " + host_.account
-                                + (host_.domain.empty() ? "" : " ") + host_.domain);
-  if (is_mirror_) return "JS_MIRROR_" + id;
-  if (is_named_by_key_) id += " " + at_.key;
-  return "JS_SRC_" + account_hash(id);
+  return sourcing_name({host_.stream.config().name, host_.account, host_.domain, is_mirror_},
+                       is_named_by_key_ ? at_.key : std::string());
 }
 
 void source_core::choose_start(consumer_config& c) const {
