@@ -99,19 +99,31 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
       {"backup",
        "<directory> [<pid>|<pid file>]",
        "Save all streams of a running server or its cluster",
-       "The first run in a directory saves everything, and each later one what is new. All runs "
-       "stay, and each can be restored. The files are not encrypted.\n"
+       "The first run in a directory saves everything, and each later one what is new. Each run "
+       "can be restored. A directory is encrypted from its first run on, or not at all.\n"
        "Exit code: 0 all are saved and compared, 1 some are not, 2 wrong use.\n",
-       {json, timeout, account, stream},
+       {json, timeout, account, stream,
+        flag("--keep", "<number>",
+             "Keep so many complete runs, and free older ones (default: all)"),
+        flag("--key-file", "<file>", "Encrypt with this key, from `openssl rand -base64 32`")},
        ""},
       {"restore",
        "<directory> [<pid>|<pid file>]",
        "Restore the streams of a backup to a running server or its cluster",
        "The accounts have to exist. A stream that exists is only compared, so you can run it "
-       "again.\n"
-       "Exit code: 0 all are there, 1 some are not, 2 wrong use.\n",
+       "again. --account and --stream go by the names in the backup.\n"
+       "Exit code: 0 all messages, configurations and consumers are there, 1 some are not, 2 wrong "
+       "use.\n",
        {json, timeout, account, stream,
         flag("--run", "<number>", "This run of the backup (default: the last)"),
+        flag("--key-file", "<file>", "The key of an encrypted backup"),
+        flag("--rename", "<old>=<new>", "Give a stream another name; may be repeated"),
+        flag("--subjects", "<list>", "With --stream: give it these subjects"),
+        flag("--no-consumers", "", "Leave the consumers out"),
+        flag("--to-account", "<name>", "Restore into this account"),
+        flag("--cluster", "<name>", "Replace each placement: in this cluster"),
+        flag("--tag", "<list>", "Replace each placement: on servers with these tags"),
+        flag("--no-placement", "", "Remove each placement"),
         flag("--replicas", "<number>", "Give each stream so many replicas"),
         flag("--dry-run", "", "Only read the backup through; needs no server")},
        ""},
@@ -191,12 +203,14 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
     out.target = word;
   }
-  return {};
+  return out.restore.check(!out.stream.empty());
 }
 
 /// nullptr: the flag takes a value.
 bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--json") return &out.json;
+  if (flag == "--no-placement") return &out.restore.no_placement;
+  if (flag == "--no-consumers") return &out.restore.no_consumers;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;
@@ -206,6 +220,7 @@ bool* switch_of(operator_command& out, std::string_view flag) {
 int64_t* number_of(operator_command& out, std::string_view flag) {
   if (flag == "--count") return &out.count;
   if (flag == "--limit") return &out.limit;
+  if (flag == "--keep") return &out.keep;
   if (flag == "--run") return &out.run;
   return flag == "--replicas" ? &out.replicas : nullptr;
 }
@@ -213,8 +228,9 @@ int64_t* number_of(operator_command& out, std::string_view flag) {
 /// Returns what the flag expects if `text` is not that.
 std::string set_command_flag(operator_command& out, std::string_view flag,
                              const std::string& text) {
-  if (flag == "--tlscacert") {
-    out.ca_file = text;
+  if (auto wanted = out.restore.set(flag, text)) return std::move(*wanted);
+  if (flag == "--tlscacert" || flag == "--key-file") {
+    (flag == "--key-file" ? out.key_file : out.ca_file) = text;
     return text.empty() ? "a file" : "";
   }
   if (flag == "--account" || flag == "--stream") {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "config/flag_help.hpp"
+#include "config/restore_flags.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::config {
@@ -43,9 +44,10 @@ struct operator_command {
   std::string verb, stream;
   std::string client_id, account, directory, subject, origin, actor;
   bool help = false, json = false, all = false, dry_run = false, force = false;
-  std::string ca_file, sort = "pending";
+  std::string ca_file, key_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};
-  int64_t count = 0, limit = 20, run = 0, replicas = 0;
+  int64_t count = 0, limit = 20, run = 0, replicas = 0, keep = 0;
+  restore_flags restore;
 };
 
 /// `args` begin with the command's name.

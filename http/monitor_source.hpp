@@ -70,6 +70,7 @@ struct process_facts {
   uint64_t descriptors = 0, descriptors_max = 0;
   uint64_t descriptors_reserved = 0; // for JetStream: no connection gets them
   uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
+  std::optional<uint64_t> last_backup; // see storage/backup/backup_stamp.hpp
   storage::sync_figures syncs;
   uint64_t log_lines_lost = 0;
   std::vector<certificate_facts> certificates;

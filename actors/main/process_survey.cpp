@@ -12,6 +12,8 @@
 #include "actors/observe/log_sink.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
 #include "actors/reactor/tls_files.hpp"
+#include "storage/backup/backup_stamp.hpp"
+#include "storage/files/posix_file_system.hpp"
 
 namespace troupe {
 namespace {
@@ -72,6 +74,10 @@ http::process_facts survey_process(const std::string& store_directory) {
   if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
     out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
     out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
+  }
+  if (!store_directory.empty()) {
+    storage::posix_file_system files(storage::file_access::read_only);
+    out.last_backup = storage::read_backup_stamp(files, store_directory);
   }
   out.syncs = storage::disk_syncs().figures(std::chrono::steady_clock::now());
   out.log_lines_lost = log::dropped() + log::lost_by_sinks.load();

@@ -1,4 +1,5 @@
 #include "actors/main/process_windows.hpp"
+#include "actors/main/backup_command.hpp"
 #include "actors/main/fail_command.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
 
@@ -204,6 +205,7 @@ void process_windows::start_background() {
   };
   const auto migrate = [this](const std::string& argument) { return answer_migrate(node_, argument); };
   const auto adopt = [this](int fd) { return adopt_stream_command(node_, fd); };
+  const auto note = [this](const std::string& text) { return answer_backup_note(node_, text); };
   const auto fail_one = [this](const std::string& argument) {
     return answer_fail(argument, [this] {
       const std::lock_guard lock(mutex_);
@@ -218,6 +220,7 @@ void process_windows::start_background() {
        {"raise-level", raise, true},
        {"upgrade", upgrade, true},
        {"migrate", migrate, true},
+       {std::string(note_backup_command), note, true},
        {"fail", fail_one, true},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
        {std::string(delete_session_command), remove, true, account_and_client_id_max}});

@@ -8,12 +8,12 @@
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/jetstream/operator/operator_runs.hpp"
+#include "actors/main/backup_command.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/main/progress_line.hpp"
 #include "actors/node/node.hpp"
 #include "actors/observe/replication_snapshot.hpp"
 #include "protocol/json/writer.hpp"
-#include "storage/files/posix_file_system.hpp"
 
 namespace troupe {
 namespace {
@@ -33,26 +33,22 @@ std::string run_line_text(const jetstream::run_line& line, bool as_json) {
   if (!line.account.empty()) {
     out.append(line.event == "would_send" ? "would send" : line.event).append(" ");
     out.append(line.account).append(line.stream.empty() ? "" : " > ").append(line.stream) += ": ";
+  } else if (line.event == "warning") {
+    out = "warning: ";
   }
   return http::printable(out + line.text);
 }
 
-result<bool> run_with(jetstream::api_client* server, const config::operator_command& command,
-                      const jetstream::run_output& out) {
+result<bool> run_with(jetstream::api_client* server, pid_t pid,
+                      const config::operator_command& command, const jetstream::run_output& out) {
   if (command.name == "redrive")
     return jetstream::run_redrive(*server,
                                   {command.account, command.stream, command.subject,
                                    static_cast<std::uint64_t>(command.count), command.dry_run,
                                    command.origin, command.force},
                                   out);
-  const bool writes = command.name == "backup";
-  storage::posix_file_system files(writes ? storage::file_access::read_write
-                                          : storage::file_access::read_only);
-  const storage::backup_set set(files, command.directory);
-  const jetstream::stream_choice only{command.account, command.stream};
-  if (writes) return jetstream::run_backup(*server, set, only, out);
-  return jetstream::run_restore(
-      server, set, {only, static_cast<std::uint64_t>(command.run), command.replicas}, out);
+  if (command.name == "backup") return run_backup_command(*server, pid, command, out);
+  return run_restore_command(server, command, out);
 }
 
 result<std::vector<std::string>> accounts_with_streams(const node& server) {
@@ -84,8 +80,9 @@ bool is_stream_command(std::string_view name) {
 result<int> run_stream_command(const config::operator_command& command,
                                const std::function<result<pid_t>()>& find_server) {
   std::optional<jetstream::api_client> server;
+  result<pid_t> pid = 0;
   if (command.name != "restore" || !command.dry_run) {
-    const auto pid = find_server();
+    pid = find_server();
     const auto fd =
         pid ? open_command(std::string(operator_bus_command), *pid, command.timeout) : pid.error();
     if (!fd) return fd.error();
@@ -109,7 +106,7 @@ result<int> run_stream_command(const config::operator_command& command,
     progress.clear();
     progress.show(http::printable(text()));
   };
-  const result<bool> done = run_with(server ? &*server : nullptr, command, {print, show});
+  const result<bool> done = run_with(server ? &*server : nullptr, *pid, command, {print, show});
   progress.clear();
   if (!done) return done.error();
   return *done ? 0 : 1;

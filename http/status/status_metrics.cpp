@@ -62,6 +62,21 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
   w.sample(dropped.empty() ? 0 : dropped.begin()->second);
 }
 
+void write_backup_metrics(metrics_writer& w, const survey& of) {
+  if (!of.jetstream) return;
+  const std::optional<uint64_t>& began = of.process.last_backup;
+  w.family("troupe_jetstream_backup_time_seconds", metric_type::gauge,
+           "Start of the last good backup through this server, Unix time; 0: all have failed.",
+           "seconds");
+  if (began) w.sample({{"cluster_name", of.cluster_name}}, *began);
+  w.family("troupe_jetstream_backup_age_seconds", metric_type::gauge,
+           "Time since the start of the last good backup through this server.", "seconds");
+  if (!began || *began == 0) return;
+  const auto now = std::chrono::floor<std::chrono::seconds>(of.at.time_since_epoch()).count();
+  w.sample({{"cluster_name", of.cluster_name}},
+           std::max<int64_t>(now - static_cast<int64_t>(*began), 0));
+}
+
 void write_link_metrics(metrics_writer& w, std::span<const link_state> links) {
   const auto samples = [&](auto value) {
     for (const link_state& l : links.first(std::min(links.size(), metrics_links_max)))
@@ -100,6 +115,7 @@ void write_status_metrics(metrics_writer& w, const node_status& status) {
   for (size_t i = 0; i < counts.size(); ++i)
     w.sample({{"kind", problem_kinds[i].name}, {"severity", problem_kinds[i].severity}}, counts[i]);
   write_process_metrics(w, status.evidence.process);
+  write_backup_metrics(w, status.evidence);
   write_link_metrics(w, status.evidence.links);
 }
 
