@@ -448,3 +448,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Leaders keep changing"
           runbook_url: docs/replicas.md#watching-it
+  - name: troupe-backup
+    rules:
+      # One server saves its whole cluster, so the newest time counts, also that of a server which is down.
+      # The 25 hours suit a daily backup.
+      - alert: TroupeBackupOld
+        expr: >
+          time() - (
+            max without (instance, pod) (last_over_time(troupe_jetstream_backup_time_seconds{cluster_name!=""}[7d]))
+            or troupe_jetstream_backup_time_seconds{cluster_name=""}
+          ) > 25 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.cluster_name $labels.instance }}: There is no good backup of the last 25 hours"
+          runbook_url: docs/backup.md#the-age-of-the-last-backup

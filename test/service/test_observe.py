@@ -64,7 +64,7 @@ class Observe(StatusCase):
         request = urllib.request.Request(f"http://127.0.0.1:{self.server.monitor_port}/metrics", headers={"Accept": "text/plain"})
         with DIRECT.open(request) as answer:
             metrics = answer.read().decode()
-        for args in "check config prometheus.yml", "test rules alerts_test.yml", "check metrics":
+        for args in "check config prometheus.yml", "test rules alerts_test.yml alerts_backup_test.yml", "check metrics":
             done = subprocess.run([tool("promtool"), *args.split()], cwd=OBSERVE, input=metrics, capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -190,7 +190,7 @@ class OrdinaryWork(MemberCase):
     def check_alerts(self, server: Server) -> None:
         """Those that do not repeat a problem."""
         self.assertEqual(re.findall(r"alert: (\w+)\s+expr: (?!troupe_problems)", ALERTS.read_text()),
-                         ["TroupeDown", "TroupeFollowerLags", "TroupeLeadersFlap"])
+                         ["TroupeDown", "TroupeFollowerLags", "TroupeLeadersFlap", "TroupeBackupOld"])
 
         def total(name: str) -> float:
             values = re.findall(rf"^{name}(?:{{.*}})? (\S+)$", server.http("/metrics")[2].decode(), re.MULTILINE)
