@@ -20,7 +20,7 @@ error bus_has_closed() { return {errc::io_failed, "the server has ended the conn
 
 std::string encode_frame(const bus_frame& frame) {
   std::string out;
-  storage::format::put_sized(out, encode_fields(frame));
+  codec::put_sized(out, encode_fields(frame));
   return out;
 }
 
@@ -40,7 +40,7 @@ result<std::optional<bus_frame>> bus_socket::receive() {
   const error nonsense{errc::io_failed, "the server runs another release of Troupe"};
   while (true) {
     std::string_view rest = input_;
-    const std::optional<std::uint64_t> size = storage::format::take_number(rest);
+    const std::optional<std::uint64_t> size = codec::take_number(rest);
     if (size ? *size > most_frame_bytes : input_.size() > bus_packet_bytes) return nonsense;
     if (size && rest.size() >= *size) {
       std::optional<bus_frame> frame = decode_fields<bus_frame>(rest.substr(0, *size));
