@@ -96,7 +96,7 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
   if (const auto ok = response.outcome(); !ok)
     return response.is_name_taken() ? error{errc::limit_exceeded, ok.error().context} : ok.error();
   const std::string_view subject = response["deliver_subject"].text();
-  if (subject.empty()) return error{errc::malformed, "the server of its copy has named no subject"};
+  if (subject.empty() && created != 0) return error{errc::malformed, "the server of its copy has named no subject"};
   if (created != 0) copies_.emplace_back(subject);
   return std::string(subject);
 }
