@@ -65,7 +65,11 @@ private:
     client_->forget();
     public_replies_.clear();
     inbox_ = filter;
-    subscribe(account_, answers_, filter);
+    const auto take_answer = [this](const routing::internal_message& m) {
+      if (m.subject.starts_with(answers_)) pass_on(m, answers_.size());
+    };
+    client_->subscribe_private(account_, std::string(answer_prefix) + "*." + filter, {},
+                               take_answer);
     subscribe_to_transfers(filter);
     to_command_({.what = bus_frame::kind::done,
                  .body = std::string(is_private() ? private_session : exposed_session)});
@@ -106,6 +110,7 @@ private:
 
   const std::shared_ptr<api_front> front_;
   const frame_sink to_command_;
+  /// Monitoring pages show filters, so its random token stands in none.
   const std::string answers_ = std::string(answer_prefix) + nuid().next() + '.';
   routing::internal_client* client_ = nullptr;
   routing::account_ptr account_;

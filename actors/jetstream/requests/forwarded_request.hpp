@@ -25,9 +25,6 @@ enum class request_purpose : std::uint8_t {
       5, // a restore that copies nats-server's stream; `version` is the time of its creation
 };
 
-inline constexpr level_feature private_transfers{
-    2, "no client sees a backup or restore pass between servers"};
-
 enum class request_sender : std::uint8_t {
   client = 0,
   command = 1,          // `troupe backup` and the like: no client may see the request or its data
