@@ -9,6 +9,7 @@
 
 #include "protocol/subject/subject.hpp"
 #include "storage/replica/entry_recorder.hpp"
+#include "storage/store_snapshot.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -44,7 +45,10 @@ stream_store::stream_store(file_system& files, store_options options)
         stream_files{&files, options.directory, options.key, options.on_lost, options.synced})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
-stream_store::~stream_store() = default;
+stream_store::~stream_store() {
+  for (store_snapshot* one : snapshots_)
+    one->on_store_closed();
+}
 
 result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, store_options options,
                                                          const message_visitor& known) {
@@ -116,13 +120,21 @@ removed stream_store::remove_known(stream_seq sequence, std::string_view subject
   return remove_unrecorded(sequence, subject, erase);
 }
 
+void stream_store::erase_slot(segment& in, size_t slot) {
+  for (store_snapshot* one : snapshots_)
+    one->before_erase(in, slot);
+  writer_->erase(in, slot);
+}
+
 removed stream_store::remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase) {
-  if (erase) {
+  if (observer_ || erase) subject = removed_subject_.assign(subject);
+  if (erase || !snapshots_.empty()) {
     const auto at = index_.find(sequence);
-    writer_->erase(*at.in, at.slot);
+    if (erase) erase_slot(*at.in, at.slot);
+    for (store_snapshot* one : snapshots_)
+      one->before_remove(*at.in, at.slot);
   }
   if (sequence != index_.marks.live) writer_->removed(sequence);
-  if (observer_) subject = removed_subject_.assign(subject);
   const removed gone = index_.remove(sequence, subject);
   if (observer_) observer_->on_remove(sequence, subject);
   return gone;
@@ -143,7 +155,7 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
 void stream_store::erase_removed(stream_seq sequence) {
   if (sequence >= index_.marks.next || index_.find(sequence)) return;
   index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
-    if (in.file && in.index.size(slot) > 0) writer_->erase(in, slot);
+    if (in.file && in.index.size(slot) > 0) erase_slot(in, slot);
   });
 }
 
@@ -211,11 +223,16 @@ bool stream_store::settle(size_t at_most) { return index_.settle(at_most); }
 // Writing.
 
 std::shared_ptr<write_job> stream_store::take_job(durability when) {
-  return writer_->take_job(when == durability::now);
+  auto job = writer_->take_job(when == durability::now);
+  for (store_snapshot* one : snapshots_)
+    if (job && job->removes_files()) one->keep_removed_files();
+  return job;
 }
 
 void stream_store::committed(write_job& job) {
   writer_->committed(job);
+  for (store_snapshot* one : snapshots_)
+    one->drop_written_blocks();
   reader_->close_removed();
   if (job.removes_files()) reader_->forget_removed();
 }

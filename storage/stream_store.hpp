@@ -40,6 +40,7 @@
 namespace troupe::storage {
 
 class entry_recorder;
+class store_snapshot;
 
 struct store_options {
   std::string directory;         // the stream's own; exists
@@ -272,11 +273,14 @@ public:
   void compacted(const compaction& done);
 
 private:
+  friend class store_snapshot;
+
   stream_store(file_system& files, store_options options);
 
   result<void> recover(const message_visitor& known);
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
   removed remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase);
+  void erase_slot(segment& in, size_t slot);
   int64_t first_time() const;
   std::optional<stream_seq> last_among_newest(std::string_view filter) const;
   search_result first_in(const segment& in, int64_t time) const;
@@ -292,7 +296,8 @@ private:
   recovery_report recovery_;
   store_observer* observer_ = nullptr;
   entry_recorder* recorder_ = nullptr;
-  std::string removed_subject_; // a copy for the observer, whose reads reuse the reader's buffers
+  std::vector<store_snapshot*> snapshots_;
+  std::string removed_subject_; // a copy: the observer and snapshots reuse the reader's buffers
   mutable stream_seq timed_{};  // the message that first_time_ is of
   mutable int64_t first_time_ = 0;
 };

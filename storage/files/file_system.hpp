@@ -88,9 +88,15 @@ public:
     const size_t most = static_cast<size_t>(use) * descriptors_ / ample_descriptors;
     return permits_.use_count() <= static_cast<long>(most) ? permits_ : nullptr;
   }
+  /// For a removed file that a snapshot keeps open beside `held` others. Snapshots share a quarter
+  /// of the descriptors, and each gets a few in any case.
+  open_permit permit_to_keep(size_t held) const {
+    const bool has_room = kept_.use_count() <= static_cast<long>(descriptors_ / 4);
+    return has_room || held * 128 < descriptors_ ? kept_ : nullptr;
+  }
 
 private:
-  open_permit permits_ = std::make_shared<char>();
+  open_permit permits_ = std::make_shared<char>(), kept_ = std::make_shared<char>();
   size_t descriptors_ = ample_descriptors;
 };
 

@@ -7,20 +7,26 @@
 
 namespace troupe::storage {
 
+result<std::shared_ptr<file>> open_segment(const stream_files& files, const segment& in) {
+  const std::string path = files.segment_path(in.number);
+  const bool may_be_unnamed = !in.temporary_path.empty();
+  auto opened = files.system->open(may_be_unnamed ? in.temporary_path : path);
+  if (may_be_unnamed && !opened && opened.error().code == errc::not_found)
+    opened = files.system->open(path);
+  // The index has the message, so a missing file is a failure of the disk.
+  if (!opened && opened.error().code == errc::not_found)
+    return error{errc::io_failed, opened.error().context};
+  if (opened && in.is_compressed)
+    *opened = expanding_file(*opened, in.end, in.is_encrypted ? files.key : nullptr);
+  return opened;
+}
+
 result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
   for (const open_file& one : open_)
     if (one.known == in.file.get() && !one.of.expired())
       if (auto handle = one.handle.lock()) return handle;
-  const bool may_be_unnamed = !in.temporary_path.empty();
-  auto opened = files_.system->open(may_be_unnamed ? in.temporary_path : in.file->path);
-  if (may_be_unnamed && !opened && opened.error().code == errc::not_found)
-    opened = files_.system->open(in.file->path);
-  // The index has the message, so a missing file is a failure of the disk.
-  if (!opened && opened.error().code == errc::not_found)
-    return error{errc::io_failed, opened.error().context};
+  auto opened = open_segment(files_, in);
   if (!opened) return opened;
-  if (in.is_compressed)
-    *opened = expanding_file(*opened, in.end, in.is_encrypted ? files_.key : nullptr);
   std::erase_if(open_, [](const open_file& one) { return one.handle.expired(); });
   if (open_.size() == max_open_files) open_.erase(open_.begin());
   const open_permit permit = files_.system->permit(file_use::reading);

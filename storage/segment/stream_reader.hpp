@@ -23,6 +23,9 @@
 
 namespace troupe::storage {
 
+/// For reading, expanded. A segment that was given up can be opened until the next job runs.
+result<std::shared_ptr<file>> open_segment(const stream_files& files, const segment& in);
+
 class stream_reader {
 public:
   stream_reader(const stream_files& files, const message_index& index, const stream_writer& writer)

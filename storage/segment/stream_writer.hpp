@@ -91,6 +91,7 @@ public:
   };
   /// Null unless the record is still in memory.
   const piece* recent(const segment& in, uint64_t offset, size_t size) const;
+  const std::deque<piece>& pieces() const { return pieces_; }
   uint64_t unwritten() const { return unwritten_; }
 
 private:
