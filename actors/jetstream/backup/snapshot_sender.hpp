@@ -1,7 +1,7 @@
 // Sends the archive of a running stream to a client, as fast as the client acknowledges its chunks.
 //
-// The stream's reactor only hands out the places of messages; this thread reads and compresses
-// them.
+// The stream keeps its state of one instant (stream_snapshots.hpp) and hands out the places of
+// messages; this thread reads and compresses them. An archive has all of them, or lacks its end.
 #pragma once
 
 #include <caf/actor_system.hpp>

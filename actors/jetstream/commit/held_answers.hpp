@@ -19,6 +19,7 @@ enum class answer_kind : uint8_t {
   stored,            // says that a message is stored: not true if the disk fails
   only_if_committed, // if the disk fails, a call of the API gets an error, and others nothing
   keeper_signal,     // for no client: tells the `consumer_keeper` that its turn is committed
+  snapshot_signal,   // the same for `stream_snapshots`
   receipt,           // stands for the answers to stamped publishes: `publish_inlet`
 };
 

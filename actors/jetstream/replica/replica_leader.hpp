@@ -60,7 +60,6 @@ public:
   nanos stalled_since() const { return log_.stalled_since(); }
   /// Of the configuration; 0 while a newer one is not committed.
   std::uint64_t committed_version() const { return version_after_ ? 0 : version_; }
-  stream_seq committed() const { return log_.committed(); }
 
 private:
   void load_config(const std::vector<storage::stored_consumer>& stored);

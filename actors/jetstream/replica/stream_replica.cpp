@@ -530,10 +530,6 @@ bool stream_replica::may_flush() const {
 
 // Reports.
 
-stream_seq stream_replica::committed() const {
-  return leader_ ? leader_->committed() : s_.core.store().totals().last;
-}
-
 std::int64_t stream_replica::consumer_count() const {
   return files_
              ? static_cast<std::int64_t>(files_->consumer_count()) - count_direct_consumers(*log_)

@@ -62,7 +62,6 @@ public:
   /// No disk work waits for the node's log.
   bool may_flush() const override;
 
-  stream_seq committed() const override;
   std::int64_t consumer_count() const override;
   stream_report begin_report(stream_info info, const report_stream& wanted) const override;
 

@@ -13,6 +13,7 @@ namespace troupe::jetstream {
 
 struct space_meter {
   std::atomic<std::int64_t> taken{0}, waste{0};  // bytes
+  std::atomic<std::int64_t> kept{0};             // bytes of removed segments, by snapshots
   std::atomic<std::int64_t> writers{0};          // streams that are not quiet
   std::atomic<std::int64_t> compacting{0};       // streams
   std::shared_ptr<storage::volume_gauge> volume; // of a cluster node's disk

@@ -43,7 +43,7 @@ void single_role::use_files(const role_files& files) {
   if (is_first) return s_.service.open();
   for (const storage::stored_consumer& one : std::exchange(carried_, {}))
     if (one.number == storage::consumer_number{}) s_.service.consumers()->load(one);
-  log::info("{} goes on with message {}", label_of(s_.setup), value(committed()) + 1);
+  log::info("{} goes on with message {}", label_of(s_.setup), value(commits_->committed()) + 1);
 }
 
 void single_role::on_failure(bool) {

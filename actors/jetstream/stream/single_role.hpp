@@ -31,7 +31,6 @@ public:
   void finish(bool is_deleted) override;
 
   std::uint64_t unit_of_change() const override { return checkpoint_unit_; }
-  stream_seq committed() const override { return commits_->committed(); }
   std::int64_t consumer_count() const override { return s_.setup.facts.consumers; }
   stream_report begin_report(stream_info info, const report_stream& wanted) const override;
 

@@ -58,15 +58,13 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         setup_.limits = limits;
         turns_.soon();
       },
-      [this](const inspect_stream& what) -> caf::result<order_done> {
-        const consumer_set* consumers = service_.consumers();
-        if (consumers == nullptr)
-          return caf::make_error(caf::sec::runtime_error, "the stream is not served here");
-        service_.note_snapshot(what.snapshot);
-        what.call({core_->store(), role_->committed(), [this] { return describe(); },
-                   [consumers] { return consumers->stored(); }});
-        return order_done{};
+      [this](const begin_snapshot& order) { return take_snapshot(order); },
+      [this](const read_snapshot& order) {
+        check_snapshots();
+        if (order.has_failed) turns_.soon(); // a replica repairs the damage
+        return std::make_shared<snapshot_piece>(service_.snapshots().read(order));
       },
+      [this](const end_snapshot& order) { service_.snapshots().end(order.id); },
       [this](const file_outcome_ptr& outcome) {
         std::visit([this](auto& what) { take(what); }, outcome->what);
         turns_.soon();
@@ -163,6 +161,7 @@ void stream_actor::release_files() {
   turns_.stop();
   alarm_.cancel();
   observer_->update(nullptr);
+  service_.snapshots().end_all();
   service_.release();
   role_.reset();
   upkeep_.reset();
@@ -233,6 +232,27 @@ void stream_actor::advance_reports() {
   reports_.erase(reports_.begin());
 }
 
+// Snapshots.
+
+caf::typed_response_promise<snapshot_head_ptr>
+stream_actor::take_snapshot(const begin_snapshot& order) {
+  auto promise = make_response_promise<snapshot_head_ptr>();
+  auto answer = [promise](snapshot_head head) mutable {
+    promise.deliver(std::make_shared<snapshot_head>(std::move(head)));
+  };
+  if (service_.consumers() == nullptr || !life_.is_sound() || finishing_)
+    answer({service_.snapshots().refusal()});
+  else service_.take_snapshot(order, describe(), std::move(answer));
+  return promise;
+}
+
+void stream_actor::check_snapshots() {
+  constexpr std::chrono::milliseconds interval{100};
+  if (service_.sends_snapshot()
+      && service_.snapshots().check(life_.is_sound(), core_->usage().server()))
+    alarm_.not_after(home().now() + interval);
+}
+
 // The end of a turn.
 
 void stream_actor::work() {
@@ -256,6 +276,7 @@ void stream_actor::work() {
     alarm_.not_after(life_.next_due());
     if (may_write()) alarm_.not_after(std::min(commits_->next_due(), upkeep_->next_due()));
     advance_reports();
+    check_snapshots();
     observer_->update(service_.consumers());
     bus_.flush_notices();
   } catch (const std::exception&) {

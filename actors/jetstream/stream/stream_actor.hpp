@@ -74,6 +74,9 @@ private:
   /// An update that adds a source is confirmed once the checkpoint names that source.
   void deliver_infos();
 
+  caf::typed_response_promise<snapshot_head_ptr> take_snapshot(const begin_snapshot& order);
+  void check_snapshots();
+
   void work();
   void fail(const std::exception_ptr& why);
   void check_role_files();

@@ -4,6 +4,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,13 +16,11 @@
 #include "protocol/jetstream/stream_info.hpp"
 #include "storage/consumer_state.hpp"
 
-namespace troupe::storage {
-class stream_store;
-}
-
 namespace troupe::jetstream {
 
 struct file_outcome;
+struct snapshot_head;
+struct snapshot_piece;
 struct stream_legacy;
 struct usage_meter;
 
@@ -49,18 +48,21 @@ struct finish_stream {
   std::shared_ptr<stream_legacy> legacy{};
 };
 
-/// A stream's content, for the time of one call on its reactor.
-struct stream_view {
-  const storage::stream_store& store;
-  stream_seq committed;
-  std::function<stream_info()> info;
-  /// A pending message with the time 0 has reached `max_deliver`.
-  std::function<std::vector<storage::stored_consumer>()> consumers;
+enum class snapshot_id : std::uint64_t {};
+struct begin_snapshot {
+  stream_seq from{};
+  bool with_consumers = true;
+  const std::atomic<bool>* stopping = nullptr; // ends the wait for a commit; lives until the answer
 };
-struct inspect_stream {
-  std::function<void(const stream_view&)> call;
-  std::weak_ptr<void> snapshot{}; // expires when the snapshot has ended
+struct read_snapshot {
+  snapshot_id id{};
+  stream_seq from{};       // the sender has all messages before it
+  bool has_failed = false; // to read that one from the last batch
 };
+struct end_snapshot {
+  snapshot_id id{};
+};
+
 /// Continues a step of a part of the actor, after a read or a write of the log.
 struct work_done {
   std::function<void()> then;
@@ -70,6 +72,8 @@ struct order_done {};
 
 using file_outcome_ptr = std::shared_ptr<file_outcome>;
 using change_stream_ptr = std::shared_ptr<const change_stream>;
+using snapshot_head_ptr = std::shared_ptr<snapshot_head>;
+using snapshot_piece_ptr = std::shared_ptr<snapshot_piece>;
 using stream_info_ptr = std::shared_ptr<const stream_info>;
 using stream_snapshot_ptr = std::shared_ptr<const observe::stream_snapshot>;
 
@@ -81,8 +85,9 @@ using stream_handle = caf::typed_actor<
     caf::replies_to<report_stream>::with<stream_snapshot_ptr>,
     // Hold for consumers that are created or updated from now on.
     caf::reacts_to<consumer_limits>,
-    // For snapshots; answered after the call.
-    caf::replies_to<inspect_stream>::with<order_done>,
+    // For backups: see `stream_snapshots`.
+    caf::replies_to<begin_snapshot>::with<snapshot_head_ptr>,
+    caf::replies_to<read_snapshot>::with<snapshot_piece_ptr>, caf::reacts_to<end_snapshot>,
     // Another thread has finished work of this stream.
     caf::reacts_to<file_outcome_ptr>, caf::reacts_to<work_done>,
     // The stream takes no more messages, writes what it has, answers and ends.
@@ -94,7 +99,11 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::open_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::change_stream_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::report_stream)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::consumer_limits)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::inspect_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::begin_snapshot)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::read_snapshot)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::end_snapshot)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::snapshot_head_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::snapshot_piece_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::work_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::file_outcome_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::order_done)

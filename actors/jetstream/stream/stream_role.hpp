@@ -102,7 +102,6 @@ public:
 
   /// The answer to a change waits for the write of this unit.
   virtual std::uint64_t unit_of_change() const { return 0; }
-  virtual stream_seq committed() const = 0;
   /// While the service has no consumers.
   virtual std::int64_t consumer_count() const = 0;
   /// With all that the service does not know.

@@ -92,6 +92,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
 }
 
 void stream_service::unload() {
+  snapshots_.refuse_unconfirmed();
   close_tenant();
   tenant_.reset();
   requests_.wait_for(nullptr);
@@ -283,21 +284,21 @@ void stream_service::take_copy(const routing::message& m) {
   turns_.soon();
 }
 
+void stream_service::take_snapshot(const begin_snapshot& order, stream_info info,
+                                   stream_snapshots::on_head answer) {
+  snapshot_head head{.info = std::move(info)};
+  if (order.with_consumers) head.consumers = consumers_->stored();
+  snapshots_.begin(order, std::move(head), core_->store(), *commits_, std::move(answer));
+  commits_->touch_readers(home().now());
+  turns_.soon();
+}
+
 // A handover.
 
 bool stream_service::is_in_mid_work() const {
   bool is_busy = intake_->has_atomic_batches() || requests_.awaits_catalog();
   supervisor_.for_each([&](const consumer_actor& one) { is_busy |= one.has_waiting_acks(); });
   return is_busy;
-}
-
-void stream_service::note_snapshot(std::weak_ptr<void> running) {
-  std::erase_if(snapshots_, [](const auto& one) { return one.expired(); });
-  snapshots_.insert(std::move(running));
-}
-
-bool stream_service::sends_snapshot() const {
-  return std::ranges::any_of(snapshots_, [](const auto& one) { return !one.expired(); });
 }
 
 std::set<std::string> stream_service::consumer_filters() const {
@@ -433,6 +434,8 @@ void stream_service::send(const held_answers& answers) {
         if (is_broken && kind == answer_kind::only_if_committed) return;
         if (kind == answer_kind::keeper_signal) [[unlikely]]
           return keeper_ ? keeper_->on_committed() : void();
+        if (kind == answer_kind::snapshot_signal) [[unlikely]]
+          return snapshots_.on_signal(body, !is_broken);
         bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
   if (is_broken) refuse_calls(answers, failure());
@@ -444,6 +447,9 @@ void stream_service::send(const held_answers& answers) {
 
 /// A double ack has no form for an error: its client asks again.
 void stream_service::refuse_calls(const held_answers& answers, const api_error& why) {
+  answers.for_each([this](answer_kind kind, auto, auto, std::string_view body) {
+    if (kind == answer_kind::snapshot_signal) snapshots_.on_signal(body, false);
+  });
   answers.for_each_call([&](api_call call, std::string_view to, std::string_view) {
     const std::string response = error_response(call, why);
     requests_.on_held_response(response);

@@ -21,6 +21,7 @@
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/publish_inlet.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
+#include "actors/jetstream/stream/stream_snapshots.hpp"
 
 namespace troupe::jetstream {
 
@@ -95,13 +96,18 @@ public:
   /// See request_server.
   void give_back_held() { requests_.give_back_held(); }
 
+  /// While it is loaded. `info` is of this instant.
+  void take_snapshot(const begin_snapshot& order, stream_info info,
+                     stream_snapshots::on_head answer);
+  /// They outlast `release`.
+  stream_snapshots& snapshots() { return snapshots_; }
+
   // A handover.
 
   /// An end now could break an atomic batch, or drop acks. O(consumers).
   bool is_in_mid_work() const;
-  void note_snapshot(std::weak_ptr<void> running);
-  /// An end now would fail the snapshot of a large stream.
-  bool sends_snapshot() const;
+  /// A handover could fail it.
+  bool sends_snapshot() const { return !snapshots_.empty(); }
   std::set<std::string> consumer_filters() const;
   void give_back_waiting(const std::function<void(const published_message&)>& take) {
     intake_->give_back_waiting(take);
@@ -183,7 +189,7 @@ private:
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;
-  std::set<std::weak_ptr<void>, std::owner_less<>> snapshots_;
+  stream_snapshots snapshots_{setup_};
   std::shared_ptr<carried_publishers> exported_;
   bus_subscriptions::handler divert_;
   std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
