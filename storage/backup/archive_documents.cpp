@@ -10,6 +10,9 @@
 namespace troupe::storage {
 namespace {
 
+/// A member of the state: nats-server ignores that, but would refuse another entry.
+constexpr std::string_view source_positions_member = "troupe_sources";
+
 void write_position(json_writer& w, std::string_view name, const consumer_position& position) {
   w.key(name);
   w.begin_object();
@@ -130,11 +133,20 @@ consumer_state read_consumer_progress(json_decoder& d) {
 } // namespace
 
 std::string archive_start(stream_state state, std::span<const stored_consumer> consumers,
-                          int64_t now) {
+                          int64_t now, std::string_view source_positions) {
   state.consumer_count = static_cast<int64_t>(consumers.size());
   std::string json;
   json_writer w{json};
   write_json(w, state);
+  if (!source_positions.empty()) {
+    std::string more;
+    json_writer added{more};
+    added.begin_object();
+    added.member(source_positions_member, source_positions);
+    added.end_object();
+    json.back() = ',';
+    json.append(more, 1);
+  }
   std::string out(archive_magic);
   append_archive_entry(out, {{}, now, archive_state_name, {}, json});
   for (const stored_consumer& consumer : consumers)
@@ -158,6 +170,21 @@ result<stream_state> read_archived_state(std::string_view json) {
   });
   if (!read) return read.error();
   return state;
+}
+
+result<std::string> read_archived_source_positions(std::string_view json) {
+  constexpr size_t most_bytes = 16 << 20;
+  constexpr ptrdiff_t most_lines = 100'000;
+  std::string text;
+  const auto read = read_whole_object(json, [&](json_decoder& d, const std::string& name) {
+    if (name == source_positions_member) decode(d, text);
+    else d.take_raw();
+  });
+  if (!read) return read.error();
+  if (text.size() > most_bytes || std::ranges::count(text, '\n') > most_lines
+      || text.find('\r') != std::string::npos)
+    return error{errc::malformed, "invalid positions of sources"};
+  return text;
 }
 
 result<stored_consumer> read_archived_consumer(std::string_view json) {

@@ -20,10 +20,12 @@ inline constexpr std::string_view archive_consumer_prefix = "consumers/";
 
 /// All that stands before the first message, the magic included.
 std::string archive_start(stream_state state, std::span<const stored_consumer> consumers,
-                          int64_t now);
+                          int64_t now, std::string_view source_positions = {});
 
 /// Only the counts, the sequences and the last time.
 result<stream_state> read_archived_state(std::string_view json);
+/// From the same entry: the text of a source checkpoint, or an empty one.
+result<std::string> read_archived_source_positions(std::string_view json);
 /// Only `config`, which is not checked, and `state`.
 result<stored_consumer> read_archived_consumer(std::string_view json);
 

@@ -9,6 +9,7 @@
 #include "storage/consumer_log.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
+#include "storage/source_checkpoint.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -121,6 +122,9 @@ result<void> stream_restore::take_state(const archive_entry& entry) {
   if (!is_consistent(*state))
     return bad_backup("invalid stream state: inconsistent message count or sequence range");
   announced_ = std::move(*state);
+  auto positions = read_archived_source_positions(entry.body);
+  if (!positions) return bad_backup("error in state.json: " + positions.error().context);
+  source_positions_ = std::move(*positions);
   // The skip to the first sequence is written even if no message follows.
   return open_store();
 }
@@ -235,6 +239,8 @@ result<void> stream_restore::finish() {
   std::vector<stored_consumer> consumers;
   for (auto& [name, consumer] : consumers_)
     consumers.push_back(std::move(consumer));
+  if (!source_positions_.empty())
+    consumers.push_back({{}, std::string(source_checkpoint_name), source_positions_, 0, {}});
   if (auto ok = write_restored_consumers(files_, options_, store_->state().last, consumers); !ok)
     return ok;
   missing_ = announced_.messages - std::min(announced_.messages, store_->totals().messages);

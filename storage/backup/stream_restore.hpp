@@ -68,8 +68,9 @@ private:
   stream_seq next_{};
   uint64_t message_bytes_ = 0, staged_bytes_ = 0, staged_files_ = 0, consumer_bytes_ = 0;
   uint64_t missing_ = 0;
-  stream_state announced_;    // version 2
-  std::string original_name_; // version 1: the checksums depend on it
+  stream_state announced_;       // version 2
+  std::string source_positions_; // the same
+  std::string original_name_;    // version 1: the checksums depend on it
   std::map<std::string, stored_consumer, std::less<>> consumers_;
 };
 

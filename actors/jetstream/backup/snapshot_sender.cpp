@@ -89,7 +89,7 @@ private:
       if (auto ok = fetch(false); !ok) return ok;
     std::vector<storage::stored_consumer> consumers = std::move(head_->consumers);
     std::erase_if(consumers, [](const auto& one) { return !is_asset_name(one.name); });
-    plain_ = storage::archive_start(state(), consumers, of_.start);
+    plain_ = storage::archive_start(state(), consumers, of_.start, head_->source_positions);
     if (asked_.from != 0)
       storage::append_archive_entry(plain_,
                                     {{}, of_.start, storage::archive_gaps_name, {}, gaps_.bytes()});

@@ -83,6 +83,10 @@ void source_set::load(const storage::stored_consumer& checkpoint) {
   loaded_until_ = written_at;
   while (std::getline(lines, line))
     load_line(line);
+  // A restore may have given the stream a source that only its messages know.
+  if (!unknown_.empty()
+      && loaded_text_.find(std::string{'\n', start_time_mark}) == std::string::npos)
+    scan_from_ = {};
 }
 
 void source_set::load_line(std::string_view line) {
@@ -117,7 +121,7 @@ bool source_set::checkpoint(std::int64_t wall) {
     if (std::exchange(saved_identity_, identity) == identity) return false;
   }
   if (is_partial) loaded_text_ += std::exchange(added_lines_, {});
-  const std::string text = is_partial ? loaded_text_ : checkpoint_text();
+  const std::string text = is_partial ? loaded_text_ : checkpoint_text(saved_until_);
   if (checkpoint_number_ == storage::consumer_number{})
     checkpoint_number_ = log_->create(checkpoint_name, text, 0);
   else log_->update(checkpoint_number_, text);
@@ -131,17 +135,22 @@ void source_set::add_checkpoint_to(std::vector<storage::stored_consumer>& out) {
     saved_identity_ = mirror->second.position().identity;
   storage::stored_consumer& one = out.emplace_back();
   one.name = checkpoint_name;
-  one.config =
-      is_recovering_ && !unplaced_.empty() ? loaded_text_ + added_lines_ : checkpoint_text();
+  one.config = sources_.contains("") ? checkpoint_text(saved_until_) : positions();
 }
 
-std::string source_set::checkpoint_text() const {
+std::string source_set::positions() const {
+  if (sources_.empty() || sources_.contains("")) return {};
+  if (is_recovering_ && !unplaced_.empty()) return loaded_text_ + added_lines_;
+  return checkpoint_text(host_.stream.store().totals().last);
+}
+
+std::string source_set::checkpoint_text(stream_seq last) const {
   if (sources_.contains("")) return std::string("0\n") + identity_mark + saved_identity_;
   std::vector<source_position> known;
   for (const auto& [key, source] : sources_)
     if (!unplaced_.contains(key) && (source.start_time() == 0 || source.position().sequence > 0))
       known.push_back(source.position());
-  std::string text = storage::write_source_checkpoint(saved_until_, known);
+  std::string text = storage::write_source_checkpoint(last, known);
   for (const std::string& key : unplaced_)
     text += std::string("\n") + search_mark + key;
   if (known.size() + unplaced_.size() < sources_.size())
@@ -155,7 +164,8 @@ void source_set::note_position(std::string_view header, origin from) {
   for (auto key = unplaced_.lower_bound(at->key);
        key != unplaced_.end() && (*key == at->key || key->starts_with(at->key + " ")); ++key) {
     if (from == origin::older_message && checkpointed_.contains(*key)) continue;
-    if (from == origin::checkpoint) checkpointed_.insert(*key);
+    // An archive is a client's input: repeated lines must not each visit all sources.
+    if (from == origin::checkpoint && !checkpointed_.insert(*key).second && *key != at->key) return;
     sources_.at(*key).resume_at(*at);
     unknown_.erase(*key);
   }

@@ -54,6 +54,8 @@ public:
   bool checkpoint(std::int64_t wall);
   /// Adds the checkpoint as it would be now, for a stream without a log that gets one.
   void add_checkpoint_to(std::vector<storage::stored_consumer>& out);
+  /// The text of such a checkpoint, for a backup. Empty for a mirror: its sequences say it all.
+  std::string positions() const;
 
   /// By the last advance(): each inbox that has come (true) or gone, in order.
   const std::vector<std::pair<std::string, bool>>& inbox_changes() const { return inbox_changes_; }
@@ -82,7 +84,7 @@ private:
   void finish_scan();
   void note_position(std::string_view header, origin from);
   void load_line(std::string_view line);
-  std::string checkpoint_text() const;
+  std::string checkpoint_text(stream_seq last) const;
 
   source_host host_;
   storage::consumer_log* log_;

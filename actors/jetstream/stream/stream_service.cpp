@@ -286,7 +286,7 @@ void stream_service::take_copy(const routing::message& m) {
 
 void stream_service::take_snapshot(const begin_snapshot& order, stream_info info,
                                    stream_snapshots::on_head answer) {
-  snapshot_head head{.info = std::move(info)};
+  snapshot_head head{.info = std::move(info), .source_positions = sources_->positions()};
   if (order.with_consumers) head.consumers = consumers_->stored();
   snapshots_.begin(order, std::move(head), core_->store(), *commits_, std::move(answer));
   commits_->touch_readers(home().now());

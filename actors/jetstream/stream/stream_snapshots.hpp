@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -28,6 +29,7 @@ struct snapshot_head {
   snapshot_id id{};
   stream_info info{};
   std::vector<storage::stored_consumer> consumers{};
+  std::string source_positions{};
   std::uint64_t lost = 0; // messages, to damage
 };
 
