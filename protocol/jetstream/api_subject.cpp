@@ -101,6 +101,8 @@ constexpr call_row call_rows[] = {
      "stream_update_response"},
     {api_call::account_stream_cancel_move, "ACCOUNT.STREAM.CANCEL_MOVE", part::account,
      part::stream, false, "stream_update_response"},
+    {api_call::stream_redrive, "STREAM.REDRIVE", part::stream, part::none, false,
+     "system_response"},
 };
 
 /// Takes the token at the front of `rest`, and the dot after it. Empty if there is none.

@@ -1,5 +1,8 @@
 #include "protocol/jetstream/dead_letter.hpp"
 
+#include <algorithm>
+#include <array>
+
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/api_time.hpp"
 #include "protocol/jetstream/client/api_response.hpp"
@@ -10,14 +13,29 @@ namespace {
 constexpr std::string_view dead_prefix = "Troupe-Dead-", own_prefix = "Troupe-Own-";
 constexpr std::size_t longest_publish_answer = 64 * 1024;
 
-/// `renames`: otherwise the headers of NATS are dropped.
-header_builder kept_headers(std::string_view block, bool renames) {
+constexpr std::string_view redriven_header = "Troupe-Redriven", job_id_header = "Nats-Msg-Id";
+constexpr std::string_view expected_origin_header = "Nats-Expected-Stream";
+
+/// These have acted when the job was first stored, or describe that event.
+bool acts_only_once(std::string_view key) {
+  constexpr auto beginnings = std::to_array<std::string_view>(
+      {"Nats-Expected-", "Nats-Rollup", "Nats-Batch-", "Nats-Schedule", "Nats-Incr",
+       "Nats-Counter-", "Nats-Stream-Source", "Nats-Request-Info", "Nats-Trace-"});
+  return std::ranges::any_of(beginnings, [key](auto one) { return key.starts_with(one); });
+}
+
+header_builder own_headers_of_letter(std::string_view block) {
+  // Then its headers of NATS are those of `published_job_headers`.
+  const bool was_published =
+      find_header(block, redriven_header) && find_header(block, expected_origin_header)
+      && find_header(block, job_id_header).value_or("").starts_with("redrive.");
   header_builder out;
   header_cursor fields(block);
   while (const auto field = fields.next()) {
-    if (field->key.starts_with(dead_prefix)) continue;
-    if (!field->key.starts_with("Nats-")) out.add(field->key, field->value);
-    else if (renames) out.add(std::string(own_prefix).append(field->key), field->value);
+    const std::string_view key = field->key;
+    if (key.starts_with(dead_prefix)) continue;
+    if (!key.starts_with("Nats-")) out.add(key, field->value);
+    else if (!was_published) out.add(std::string(own_prefix).append(key), field->value);
   }
   return out;
 }
@@ -28,8 +46,7 @@ std::string dead_letter_headers(std::string_view own, const dead_letter_origin& 
   const std::string sequence = std::to_string(from.sequence);
   std::string id = std::string(from.stream).append(".").append(from.consumer);
   id.append(".").append(sequence).append(".").append(std::to_string(from.time));
-  // The headers of NATS in a message that was sent back are those of `troupe redrive`.
-  return kept_headers(own, !find_header(own, "Troupe-Redriven"))
+  return own_headers_of_letter(own)
       .add(dead_stream_header, from.stream)
       .add(dead_consumer_header, from.consumer)
       .add(dead_subject_header, from.subject)
@@ -41,13 +58,42 @@ std::string dead_letter_headers(std::string_view own, const dead_letter_origin& 
       .finish();
 }
 
-std::string redriven_headers(std::string_view letter, std::string_view stream,
-                             std::string_view id) {
-  return set_header(kept_headers(letter, false)
-                        .add("Nats-Msg-Id", id)
-                        .add("Nats-Expected-Stream", stream)
-                        .finish(),
-                    "Troupe-Redriven", "true");
+std::string redriven_headers(std::string_view letter) {
+  header_builder out;
+  header_cursor fields(letter);
+  while (const auto field = fields.next()) {
+    const std::string_view key = field->key;
+    if (key.starts_with(dead_prefix) || key.starts_with("Nats-") || key == redriven_header)
+      continue;
+    const std::string_view own = key.starts_with(own_prefix) ? key.substr(own_prefix.size()) : key;
+    out.add(own.starts_with("Nats-") && !acts_only_once(own) ? own : key, field->value);
+  }
+  return out.add(redriven_header, "true").finish();
+}
+
+std::string published_job_headers(std::string_view job, std::string_view stream,
+                                  std::string_view id) {
+  header_builder out;
+  header_cursor fields(job);
+  while (const auto field = fields.next()) {
+    // Each release drops the headers of NATS if such a job dies again.
+    if (field->key.starts_with("Nats-"))
+      out.add(std::string(own_prefix).append(field->key), field->value);
+    if (field->key != job_id_header) out.add(field->key, field->value);
+  }
+  return out.add(job_id_header, std::string("redrive.").append(id))
+      .add(expected_origin_header, stream)
+      .finish();
+}
+
+std::string original_of_letter(std::string_view letter) {
+  const auto sequence = find_header(letter, "Troupe-Dead-Sequence");
+  const auto time = find_header(letter, "Troupe-Dead-Time");
+  return sequence && time ? std::string(*sequence).append(".").append(*time) : std::string();
+}
+
+bool is_letter_of_schedule(std::string_view letter) {
+  return !find_header(letter, "Troupe-Own-Nats-Schedule").value_or("").empty();
 }
 
 std::optional<publish_verdict> read_publish_answer(std::string_view headers,

@@ -54,6 +54,7 @@ bool is_served_by_stream(api_call call) {
   case api_call::stream_purge:
   case api_call::message_get:
   case api_call::message_delete:
+  case api_call::stream_redrive:
   case api_call::consumer_create:
   case api_call::consumer_durable_create:
   case api_call::consumer_names:
@@ -242,7 +243,12 @@ void api_gate::admit(api_request entering, std::string_view headers, std::string
   const auto request = std::make_shared<api_request>(std::move(entering));
   const api_subject what = parse_api_subject(request->subject);
   request_route& route = request->route;
-  if (body.size() > max_request_bytes) body = trimmed_request(body);
+  // Its body is no JSON, and may have a message of any size.
+  const bool redrives = what.call == api_call::stream_redrive;
+  if (redrives && (!route.is_operator() || front_.identity().level.get() < addressed_redrive.since))
+    return front_.respond(request,
+                          error_response(what.call, make_api_error(api_errc::bad_request)));
+  if (body.size() > max_request_bytes && !redrives) body = trimmed_request(body);
   // Each stream that a server could store has to come back by `troupe restore`.
   route.is_bounded_restore = what.call == api_call::stream_restore && !route.is_operator();
   const std::size_t factor =
@@ -251,7 +257,7 @@ void api_gate::admit(api_request entering, std::string_view headers, std::string
       headers.size() + body.size() > max_request_bytes * factor
       || (route.is_bounded_restore && is_oversized_restore(body, factor))
       || (what.call != api_call::stream_restore && is_oversized_request(body, factor));
-  if (is_oversized)
+  if (is_oversized && !redrives)
     return front_.respond(request, error_response(what.call, oversized_request_error(factor)));
   request->headers = headers;
   request->body = body;

@@ -115,6 +115,7 @@ consumer_info consumer_core::info(std::int64_t now) {
 }
 
 stream_seq consumer_core::oldest_message() {
+  if (is_idle() && host_.exclusions.count(name_) > 0) return {};
   stream_seq oldest = holds_messages() ? ledger_.held().begin()->first : stream_seq{UINT64_MAX};
   if (const message* first = ledger_.pending().first()) oldest = std::min(oldest, first->stream);
   if (oldest != stream_seq{UINT64_MAX}) return oldest;
@@ -323,6 +324,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
   if (log_ != nullptr && old != config_) log_->update(number_, to_json(config_));
   apply_config(now);
   if (old.filters() != config_.filters()) {
+    host_.exclusions.forget(name_); // the new filters may not count them
     const stream_seq position = cursor_.position();
     cursor_ = message_cursor(host_.store, storage::subject_filters{config_.filters()});
     seek(position);
@@ -340,6 +342,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
 void consumer_core::reset(stream_seq from) {
   ledger_.reset(from - 1);
   host_.activities.count_reset();
+  host_.exclusions.forget(name_);
   seek(from);
   order_.reset();
   letters_.reset();
@@ -376,6 +379,7 @@ bool consumer_core::on_append(stream_seq seq, std::string_view subject) {
 void consumer_core::on_remove(stream_seq seq, std::string_view subject, bool advise,
                               std::int64_t now) {
   cursor_.on_remove(seq, subject);
+  host_.exclusions.erase(name_, seq);
   if (seq >= cursor_.position()) return;
   if (order_ && order_->on_removed({&seq, 1}, subject)) wake();
   drop_pending(seq, advise, now);

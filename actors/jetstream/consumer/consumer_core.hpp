@@ -154,6 +154,7 @@ public:
   void on_purged(std::string_view filter);
   /// For retention.
   bool needs(stream_seq seq, std::string_view subject) const {
+    if (host_.exclusions.contains(name_, seq)) return false;
     return seq >= cursor_.position() || ledger_.is_unacked(seq)
            || (order_ && order_->is_waiting(seq, subject));
   }
@@ -174,7 +175,8 @@ private:
   /// After the cursor is at its place.
   void apply_options();
   std::uint64_t undelivered() const {
-    return cursor_.remaining() + (order_ ? order_->waiting() : 0);
+    const std::uint64_t all = cursor_.remaining() + (order_ ? order_->waiting() : 0);
+    return all - std::min(all, host_.exclusions.count(name_));
   }
   /// False if it was not unacked.
   bool forget(stream_seq seq);
@@ -184,6 +186,7 @@ private:
   void on_nak(message m, std::chrono::nanoseconds delay, std::int64_t now);
   /// The next new message is delivered or passed over.
   void pass(stream_seq seq);
+  void pass_excluded(stream_seq seq);
   void skip_to_end();
   delivery_step deliver_some(delivery_sink& out, std::int64_t& budget, std::int64_t now);
   void seek(stream_seq from);

@@ -120,6 +120,10 @@ std::optional<delivery_step> consumer_core::on_unreadable(stream_seq seq, const 
 std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
                                                  std::uint32_t deliveries, delivery_sink& out,
                                                  std::int64_t now) {
+  if (deliveries == 1 && host_.exclusions.contains(name_, m.sequence)) {
+    pass_excluded(m.sequence);
+    return std::nullopt;
+  }
   ack_subject about;
   about.deliveries = deliveries;
   about.stream_seq = value(m.sequence);
@@ -170,6 +174,15 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
 
 void consumer_core::pass(stream_seq seq) {
   if (!order_ || !order_->take(seq)) cursor_.pass(seq);
+  host_.exclusions.erase(name_, seq);
+}
+
+void consumer_core::pass_excluded(stream_seq seq) {
+  pass(seq);
+  if (order_) ledger_.ack(seq); // if it was held
+  // The exclusion is gone, so the next owner has to begin behind the job.
+  if (ledger_.first_unacked() > seq) ledger_.pass(seq);
+  ledger_.skip(seq);
 }
 
 void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,

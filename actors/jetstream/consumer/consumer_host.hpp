@@ -8,6 +8,7 @@
 #include <string>
 
 #include "actors/jetstream/consumer/activity_log.hpp"
+#include "actors/jetstream/consumer/job_exclusions.hpp"
 #include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
@@ -51,6 +52,7 @@ struct consumer_host {
   activity_log activities{};
   /// Whether infos show more than one replica for such a consumer.
   std::function<bool(const consumer_config&)> is_replicated{};
+  job_exclusions exclusions{};
 };
 
 } // namespace troupe::jetstream

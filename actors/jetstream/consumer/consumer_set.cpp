@@ -30,6 +30,7 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
   host_.stores = [this](std::string_view subject) {
     return stores_subject(stream_.config(), subject);
   };
+  host_.exclusions = job_exclusions(log);
   host_.sweep = [this] { sweep(); };
   host_.is_replicated = [this](const consumer_config& config) {
     return replicas_of(config, stream_.config()) > 1;
@@ -71,6 +72,15 @@ std::vector<const consumer_core*> consumer_set::colliding(const std::vector<std:
       found.push_back(&one);
     break;
   }
+  return found;
+}
+
+std::vector<const consumer_core*> consumer_set::takers_of(std::string_view subject) {
+  std::vector<const consumer_core*> found;
+  by_filter_.any_of(subject, [&](const consumer_core* one) {
+    found.push_back(one);
+    return false;
+  });
   return found;
 }
 
@@ -183,12 +193,14 @@ void consumer_set::reset(consumer_core& consumer, stream_seq from) {
 bool consumer_set::remove(std::string_view name) {
   if (consumer_core* consumer = find(name)) {
     failures_.erase(consumer->name());
+    host_.exclusions.forget(name);
     note_change(*consumer);
     consumer->on_deleted(now_);
     erase(*consumer);
   } else if (const auto at = offline_.find(name); at != offline_.end()) {
     if (log_ != nullptr) log_->remove(at->second.stored.number);
     failures_.erase(at->first);
+    host_.exclusions.forget(name);
     if (watcher_ != nullptr) watcher_->on_changed(at->first);
     offline_.erase(at);
   } else {
@@ -246,6 +258,7 @@ void consumer_set::on_remove(stream_seq seq, std::string_view subject) {
 }
 
 void consumer_set::before_remove_before(stream_seq seq) {
+  host_.exclusions.erase_before(seq);
   const storage::message_index& index = stream_.store().index();
   if (consumers_.empty()) return;
   if (!purging_) {

@@ -16,6 +16,7 @@
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
 #include "actors/jetstream/consumer/filter_groups.hpp"
+#include "actors/jetstream/consumer/redrive_receipts.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 #include "actors/reactor/restart_budget.hpp"
@@ -82,6 +83,7 @@ public:
   /// At least the consumers that may take a subject of these filters, some of them twice. No
   /// filters stand for all subjects.
   std::vector<const consumer_core*> colliding(const std::vector<std::string>& filters);
+  std::vector<const consumer_core*> takers_of(std::string_view subject);
   std::uint64_t wanted_messages() const { return by_filter_.wanted(); }
   std::vector<storage::stored_consumer> stored() const;
   /// Eight characters that no consumer has as its name.
@@ -98,6 +100,13 @@ public:
   void keep_activities(std::span<const storage::stored_consumer> stored) {
     host_.activities = activity_log(log_, stored);
   }
+  /// The same for any stream.
+  void load_redrives(std::span<const storage::stored_consumer> stored) {
+    receipts_.load(stored);
+    host_.exclusions.load(stored, host_.store);
+  }
+  redrive_receipts& receipts() { return receipts_; }
+  job_exclusions& exclusions() { return host_.exclusions; }
   /// Serves a consumer from its stored state. One with the number 0 is not in the log.
   void load(const storage::stored_consumer& from);
   /// Serves a consumer whose position is lost, from the first message that its policy allows.
@@ -157,6 +166,7 @@ private:
   consumer_listener& listener_;
   durable_watcher* watcher_ = nullptr;
   consumer_host host_;
+  redrive_receipts receipts_{log_};
   by_name<consumer_core> consumers_;
   by_name<offline_consumer> offline_;
   by_name<consumer_failures> failures_; // until the consumer is removed

@@ -21,6 +21,12 @@ public:
     return stream_seq{blocks_.begin()->first * block_size + blocks_.begin()->second.back()};
   }
 
+  bool contains(stream_seq seq) const {
+    const auto in = blocks_.find(value(seq) / block_size);
+    return in != blocks_.end()
+           && std::ranges::binary_search(in->second, offset_of(seq), std::greater<>{});
+  }
+
   /// It is not there yet.
   void insert(stream_seq seq) {
     block& in = blocks_[value(seq) / block_size];

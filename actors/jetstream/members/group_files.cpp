@@ -131,7 +131,9 @@ result<void> group_files::replace_consumers(raft::log_position at,
                                             std::vector<storage::stored_consumer> all) {
   std::erase_if(all, [](const storage::stored_consumer& one) {
     return storage::is_pseudo_consumer(one.name) && one.name != source_set::checkpoint_name
-           && one.name != consumer_keeper::marker_name;
+           && one.name != consumer_keeper::marker_name
+           && !one.name.starts_with(redrive_receipts::entry_prefix)
+           && !one.name.starts_with(job_exclusions::entry_prefix);
   });
   std::uint32_t number = 0;
   for (storage::stored_consumer& one : all)

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "actors/jetstream/operator/api_client.hpp"
+#include "actors/jetstream/operator/redrive_port.hpp"
 #include "actors/jetstream/operator/stream_mapping.hpp"
 #include "storage/backup/backup_set.hpp"
 
@@ -55,14 +56,6 @@ struct restore_wishes {
 result<bool> run_restore(api_client* server, const storage::backup_set& from,
                          const restore_wishes& wishes, const run_output& out);
 
-struct redrive_wishes {
-  std::string account, stream;
-  std::string subject;     // a filter for the letters; empty: all
-  std::uint64_t count = 0; // 0: all
-  bool is_dry_run = false;
-  std::string origin; // only the letters of this stream, whatever its consumers are; empty: all
-  bool takes_claimed = false; // also those whose sender may not publish to their origin
-};
 result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const run_output& out);
 
 } // namespace troupe::jetstream

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/requests/redrive_call.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
@@ -59,6 +60,7 @@ bool request_server::take_api_request(const api_request_ptr& request) {
   added->body = request->body;
   added->key.clear();
   origins_.push_back(request);
+  if (added->call == api_call::stream_redrive) ++redrives_;
   if (is_removal(added->call)) removals_.push_back(added->number);
   return true;
 }
@@ -83,6 +85,7 @@ void request_server::pop(lane& from) {
   const stream_request& request = from.requests.front();
   waiting_bytes_ -= request.headers.size() + request.body.size();
   end_removal(request);
+  if (request.call == api_call::stream_redrive) --redrives_;
   from.requests.pop_front();
   from.missing.reset();
   if (&from == &gets_) return;
@@ -182,6 +185,7 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     answer({}, step_down(request, consumers), {});
     return {};
   }
+  if (request.call == api_call::stream_redrive) return answer_redrive(core, consumers, now);
   if (!is_consumer_call(request.call)) {
     consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);
@@ -214,6 +218,34 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
       said.confirms_change ? commits_->after_consumers() : commits_->after_messages();
   if (!request.reply.empty())
     out.add(answer_kind::only_if_committed, request.reply, said.headers, said.body, request.call);
+  return {};
+}
+
+request_step request_server::answer_redrive(stream_core& core, consumer_set& consumers,
+                                            std::int64_t now) {
+  stream_request& request = calls_.requests.front();
+  const auto refuse = [this](const api_error& why) {
+    refuse_call(why);
+    return request_step{};
+  };
+  const auto asked = decode_redrive_request(request.body);
+  if (!asked || request.reply.empty() || !origins_.front()->route.is_operator())
+    return refuse(make_api_error(api_errc::bad_request));
+  const bool stores = std::holds_alternative<store_jobs>(*asked);
+  if (stores && commits_->is_log_full())
+    return refuse(make_api_error(api_errc::insufficient_resources));
+  const auto said = serve_redrive(*asked, core, consumers, now, commits_->after_messages());
+  if (said.needs_read && request.reads.is_hopeless(said.needs_read, now))
+    return refuse(
+        make_api_error(api_errc::stream_general_error, unreadable_text(*said.needs_read)));
+  if (said.why) return refuse(*said.why);
+  if (!said.value) return request_step::after(said);
+  left_ = 0;
+  commits_->touch_log(turns_.home().now());
+  const std::string body = encode_redrive(*said.value);
+  note_response(origins_.front(), body);
+  (stores ? commits_->after_consumers() : commits_->after_messages())
+      .add(answer_kind::only_if_committed, request.reply, {}, body, request.call);
   return {};
 }
 

@@ -34,6 +34,8 @@ public:
 
   request_step serve_some(stream_core& core, consumer_set& consumers, commit_log& commits,
                           std::int64_t now);
+  /// A redrive may store messages, so the core has to know whether the disk is full.
+  bool has_redrive() const { return redrives_ > 0; }
   /// On a follower, whose messages are all committed: the gets with numbers up to that one.
   request_step serve_gets(stream_core& core, commit_log& files, std::uint64_t up_to,
                           std::int64_t now);
@@ -90,6 +92,7 @@ private:
   bool serve_lane(lane& from, const stream_core& core, std::uint64_t up_to, F serve_one);
   bool is_held_up(const lane& one);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
+  request_step answer_redrive(stream_core& core, consumer_set& consumers, std::int64_t now);
   /// The response to STREAM.LEADER.STEPDOWN or CONSUMER.LEADER.STEPDOWN.
   std::string step_down(const stream_request& request, consumer_set& consumers) const;
   void answer(std::string_view headers, std::string_view body, stream_seq depends_on) override;
@@ -110,6 +113,7 @@ private:
   std::multiset<std::string> parked_consumers_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
+  std::size_t redrives_ = 0; // among calls_
   std::shared_ptr<call_slices> slices_;
   call_slices::admission admitted_;
   // During serve_some().

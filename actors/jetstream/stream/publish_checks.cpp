@@ -184,7 +184,9 @@ struct publish_checks {
   }
 
   objection duplicate() const {
-    if (said.msg_id.empty() || m.origin == message_origin::mirror) return {};
+    if (said.msg_id.empty() || m.origin == message_origin::mirror
+        || m.origin == message_origin::redrive)
+      return {};
     const auto seen = stream.ids.find(said.msg_id, stream.clock.steady(now));
     if (!seen && !(batch && batch->ids.contains(said.msg_id))) return {};
     return publish_result{publish_result::outcome::duplicate, seen.value_or(stream_seq{})};

@@ -164,7 +164,9 @@ publish_result stream_core::accept(incoming_message& m, std::int64_t now, held_a
 }
 
 objection stream_core::check(incoming_message& m, const batch_prefix* batch, std::int64_t now) {
-  if (config_.subject_transform && m.origin != message_origin::marker) transforms_.rename(m, now);
+  if (config_.subject_transform && m.origin != message_origin::marker
+      && m.origin != message_origin::redrive)
+    transforms_.rename(m, now);
   if (config_.retention == retention_policy::interest)
     m.is_wanted = is_wanted_ && is_wanted_(m.subject);
   return note_refusal(check_publish(checked(), m, batch, now));

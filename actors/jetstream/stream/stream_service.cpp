@@ -66,6 +66,7 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
   if (setup_.group) consumers_->keep_activities(stored);
+  consumers_->load_redrives(stored);
   sources_.emplace(
       source_host{core, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
       log);
@@ -340,6 +341,7 @@ bool stream_service::work() {
   seal_receipts();
   if (!divert_) alarm_.not_after(inlet_.advance());
   if (keeper_) keeper_->begin_turn();
+  if (requests_.has_redrive()) host_.check_disk();
   // A small request may have a large answer, which a leader has to hold.
   if (!blocked_.requests && commits_->takes_deliveries())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
