@@ -57,6 +57,7 @@ public:
     if (unsent_ != 0) return error{errc::malformed, "the stream's index differs from its count"};
     storage::append_archive_entry(plain_, {});
     if (auto ok = flush(); !ok) return ok;
+    if (auto ok = await_last_acks(); !ok) return ok;
     if (!packed_.empty()) of_.publish(asked_.deliver_subject, {}, {}, std::move(packed_));
     return {};
   }
@@ -142,6 +143,15 @@ private:
                   packed_.substr(at, size));
     }
     packed_.erase(0, at);
+    return {};
+  }
+
+  /// A route that breaks loses chunks, and the `nats` tool trusts the status. A command of the
+  /// operator checks the archive itself.
+  result<void> await_last_acks() {
+    if (of_.request->route.is_operator()) return {};
+    for (auto open = std::min(chunks_, asked_.window_size / asked_.chunk_size); open > 0; --open)
+      if (const auto ack = of_.receive(bus_, *acked_); !ack) return ack.error();
     return {};
   }
 
