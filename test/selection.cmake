@@ -31,7 +31,7 @@ troupe_list(TROUPE_THOROUGH wire
   replicated.jetstream_api replicated.consumers_push)
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH service package scenes)
-troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas)
+troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long)
 troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 

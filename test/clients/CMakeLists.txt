@@ -17,4 +17,11 @@ endforeach()
 # These build what they need on the first run.
 set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas PROPERTIES TIMEOUT 900)
 
+foreach(form IN ITEMS short long)
+  add_test(NAME clients.backup_${form}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> backup -k test_${form})
+  set_tests_properties(clients.backup_${form} PROPERTIES TIMEOUT 900 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
+  troupe_after_go_server(clients.backup_${form} run)
+endforeach()
+
 troupe_select_tests()
