@@ -68,7 +68,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "All servers of Troupe need `migrate: true` in their jetstream block, and routes to "
        "nats-server; all clients have to be at Troupe. Each stream pauses once. nats-server keeps "
        "its data. After an interruption or a failure, run it again.\n"
-       "Exit code: 0 all have moved or could move, 1 some have not, 2 wrong use.\n",
+       "Exit code: 0 all were moved and compared, or could move; 1 not all; 2 wrong use.\n",
        {json, timeout, flag("--dry-run", "", "Check and list the streams, and change nothing"),
         flag("--account", "<name>", "Only the streams of this account"),
         flag("--stream", "<name>", "Only this stream, and those that have to move with it"),

@@ -10,6 +10,7 @@
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
+#include "actors/observe/migration_progress.hpp"
 #include "actors/observe/mqtt_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/auth/claims.hpp"
@@ -87,6 +88,7 @@ public:
   virtual std::map<std::string, std::string> ask_peers(const std::vector<std::string>&) { return {}; }
   /// Also servers behind gateways and leaf nodes, and those that have just gone.
   virtual std::vector<observe::jetstream_peer> jetstream_peers() { return {}; }
+  virtual observe::migration_progress migration() { return {}; }
   virtual bool is_removed_from_jetstream() { return false; }
   /// Logins refused because their accounts are not pinned.
   virtual uint64_t pinned_account_fails() { return 0; }

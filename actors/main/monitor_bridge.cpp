@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/main/build_commit.hpp"
 #include "actors/main/process_survey.hpp"
 #include "actors/observe/logger.hpp"
@@ -285,6 +286,11 @@ bool monitor_bridge::is_removed_from_jetstream() { return node_.is_removed_from_
 std::vector<observe::jetstream_peer> monitor_bridge::jetstream_peers() {
   const auto service = std::dynamic_pointer_cast<system_service>(node_.context().events);
   return service ? service->peers().jetstream_peers() : std::vector<observe::jetstream_peer>{};
+}
+
+observe::migration_progress monitor_bridge::migration() {
+  const auto own = node_.migration();
+  return own ? own->progress() : observe::migration_progress{};
 }
 
 http::reload_outcomes monitor_bridge::reloads() {

@@ -37,6 +37,7 @@ public:
     return peers_.ask(node_.context(), ids);
   }
   std::vector<observe::jetstream_peer> jetstream_peers() override;
+  observe::migration_progress migration() override;
   bool is_removed_from_jetstream() override;
   /// When these options take effect. Any thread.
   void note_certificates(const config::server_options& options);

@@ -66,7 +66,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Correct the file and run `troupe reload`. The old configuration stays in force, but a "
      "restart may fail."},
     {"foreign_jetstream", "warning", "",
-     "Connect each client to the side that has its streams, and let no two streams share a "
+     "After `troupe migrate`, stop nats-server. Otherwise connect each client to the side that has "
+     "its streams, and let no two streams share a "
      "subject. To end this, move the streams and switch JetStream off on one side."},
     {"clock_skew", "warning", "",
      "Synchronize the clocks of all servers, for example by NTP, and start those that are down."},

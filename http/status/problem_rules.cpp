@@ -312,7 +312,7 @@ private:
 
   void check_jetstream_peer(const observe::jetstream_peer& peer) {
     using enum observe::jetstream_peer::relation;
-    if (peer.is == replicates) return;
+    if (peer.is == replicates || node_.migration.origins.contains(peer.server_id)) return;
     add(peer.is == nats_server && peer.is_foreign ? kind::foreign_jetstream
                                                   : kind::second_jetstream,
         "JetStream also runs on " + go_quote(peer.name), observe::describe_separation(peer))

@@ -6,6 +6,7 @@
 
 #include "config/version.hpp"
 #include "http/render.hpp"
+#include "http/status/migration_status.hpp"
 #include "protocol/json/value.hpp"
 
 namespace troupe::http {
@@ -262,6 +263,7 @@ std::string render_statusz(const statusz_options& options, const statusz_view& v
     write_status_identity(w, view);
     write_problems(w, view.status, view.now);
     write_status_figures(w, view);
+    write_migration_status(w, view.status.evidence, view.peer_answers);
     if (options.links) write_status_links(w, view);
     if (options.peers) write_status_peers(w, view);
   });

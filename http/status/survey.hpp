@@ -27,6 +27,7 @@ struct survey {
   std::string cluster_name;
   std::vector<link_state> links;
   std::vector<observe::jetstream_peer> jetstream_peers; // behind routes and gateways
+  observe::migration_progress migration;
   observe::actor_snapshot actors;
   observe::jetstream_snapshot_ptr jetstream; // with busy consumers; nullptr: it is off
   bool is_removed = false;                   // from its JetStream cluster
