@@ -130,12 +130,13 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
       {"redrive",
        "<stream> [<pid>|<pid file>]",
        "Send the dead letters in a stream back to where they came from",
-       "Each is published to its first subject, and deleted once its stream has it again.\n"
+       "Each job goes to the consumer where it died, and then its letter is deleted.\n"
        "Exit code: 0 all are sent back, 1 some are not, 2 wrong use.\n",
        {json, timeout, flag("--account", "<name>", "The stream's account (default: $G)"),
         flag("--subject", "<filter>", "Only the letters with such a subject"),
         flag("--origin", "<stream>", "Only those of this stream, also if no consumer fits them"),
-        flag("--force", "", "With --origin: also those that may be forged"),
+        flag("--force", "",
+             "With --origin: also if they may be forged, or were transformed or sourced"),
         flag("--count", "<number>", "At most so many"),
         flag("--dry-run", "", "Check and count them, and change nothing")},
        ""},

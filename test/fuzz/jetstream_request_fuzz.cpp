@@ -8,6 +8,7 @@
 #include "protocol/jetstream/consumer_rules.hpp"
 #include "protocol/jetstream/message_requests.hpp"
 #include "protocol/jetstream/pull_request.hpp"
+#include "protocol/jetstream/redrive_requests.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "protocol/json/syntax.hpp"
@@ -71,6 +72,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   require((found.what == json_extent::kind::malformed) != found.fault.empty());
   check_stream(body);
   check_consumer(body);
+  if (const auto asked = decode_redrive_request(body)) {
+    const std::string written = encode_redrive(*asked);
+    const auto again = decode_redrive_request(written);
+    require(again && encode_redrive(*again) == written);
+  }
   check_request<stream_info_request>(body);
   check_request<stream_list_request>(body);
   check_request<stream_purge_request>(body);

@@ -18,7 +18,7 @@ ALLOWED = {
     "protocol/codec": ["protocol"],
     "protocol/compress": ["protocol"],
     "protocol/websocket": ["protocol/subject", "protocol/json", "protocol/headers"],
-    "protocol/jetstream": ["protocol/mqtt", "protocol/client"],
+    "protocol/jetstream": ["protocol/mqtt", "protocol/client", "protocol/codec"],
     "protocol/raft": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/auth": ["protocol/subject", "protocol/json", "protocol/headers"],
     # Memory and intent. ALL_OF stands for a folder with everything below it.
