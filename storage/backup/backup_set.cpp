@@ -44,7 +44,7 @@ struct json_record<storage::saved_stream> {
        field<&T::created>("created"), field<&T::messages>("messages"),
        field<&T::last_seq>("last_seq"), field<&T::consumers>("consumers"),
        field<&T::anchor>("anchor"), field<&T::anchor_time>("anchor_time"),
-       field<&T::parts>("parts")});
+       field<&T::parts>("parts"), field_if<&T::skip_to>("skip_to")});
 };
 
 template <>

@@ -33,6 +33,8 @@ struct saved_stream {
   std::uint64_t anchor = 0;
   std::int64_t anchor_time = 0;
   std::vector<backup_part> parts{}; // at least one; the last has the state
+  /// A saved mirror or source may have read up to here, so the restored stream goes on behind it.
+  std::uint64_t skip_to = 0;
 };
 
 /// The manifest has it as an earlier run saved it, or not at all.

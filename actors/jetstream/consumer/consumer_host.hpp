@@ -9,6 +9,7 @@
 
 #include "actors/jetstream/consumer/activity_log.hpp"
 #include "actors/jetstream/consumer/job_exclusions.hpp"
+#include "actors/jetstream/consumer/move_tracker.hpp"
 #include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/stream_port.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
@@ -53,6 +54,7 @@ struct consumer_host {
   /// Whether infos show more than one replica for such a consumer.
   std::function<bool(const consumer_config&)> is_replicated{};
   job_exclusions exclusions{};
+  move_tracker moves{};
 };
 
 } // namespace troupe::jetstream

@@ -31,6 +31,7 @@ consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
     return stores_subject(stream_.config(), subject);
   };
   host_.exclusions = job_exclusions(log);
+  host_.moves.last_redriven = host_.committed;
   host_.sweep = [this] { sweep(); };
   host_.is_replicated = [this](const consumer_config& config) {
     return replicas_of(config, stream_.config()) > 1;

@@ -76,6 +76,7 @@ public:
   const by_name<consumer_core>& all() const { return consumers_; }
   const by_name<offline_consumer>& offline() const { return offline_; }
   const by_name<consumer_failures>& failures() const { return failures_; }
+  move_tracker& moves() { return host_.moves; }
   consumer_core* find(std::string_view name);
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }

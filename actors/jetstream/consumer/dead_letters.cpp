@@ -18,6 +18,7 @@ constexpr std::chrono::seconds letter_patience{5};
 /// It doubles up to 16 s, which is well within a usual duplicate window.
 constexpr std::chrono::milliseconds first_letter_pause{250};
 constexpr unsigned most_pause_doublings = 6;
+constexpr std::chrono::milliseconds hold_check_interval{100};
 
 } // namespace
 
@@ -53,6 +54,7 @@ bool dead_letters::on_reply(std::string_view subject, std::string_view headers,
     retries_left_ += 2;
   }
   land(at);
+  if (verdict->is_stored) ++host_.moves.confirmed_letters;
   stored_ += verdict->is_stored ? 1 : 0;
   if (verdict->is_stored) confirmed_.push_back(seq);
   else fail(seq, std::move(verdict->refusal), now);
@@ -89,13 +91,14 @@ void dead_letters::on_time(std::int64_t now) {
     land(at++);
     fail(seq, "no stream has confirmed it within 5 s", now);
   }
+  if (hold_check_at_ <= now) hold_check_at_ = never;
   if (retry_at_ > now) return;
   retry_at_ = never;
   retries_left_ = retries_after_pause;
 }
 
 std::int64_t dead_letters::next_deadline() const {
-  std::int64_t next = retry_at_;
+  std::int64_t next = std::min(retry_at_, hold_check_at_);
   for (const auto& [seq, one] : flying_)
     next = std::min(next, one.until);
   return next;
@@ -108,6 +111,10 @@ bool dead_letters::has_room() const {
 std::deque<stream_seq>* dead_letters::next_queue(std::int64_t now) {
   if (!confirmed_.empty()) return &confirmed_;
   if (!has_room()) return nullptr;
+  if (now < host_.moves.held_until && !(new_.empty() && failed_.empty())) {
+    hold_check_at_ = later_by(now, hold_check_interval);
+    return nullptr;
+  }
   if (!failed_.empty() && retries_left_ > 0) return &failed_;
   // The answer to a retry decides when the next ones follow, unless its message is gone by then.
   const auto is_retry = [](const auto& one) { return one.second.is_retry; };
@@ -177,6 +184,7 @@ void dead_letters::send(const storage::message_view& m, const ack_ledger::messag
                 now);
   flying_[m.sequence] = {later_by(now, letter_patience), bytes, is_retry};
   flying_bytes_ += bytes;
+  host_.moves.used_subjects.add(to);
   host_.port.post({std::move(to), std::move(headers), std::string(m.body),
                    from_.reply_prefix + std::to_string(value(m.sequence)), true});
 }

@@ -90,6 +90,7 @@ private:
   std::map<stream_seq, std::string> reasons_; // of terminations; bounded
   std::size_t retries_left_ = 0;              // before the next pause
   std::int64_t retry_at_ = never, logs_at_ = INT64_MIN;
+  std::int64_t hold_check_at_ = never; // the end of a backup's hold wakes no consumer
   unsigned pauses_ = 0; // since the last retry that was confirmed
   letter_trouble trouble_;
   std::uint64_t stored_ = 0, reported_losses_ = 0;

@@ -6,6 +6,8 @@
 
 #include "actors/jetstream/api/common_answers.hpp"
 #include "actors/jetstream/api/stream_link.hpp"
+#include "protocol/headers.hpp"
+#include "protocol/jetstream/move_report.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
@@ -19,11 +21,12 @@ bool needs_cluster(api_call call) {
          || call == consumer_peer_remove || call == consumer_peer_evacuate;
 }
 
-/// Only a leader lists subjects and deleted messages.
+/// Only a leader lists subjects and deleted messages, and reports moves.
 bool needs_leader(api_call call, const api_request& request) {
   stream_info_request asked;
   return call != api_call::stream_info || read_request(request.body, unknown_fields::ignored, asked)
-         || asked.deleted_details || !asked.subjects_filter.empty();
+         || asked.deleted_details || !asked.subjects_filter.empty()
+         || find_header(request.headers, moves_header);
 }
 
 } // namespace

@@ -44,7 +44,7 @@ result<std::string> api_client::call(const api_query& query) {
 result<std::string> api_client::call(const api_query& query,
                                      const std::function<std::string()>& make_body) {
   const auto attempt = [&]() -> result<std::string> {
-    auto answer = request(query.subject(), {}, make_body());
+    auto answer = request(query.subject(), query.headers, make_body());
     if (!answer) return answer.error();
     if (status_code_of(*answer) != 0) return error{errc::unavailable, "JetStream does not answer"};
     return std::move(answer->body);

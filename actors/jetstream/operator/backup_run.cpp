@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <map>
-#include <optional>
+#include <set>
 #include <utility>
 
-#include "actors/jetstream/operator/copy_order.hpp"
+#include "actors/jetstream/operator/backup_rounds.hpp"
 #include "actors/jetstream/operator/stream_download.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/observe/units.hpp"
@@ -14,14 +14,14 @@ namespace {
 
 using storage::saved_stream;
 
-class backup_run {
+class backup_run final : backup_target {
 public:
   backup_run(api_client& server, const storage::backup_set& to, const run_output& out,
              std::uint64_t run, storage::backup_manifest earlier, bool merges)
       : server_(server), set_(to), out_(out), run_(run), merges_(merges),
         unsaved_(std::move(earlier.failed)) {
     for (saved_stream& one : earlier.streams) {
-      std::pair name{one.account, one.name};
+      account_stream name{one.account, one.name};
       streams_.emplace(std::move(name), std::move(one));
     }
   }
@@ -36,11 +36,11 @@ public:
       return only.has_account(one.account) && only.has_stream(one.name)
              && std::ranges::count(*accounts, one.account) == 0;
     });
-    for (const std::string& account : *accounts)
-      if (only.has_account(account) && !server_.is_broken()) save_account(account, only);
+    only_ = only;
+    save_in_rounds(server_, *accounts, only, *this);
     if (server_.is_broken())
       return error{errc::io_failed, "the server has gone, so this run does not count"};
-    if (saved_ + failed_ == 0 && !only.is_all())
+    if (saved_.size() + failed_ == 0 && !only.is_all())
       return error{errc::not_found, "the server has no such stream"};
     storage::backup_manifest manifest;
     manifest.time = to_text(api_time::at(observe::wall_nanoseconds()));
@@ -50,7 +50,7 @@ public:
     manifest.is_partial = !only.is_all();
     if (auto ok = set_.commit(run_, manifest); !ok) return ok.error();
     std::string text = "Run " + std::to_string(run_) + ": "
-                       + observe::format_count(saved_, "stream") + " saved and compared, "
+                       + observe::format_count(saved_.size(), "stream") + " saved and compared, "
                        + observe::format_bytes(bytes_) + " written";
     if (failed_ > 0) text += "; " + std::to_string(failed_) + " FAILED";
     out_.line({"summary", {}, {}, std::move(text)});
@@ -58,10 +58,21 @@ public:
   }
 
 private:
-  void fail(const std::string& account, const std::string& stream, const error& why) {
+  saved_stream* find(const account_stream& id) override {
+    const auto known = streams_.find(id);
+    return known == streams_.end() ? nullptr : &known->second;
+  }
+
+  bool has_account(const std::string& account) const override {
+    const auto first = streams_.lower_bound({account, {}});
+    return first != streams_.end() && first->first.account == account;
+  }
+
+  void fail(const account_stream& id, const error& why) override {
     ++failed_;
-    unsaved_.push_back({account, stream});
-    out_.line({"failed", account, stream, why.context});
+    saved_.erase(id);
+    unsaved_.push_back({id.account, id.name});
+    out_.line({"failed", id.account, id.name, why.context});
   }
 
   void drop_if(const std::function<bool(const saved_stream&)>& is_gone) {
@@ -73,64 +84,33 @@ private:
     });
   }
 
-  void save_account(const std::string& account, const stream_choice& only) {
-    const auto entered = server_.enter(account);
-    const auto names = entered ? server_.stream_names() : entered.error();
-    if (!names) return fail(account, {}, names.error());
+  void on_listed(const std::string& account, const std::vector<std::string>& names) override {
     drop_if([&](const saved_stream& one) {
-      return one.account == account && only.has_stream(one.name)
-             && !std::ranges::binary_search(*names, one.name);
+      return one.account == account && only_.has_stream(one.name)
+             && !std::ranges::binary_search(names, one.name);
     });
-    // Copies go first, so that none is ahead of its origin.
-    std::vector<foreign_stream> chosen;
-    for (const std::string& name : *names) {
-      if (!only.has_stream(name) || server_.is_broken()) continue;
-      auto stream = server_.stream(name);
-      if (stream) chosen.push_back(std::move(*stream));
-      else on_failure(account, name, stream.error());
-    }
-    for (const foreign_stream* stream : copies_first(chosen)) {
-      if (server_.is_broken()) return;
-      result<void> ok = save(account, *stream);
-      if (!ok && !server_.is_broken()) ok = save(account, *stream); // it may have a new leader
-      if (!ok) on_failure(account, stream->config.name, ok.error());
-    }
   }
 
-  void on_failure(const std::string& account, const std::string& name, const error& why) {
-    const auto now = server_.is_broken() ? why : server_.stream(name);
-    if (server_.is_broken() || now || now.error().code != errc::not_found)
-      return fail(account, name, why);
-    streams_.erase({account, name});
-    out_.line({"gone", account, name, "it was deleted during this run"});
+  void on_failure(const account_stream& id, const error& why) override {
+    const auto now = server_.is_broken() ? why : server_.stream(id.name);
+    if (server_.is_broken() || now || now.error().code != errc::not_found) return fail(id, why);
+    streams_.erase(id);
+    saved_.erase(id);
+    out_.line({"gone", id.account, id.name, "it was deleted during this run"});
   }
 
-  static std::vector<const foreign_stream*> copies_first(const std::vector<foreign_stream>& all) {
-    std::vector<const stream_config*> configs;
-    configs.reserve(all.size());
-    for (const foreign_stream& one : all)
-      configs.push_back(&one.config);
-    std::vector<const foreign_stream*> out;
-    for (const std::size_t at : origins_first(configs))
-      out.push_back(&all[at]);
-    std::ranges::reverse(out);
-    return out;
-  }
-
-  result<void> save(const std::string& account, const foreign_stream& stream) {
-    const std::string& name = stream.config.name;
-    const auto known = streams_.find({account, name});
-    const saved_stream* earlier = known == streams_.end() ? nullptr : &known->second;
+  result<void> save(const account_stream& id) override {
+    const auto& [account, name] = id;
     auto got =
-        download_stream(server_, set_, {account, name, earlier, run_, parts_, merges_}, out_);
+        download_stream(server_, set_, {account, name, find(id), run_, parts_, merges_}, out_);
     if (!got) return got.error();
-    ++saved_;
+    saved_.insert(id);
     bytes_ += static_cast<double>(got->saved.parts.back().bytes);
     out_.line({"saved", account, name,
                observe::format_count(got->saved.messages, "message") + ", "
                    + std::to_string(got->new_messages) + " of them new; "
                    + observe::format_count(got->saved.consumers, "consumer")});
-    streams_[{account, name}] = std::move(got->saved);
+    streams_[id] = std::move(got->saved);
     return {};
   }
 
@@ -139,9 +119,11 @@ private:
   const run_output& out_;
   const std::uint64_t run_;
   const bool merges_;
-  std::map<std::pair<std::string, std::string>, saved_stream> streams_;
+  std::map<account_stream, saved_stream> streams_;
   std::vector<storage::unsaved_stream> unsaved_;
-  std::uint64_t parts_ = 0, saved_ = 0, failed_ = 0;
+  stream_choice only_;
+  std::set<account_stream> saved_;
+  std::uint64_t parts_ = 0, failed_ = 0;
   double bytes_ = 0;
 };
 

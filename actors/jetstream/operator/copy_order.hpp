@@ -1,4 +1,4 @@
-// The order in which the streams of an account are saved and restored. Pure.
+// The order in which the streams of an account are restored. Pure.
 #pragma once
 
 #include <cstddef>

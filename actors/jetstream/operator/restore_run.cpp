@@ -38,6 +38,9 @@ public:
     }
     if (auto ok = check_changes(manifest, accounts); !ok) return ok.error();
     tell_unsaved(manifest);
+    // The copies of a stream that the run could not save are ahead of it, by an unknown number.
+    for (const storage::unsaved_stream& one : manifest.failed)
+      origins_[one.account].erase(one.name);
     if (accounts.empty() && failed_ == 0)
       return error{errc::not_found,
                    "run " + std::to_string(number) + " has no "

@@ -12,6 +12,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/config_difference.hpp"
+#include "storage/backup/archive_end.hpp"
 #include "storage/backup/part_chain.hpp"
 #include "storage/tools/stream_comparison.hpp"
 
@@ -133,7 +134,9 @@ private:
   }
 
   result<void> begin(const storage::archive_head& head) {
-    const auto documents = order_.mapping.documents_of(saved_.name, head.documents);
+    auto documents = order_.mapping.documents_of(saved_.name, head.documents);
+    if (documents && saved_.skip_to > saved_.last_seq)
+      documents = storage::raise_archive_end(*documents, saved_.skip_to);
     auto consumers = documents ? read_archived_consumers(*documents) : documents.error();
     if (!consumers) return consumers.error();
     consumers_ = std::move(*consumers);

@@ -83,6 +83,7 @@ struct redrive_call {
       out.found.push_back(is_there ? 1 : 0);
       if (is_there && asked.removes) core.remove_acked(place.sequence, std::string(m->subject));
     }
+    if (asked.removes) ++consumers.moves().redrive_removals;
     core.note_removals();
     return {std::move(out)};
   }
@@ -124,6 +125,7 @@ struct redrive_call {
     if (!m.is_wanted) return "no consumer takes its subject, so the stream would drop it";
     const stream_seq seq = core.append(m, now, republished).seq;
     if (!core.store().contains(seq)) return "it is larger than the stream's max_bytes";
+    consumers.moves().last_redriven = seq;
     consumers.receipts().add(seq, deaths);
     for (const consumer_core* one : bystanders)
       if (seq >= one->cursor().position()) exclusions.add(one->name(), one->created(), seq);

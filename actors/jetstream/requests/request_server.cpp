@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/requests/moves_call.hpp"
 #include "actors/jetstream/requests/redrive_call.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
@@ -186,6 +187,12 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     return {};
   }
   if (request.call == api_call::stream_redrive) return answer_redrive(core, consumers, now);
+  if (request.call == api_call::stream_info && origins_.front()->route.is_operator())
+    if (const auto order = find_header(request.headers, moves_header)) {
+      answer({}, serve_moves(*order, setup_, consumers, bus_, now, core.clock().steady(now)),
+             core.store().totals().last);
+      return {};
+    }
   if (!is_consumer_call(request.call)) {
     consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);

@@ -3,7 +3,9 @@
 #include <initializer_list>
 #include <utility>
 
+#include "protocol/headers.hpp"
 #include "protocol/jetstream/client/api_response.hpp"
+#include "protocol/jetstream/move_report.hpp"
 #include "protocol/json/writer.hpp"
 
 namespace troupe {
@@ -46,6 +48,12 @@ api_query stream_names_query(std::uint64_t offset, std::string_view subject) {
 api_query stream_info_query(std::string_view stream, bool with_deleted) {
   return repeatable_query({"STREAM.INFO", stream},
                           with_deleted ? query_body("deleted_details", true) : "");
+}
+
+api_query moves_query(std::string_view stream, std::string_view order) {
+  api_query query = stream_info_query(stream);
+  query.headers = header_builder{}.add(moves_header, order).finish();
+  return query;
 }
 
 api_query stream_create_query(std::string_view stream, std::string config) {

@@ -20,6 +20,7 @@ struct api_query {
   std::string tail; // of the subject, behind the API's prefix
   std::string body{};
   after_silence silence = after_silence::fail;
+  std::string headers{};
 
   std::string subject(std::string_view prefix = "$JS.API.") const {
     return std::string(prefix) + tail;
@@ -30,6 +31,8 @@ api_query account_info_query();
 /// With a `subject`, only the streams that take it.
 api_query stream_names_query(std::uint64_t offset, std::string_view subject = {});
 api_query stream_info_query(std::string_view stream, bool with_deleted = false);
+/// The info with a `move_report`. `order` is a value of `moves_header`.
+api_query moves_query(std::string_view stream, std::string_view order);
 api_query stream_create_query(std::string_view stream, std::string config);
 api_query stream_update_query(const stream_config& config);
 api_query stream_purge_query(std::string_view stream, std::string_view filter);

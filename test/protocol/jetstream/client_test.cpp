@@ -82,6 +82,14 @@ TEST_CASE("api client: it reads the texts that nats-server has written") {
   CHECK(recorded_refusals(&api_response::is_transient).empty());
 }
 
+TEST_CASE("api client: it waits for the end of a transfer") {
+  // test/wire/test_api_texts.py holds the server to these.
+  CHECK(api_response(refused_with(api_errc::stream_snapshot, "too many snapshots")).is_transient());
+  CHECK(api_response(refused_with(api_errc::stream_restore, "too many snapshots")).is_transient());
+  CHECK(
+      api_response(refused_with(api_errc::stream_offline_reason, "being restored")).is_transient());
+}
+
 TEST_CASE("api client: only a call that allows it is repeated after silence") {
   const api_query read = stream_info_query("S"), purge = stream_purge_query("S", "a");
   CHECK(attempts_of(read, error{errc::io_failed, "silence"}) == 2);
