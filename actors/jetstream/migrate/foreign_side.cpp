@@ -34,11 +34,16 @@ bool has_pause_of_move(const foreign_consumer& one) {
   return one.config.pause_until && compare_instants(*one.config.pause_until, paused_for_move) == 0;
 }
 
+std::optional<api_time> own_pause_of(const own_pauses& pauses, const std::string& consumer) {
+  const auto at = pauses.find(consumer);
+  return at == pauses.end() ? std::nullopt : std::optional{at->second};
+}
+
 } // namespace
 
 foreign_side::foreign_side(foreign_api& api, node_bus& port, const foreign_stream& found)
     : api_(api), port_(port), config_(unmoved_config(found.config)), created_(found.created),
-      is_marked_(is_marked_as_moved(found.config)) {}
+      is_marked_(is_marked_as_moved(found.config)), pauses_(noted_pauses(found.config)) {}
 
 result<void> foreign_side::begin_watch() {
   auto all = sorted_consumers(api_, name());
@@ -99,16 +104,21 @@ result<void> foreign_side::begin_stop() {
   if (!all) return all.error();
   consumers_ = std::move(*all);
   std::vector<foreign_api::pause_change> pauses;
+  own_pauses earlier = noted_pauses(info->config);
+  earlier.merge(std::exchange(pauses_, {}));
   for (foreign_consumer& one : consumers_) {
-    if (has_pause_of_move(one)) one.config.pause_until.reset();
+    if (has_pause_of_move(one)) one.config.pause_until = own_pause_of(earlier, one.name);
+    if (one.is_paused && one.config.pause_until) pauses_[one.name] = *one.config.pause_until;
     pauses.push_back({one.name, paused_for_move});
   }
   is_marked_ = true;
-  if (auto ok = api_.update(probed_config(config_)); !ok) return ok;
+  if (auto ok = api_.update(with_pauses(probed_config(config_), pauses_)); !ok) return ok;
   return api_.pause(name(), pauses);
 }
 
-result<void> foreign_side::stop() { return api_.update(moved_config(config_)); }
+result<void> foreign_side::stop() {
+  return api_.update(with_pauses(moved_config(config_), pauses_));
+}
 
 result<std::vector<foreign_consumer>> foreign_side::consumers_at_rest() {
   std::vector<foreign_consumer> before;
@@ -190,7 +200,7 @@ std::vector<std::string> foreign_side::push_subjects() const {
 
 result<void> foreign_side::resume() {
   if (!is_marked_) return {};
-  const result<void> updated = api_.update(probed_config(config_));
+  const result<void> updated = api_.update(with_pauses(probed_config(config_), pauses_));
   // A pause may be under way that no list shows yet.
   std::vector<foreign_api::pause_change> pauses;
   for (const foreign_consumer& one : consumers_)
@@ -199,7 +209,7 @@ result<void> foreign_side::resume() {
     const auto all = api_.consumers(name());
     if (!all) return all.error();
     for (const foreign_consumer& one : *all)
-      if (has_pause_of_move(one)) pauses.push_back({one.name, {}});
+      if (has_pause_of_move(one)) pauses.push_back({one.name, own_pause_of(pauses_, one.name)});
   }
   const result<void> resumed = api_.pause(name(), pauses);
   return updated ? resumed : updated;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/jetstream/migrate/foreign_api.hpp"
+#include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/migrate/run_journal.hpp"
 
 namespace troupe::jetstream {
@@ -22,6 +23,7 @@ public:
   const stream_config& config() const { return config_; }
   const std::string& name() const { return config_.name; }
   std::int64_t created() const { return created_; }
+  bool is_marked() const { return is_marked_; }
 
   /// Call it once the nodes note the acks.
   result<void> begin_watch();
@@ -58,6 +60,7 @@ private:
   const stream_config config_;
   const std::int64_t created_;
   bool is_marked_;
+  own_pauses pauses_; // the mark has them too, for the next run after a crash
   std::vector<foreign_consumer> watched_, consumers_; // by name; the latter with their own pauses
 };
 

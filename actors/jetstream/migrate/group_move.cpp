@@ -14,6 +14,7 @@
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/client/go_quote.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -44,6 +45,18 @@ public:
   }
 
   bool is_past_return() const { return is_past_return_; }
+
+  /// A restarted node has brought the complete copies of an earlier run.
+  bool has_moved_before() const {
+    const auto& board = run_.node.shared().tools->cluster->board;
+    const nanos until = steady_now() + step_patience;
+    for (const member& one : members_) {
+      if (!is_unprepared_ || !one.theirs.is_marked()) return false;
+      for (; !board->find(account_, one.theirs.name()); run_.port.pause(look_every))
+        if (steady_now() >= until || !check_interrupt()) return false;
+    }
+    return is_unprepared_;
+  }
 
   /// Compares both sides, and waits for the replicas.
   void conclude() {
@@ -106,7 +119,12 @@ private:
       if (!info) return info.error();
       members_.push_back({{api_, run_.port, *info}, info->state.bytes});
     }
-    if (auto ok = order(desk_step::prepare, load_patience); !ok) return ok;
+    if (auto ok = check_absent_copies(); !ok) return ok;
+    // The holds and copies of a dead run last as long as their lease.
+    if (auto ok = order(desk_step::prepare, move_lease + load_patience); !ok) {
+      is_unprepared_ = true;
+      return ok;
+    }
     // It keeps a second run away, before this one changes anything.
     if (auto ok = order(desk_step::watch); !ok) return ok;
     for (member& one : members_) {
@@ -115,6 +133,16 @@ private:
       if (auto ok = one.theirs.begin_watch(); !ok) return ok;
     }
     return {};
+  }
+
+  result<void> check_absent_copies() const {
+    if (session_.absent_server().empty()
+        || std::ranges::none_of(members_, &foreign_side::is_marked, &member::theirs))
+      return {};
+    return error{errc::unavailable,
+                 fmt::format("its last move has broken off, and server {} may have a complete "
+                             "copy. Start that server, or remove it from the cluster",
+                             go_quote(session_.absent_server()))};
   }
 
   result<void> copy_all() {
@@ -293,7 +321,7 @@ private:
   std::deque<member> members_;
   std::vector<seen_acks> acks_; // by consumer
   nanos pause_{};
-  bool is_holding_ = false, is_past_return_ = false;
+  bool is_unprepared_ = false, is_holding_ = false, is_past_return_ = false;
 };
 
 } // namespace
@@ -305,6 +333,7 @@ void move_streams(const run_parts& run, const std::string& account,
     group_mover mover(run, account);
     const result<void> done = mover.move(streams);
     if (done) return mover.conclude();
+    if (mover.has_moved_before()) return;
     if (done.error().code == errc::limit_exceeded && attempt < most_attempts
         && !mover.is_past_return())
       continue;

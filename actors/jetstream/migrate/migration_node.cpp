@@ -33,9 +33,10 @@ void migration_node::switch_to(bool is_on) {
   is_on_ = is_on;
   migration_border::stream_lookup lacks;
   if (is_on)
-    lacks = [board = parts_.tools->cluster->board](std::string_view account,
-                                                   std::string_view name) {
-      return board->has_catalog() && !board->find(account, name);
+    lacks = [board = parts_.tools->cluster->board, desk = desk_](std::string_view account,
+                                                                 std::string_view name) {
+      return board->has_catalog() && !board->find(account, name)
+             && !desk->is_in_doubt(account, name);
     };
   parts_.border->configure(parts_.tools->cluster->system_account, std::move(lacks));
   routing::run_on(listener(), [desk = desk_, is_on](routing::internal_client& client) {

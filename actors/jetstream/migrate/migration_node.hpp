@@ -29,7 +29,7 @@ public:
   };
 
   explicit migration_node(parts own)
-      : parts_(std::move(own)), desk_(std::make_shared<traffic_desk>(parts_)) {}
+      : parts_(std::move(own)), desk_(std::make_shared<traffic_desk>(parts_, parts_.local)) {}
 
   const parts& shared() const { return parts_; }
   bool is_on() const override { return is_on_; }

@@ -18,6 +18,8 @@ constexpr std::chrono::milliseconds ask_again_after{3};
 
 move_session::move_session(const run_parts& run, std::string account)
     : run_(run), move_(random_seed()), name_(std::move(account)), nodes_(run.node.members()) {
+  for (const cluster_member& one : nodes_)
+    if (!one.is_up) absent_ = one.name;
   std::erase_if(nodes_, [](const cluster_member& one) { return !one.is_up; });
   run_.port.while_waiting([this] { renew(); });
 }
@@ -96,7 +98,8 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
   if (const auto ok = response.outcome(); !ok)
     return response.is_name_taken() ? error{errc::limit_exceeded, ok.error().context} : ok.error();
   const std::string_view subject = response["deliver_subject"].text();
-  if (subject.empty() && created != 0) return error{errc::malformed, "the server of its copy has named no subject"};
+  if (subject.empty() && created != 0)
+    return error{errc::malformed, "the server of its copy has named no subject"};
   if (created != 0) copies_.emplace_back(subject);
   return std::string(subject);
 }

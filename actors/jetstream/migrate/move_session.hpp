@@ -42,6 +42,8 @@ public:
                                  nanos patience);
   /// A call of this cluster's API, after the step `prepare`.
   result<std::string> call(const api_query& query);
+  /// One that is down and gets no orders. Empty: none.
+  const std::string& absent_server() const { return absent_; }
 
 private:
   bus_request request_to(raft::node_id node, const desk_order& order) const;
@@ -51,6 +53,7 @@ private:
   const std::uint64_t move_;
   const std::string name_;
   routing::account_ptr account_;
+  std::string absent_;
   std::vector<cluster_member> nodes_;
   std::vector<std::string> copies_;
   nanos renew_at_{};

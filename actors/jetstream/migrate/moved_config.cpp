@@ -10,6 +10,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr const char* moved_key = "moved_to_troupe";
+constexpr std::string_view pause_key_prefix = "moved_to_troupe.";
 
 void copy_taken_fields(const stream_config& from, stream_config& to) {
   to.subjects = from.subjects;
@@ -41,7 +42,9 @@ bool is_marked_as_moved(const stream_config& stream) { return stream.metadata.co
 stream_config unmoved_config(stream_config stream) {
   if (const auto mark = stream.metadata.extract(moved_key))
     if (const auto taken = read_stream_config(mark.mapped())) copy_taken_fields(*taken, stream);
-  std::erase_if(stream.metadata, [](const auto& one) { return one.first.starts_with("_nats."); });
+  std::erase_if(stream.metadata, [](const auto& one) {
+    return one.first.starts_with("_nats.") || one.first.starts_with(pause_key_prefix);
+  });
   return stream;
 }
 
@@ -63,6 +66,28 @@ stream_config moved_config(const stream_config& original) {
   out.republish.reset();
   out.allow_direct = out.mirror_direct = false;
   return out;
+}
+
+own_pauses noted_pauses(const stream_config& marked) {
+  own_pauses out;
+  for (const auto& [key, text] : marked.metadata)
+    if (const auto until = parse_api_time(text); until && key.starts_with(pause_key_prefix))
+      out[key.substr(pause_key_prefix.size())] = *until;
+  return out;
+}
+
+stream_config with_pauses(stream_config marked, const own_pauses& pauses) {
+  constexpr std::size_t most_bytes = 127 << 10; // nats-server adds keys, and takes 128 KiB
+  std::size_t bytes = 0;
+  for (const auto& [key, text] : marked.metadata)
+    bytes += key.size() + text.size();
+  for (const auto& [consumer, until] : pauses) {
+    std::string key = std::string(pause_key_prefix) + consumer, text = to_text(until);
+    bytes += key.size() + text.size();
+    if (bytes > most_bytes) break;
+    marked.metadata[std::move(key)] = std::move(text);
+  }
+  return marked;
 }
 
 } // namespace troupe::jetstream

@@ -4,6 +4,7 @@
 // Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -31,5 +32,11 @@ stream_config unmoved_config(stream_config stream);
 stream_config probed_config(const stream_config& original);
 /// It takes no publishes but probes, answers no direct gets, and republishes nothing.
 stream_config moved_config(const stream_config& original);
+
+/// The `pause_until` that consumers have of their own, by their names.
+using own_pauses = std::map<std::string, api_time>;
+own_pauses noted_pauses(const stream_config& marked);
+/// Notes as many as nats-server's limit for metadata allows.
+stream_config with_pauses(stream_config marked, const own_pauses& pauses);
 
 } // namespace troupe::jetstream

@@ -13,7 +13,7 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::seconds fence_patience{4};
+constexpr std::chrono::seconds fence_patience{4}, doubt_checked_every{1};
 
 desk_answer not_yet(std::string why) { return {std::move(why), true}; }
 
@@ -54,6 +54,8 @@ void traffic_desk::close() {
   if (move_) end(false, [](const desk_answer&) {});
   std::exchange(listener_, nullptr)->unsubscribe(subscription_);
   alarm_.reset();
+  const std::lock_guard lock(doubt_mutex_);
+  in_doubt_.clear();
 }
 
 // Guards.
@@ -123,14 +125,51 @@ std::shared_ptr<void> traffic_desk::begin_change(const std::string& account,
   return {nullptr, [self = shared_from_this(), at](void*) { self->changes_.erase(at); }};
 }
 
+// Streams between their last check and the catalog.
+
+bool traffic_desk::is_in_doubt(std::string_view account, std::string_view stream) const {
+  const std::lock_guard lock(doubt_mutex_);
+  return !in_doubt_.empty() && in_doubt_.contains({std::string(account), std::string(stream)});
+}
+
+void traffic_desk::set_in_doubt(bool is_in_doubt) {
+  const std::lock_guard lock(doubt_mutex_);
+  for (const moving_stream& stream : move_->streams)
+    if (is_in_doubt) in_doubt_.emplace(move_->account, stream.name);
+    else in_doubt_.erase({move_->account, stream.name});
+}
+
+/// A stream may go back to nats-server later.
+void traffic_desk::forget_listed() {
+  const std::lock_guard lock(doubt_mutex_);
+  std::erase_if(in_doubt_, [this](const auto& one) {
+    return parts_.tools->cluster->board->find(one.first, one.second) != nullptr;
+  });
+  if (!in_doubt_.empty()) alarm_->not_after(listener_->place().now() + doubt_checked_every);
+}
+
 // Orders.
 
-void traffic_desk::take(const order_ptr& order, const answer_to& answer) {
-  if (order->step == desk_step::prepare) {
-    if (account_named(order->account)) return answer({});
-    parts_.fetch_account(order->account);
-    return answer(not_yet("the account is not known, or has no JetStream"));
+/// A move begins by giving its streams back to nats-server, so no earlier copy of them may be left.
+desk_answer traffic_desk::prepare(const desk_order& order) const {
+  if (!account_named(order.account)) {
+    parts_.fetch_account(order.account);
+    return not_yet("the account is not known, or has no JetStream");
   }
+  for (const moving_stream& stream : order.streams) {
+    if (parts_.tools->cluster->board->find(order.account, stream.name))
+      return {"it has a stream of this name by now. Run the command again"};
+    if (move_) return not_yet("another `troupe migrate` is under way");
+    const std::lock_guard lock(local_->mutex);
+    const auto of = local_->accounts.find(order.account);
+    if (of != local_->accounts.end() && of->second.streams.contains(stream.name))
+      return not_yet("it has a copy that the cluster has not taken yet: see its log");
+  }
+  return {};
+}
+
+void traffic_desk::take(const order_ptr& order, const answer_to& answer) {
+  if (order->step == desk_step::prepare) return answer(prepare(*order));
   const bool is_own = move_ && move_->move == order->move;
   if (order->step == desk_step::watch && !move_) move_ = order;
   else if (order->step == desk_step::watch && !is_own)
@@ -141,13 +180,18 @@ void traffic_desk::take(const order_ptr& order, const answer_to& answer) {
   alarm_->not_after(lease_ends_);
   switch (order->step) {
   case desk_step::watch:
+    set_in_doubt(false);
     return at_all_guards(
         [order](reactor_part& here) { here.watched = order; },
         [order](traffic_guard& at, desk_answer&) { at.core().watch(order->streams); }, answer);
   case desk_step::hold:
     return hold(answer);
   case desk_step::fence:
+    set_in_doubt(false); // a move that fails after its check gives the streams back by a fence
     return fence(answer);
+  case desk_step::check:
+    set_in_doubt(true);
+    return answer({});
   case desk_step::release:
     return release(order, answer);
   case desk_step::end:
@@ -221,11 +265,13 @@ void traffic_desk::end(bool has_moved, const answer_to& answer) {
         here.is_holding = false;
       },
       [has_moved](traffic_guard& at, desk_answer&) { at.release(has_moved); }, answer);
+  forget_listed();
   move_ = nullptr;
   is_holding_ = false;
 }
 
 void traffic_desk::on_alarm() {
+  forget_listed();
   if (!move_) return;
   if (listener_->place().now() < lease_ends_) return alarm_->not_after(lease_ends_);
   const moving_stream* const first = move_->streams.empty() ? nullptr : &move_->streams.front();

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/migrate/traffic_guard.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
@@ -31,7 +32,8 @@ public:
     std::function<void(const std::string&)> fetch_account;
   };
 
-  explicit traffic_desk(parts own) : parts_(std::move(own)), reactors_(parts_.tools->hubs.size()) {}
+  traffic_desk(parts own, std::shared_ptr<const stream_catalog> local)
+      : parts_(std::move(own)), local_(std::move(local)), reactors_(parts_.tools->hubs.size()) {}
 
   void open(routing::internal_client& listener);
   /// Ends a move under way.
@@ -46,6 +48,9 @@ public:
   bool is_held(std::string_view account, std::string_view stream) const;
   /// A hold waits until the result has ended: keep it while nats-server carries out a change.
   std::shared_ptr<void> begin_change(const std::string& account, const std::string& stream);
+  /// Any thread. A complete copy may yet join the catalog, and would lack the acks that nats-server
+  /// confirms from now on.
+  bool is_in_doubt(std::string_view account, std::string_view stream) const;
 
 private:
   using order_ptr = std::shared_ptr<const desk_order>;
@@ -58,6 +63,9 @@ private:
   };
 
   void take(const order_ptr& order, const answer_to& answer);
+  desk_answer prepare(const desk_order& order) const;
+  void set_in_doubt(bool is_in_doubt);
+  void forget_listed();
   void hold(const answer_to& answer);
   void fence(const answer_to& answer);
   void release(const order_ptr& order, const answer_to& answer);
@@ -69,6 +77,7 @@ private:
   routing::account_ptr account_named(std::string_view name) const;
 
   const parts parts_;
+  const std::shared_ptr<const stream_catalog> local_;
   std::vector<reactor_part> reactors_; // each for its own thread
   routing::internal_client* listener_ = nullptr;
   std::uint64_t subscription_ = 0;
@@ -77,6 +86,8 @@ private:
   bool is_holding_ = false;
   nanos lease_ends_{};
   std::multiset<std::pair<std::string, std::string>> changes_; // account and stream
+  mutable std::mutex doubt_mutex_;
+  std::set<std::pair<std::string, std::string>> in_doubt_;
 };
 
 } // namespace troupe::jetstream
