@@ -63,9 +63,10 @@ Read every record and name what is damaged. Changes nothing.
 .BI "troupe store dump " "dir \fR[\fPstream\fR]"
 Print streams, consumers and messages, a line of JSON for each. Changes nothing.
 .TP
-.BI "troupe store import " "\fR[\fB\-\-replace\fR] \fIfrom \fR[\fIdir\fR]"
+.BI "troupe store import " "\fR[\fB\-\-replace\fR] [\fB\-\-force\fR] \fIfrom \fR[\fIdir\fR]"
 Copy the streams and consumers of nats\-server, whose files stay as they are.
 A stream that the store has already is compared; with \fB\-\-replace\fR one that differs is put aside.
+After a crash of nats\-server it refuses if only a Raft log has a change; \fB\-\-force\fR goes on without that.
 .SH SIGNALS
 .TP
 .BR INT ", " TERM

@@ -29,6 +29,7 @@ constexpr std::string_view store_usage = R"(Usage: troupe store <command> [-c <f
 
     -c, --config <file>      The server's configuration file, for the key of an encrypted store
     --replace                With import: put a stream of <dir> aside if nats-server's differs
+    --force                  With import: go on without what a crashed nats-server would recover
 
 <dir> and <from> are the store_dir of a stopped server. Only import writes, and only to <dir>/troupe.)";
 
@@ -53,16 +54,16 @@ std::string printable_json(std::string_view json) {
 }
 
 result<void> import_for_owner(const storage::tool_context& tool, storage::file_system& source,
-                              const std::string& from, storage::on_difference policy) {
+                              const std::string& from, storage::import_options options) {
   const store_owner owner{tool.store_dir};
-  auto done = storage::import_store(tool, source, from, policy);
+  auto done = storage::import_store(tool, source, from, options);
   if (const auto given = owner.hand_over(); !given) tool.problem(given.error().context);
   return done;
 }
 
 /// `words`: the command and its one or two arguments.
 result<void> run_store_tool(storage::tool_context tool, const std::vector<std::string>& words,
-                            const std::string& config_file, storage::on_difference policy) {
+                            const std::string& config_file, storage::import_options options) {
   if (sodium_init() < 0) return error{errc::unavailable, "libsodium cannot be initialised"};
   if (!config_file.empty()) {
     const auto loaded = config::load_file(config_file, config::system_environment());
@@ -73,7 +74,7 @@ result<void> run_store_tool(storage::tool_context tool, const std::vector<std::s
   const bool imports = words[0] == "import";
   tool.files = imports ? &disk : &source;
   tool.store_dir = imports ? words.back() : words[1];
-  if (imports) return import_for_owner(tool, source, words[1], policy);
+  if (imports) return import_for_owner(tool, source, words[1], options);
   if (words[0] == "check") return storage::check_store(tool);
   return storage::dump_store(tool, words.size() > 2 ? words[2] : "");
 }
@@ -83,7 +84,7 @@ result<void> run_store_tool(storage::tool_context tool, const std::vector<std::s
 int run_store_command(std::span<const std::string> args) {
   std::vector<std::string> words;
   std::string config_file;
-  bool is_valid = true, replaces = false;
+  bool is_valid = true, replaces = false, is_forced = false;
   for (size_t i = 0; i < args.size(); ++i) {
     if (args[i] == "-h" || args[i] == "--help") {
       print_store_line(stdout, store_usage);
@@ -91,10 +92,12 @@ int run_store_command(std::span<const std::string> args) {
     }
     if ((args[i] == "-c" || args[i] == "--config") && i + 1 < args.size()) config_file = args[++i];
     else if (args[i] == "--replace") replaces = true;
+    else if (args[i] == "--force") is_forced = true;
     else if (args[i].empty() || args[i][0] == '-') is_valid = false;
     else words.push_back(args[i]);
   }
-  if (!is_valid || words.size() < 2 || words.size() > 3 || (replaces && words[0] != "import")
+  if (!is_valid || words.size() < 2 || words.size() > 3
+      || ((replaces || is_forced) && words[0] != "import")
       || !(words[0] == "dump" || words[0] == "import"
            || (words[0] == "check" && words.size() == 2))) {
     print_store_line(stderr, store_usage);
@@ -114,7 +117,7 @@ int run_store_command(std::span<const std::string> args) {
     code = 1;
   };
   const auto policy = replaces ? storage::on_difference::replace : storage::on_difference::report;
-  if (const auto done = run_store_tool(tool, words, config_file, policy); !done)
+  if (const auto done = run_store_tool(tool, words, config_file, {policy, is_forced}); !done)
     tool.problem(done.error().context);
   if (words[0] == "check" && code == 0) tool.print("No damage found");
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)

@@ -1,31 +1,15 @@
 #include "storage/import/go_assignments.hpp"
 
+#include <algorithm>
+
 #include "protocol/compress/s2.hpp"
-#include "protocol/compress/s2_block.hpp"
 #include "protocol/jetstream/api_time.hpp"
 #include "protocol/json/reader.hpp"
-#include "storage/bytes.hpp"
-#include "storage/import/go_folder.hpp"
-#include "storage/import/go_format.hpp"
-#include "storage/import/highway_hash.hpp"
 
 namespace troupe::storage {
 namespace {
 
-constexpr std::string_view meta_group_name = "_meta_";
 constexpr size_t max_assignments_bytes = size_t{1} << 30, max_assignment_bytes = size_t{64} << 20;
-
-enum class meta_op : uint8_t {
-  assign_stream = 0,
-  assign_consumer = 1,
-  remove_stream = 2,
-  remove_consumer = 3,
-  assign_compressed_consumer = 9,
-};
-
-error damaged_meta_group() {
-  return {errc::malformed, "it is damaged, encrypted or has an unknown version"};
-}
 
 /// Empty if there is no text at `pointer`.
 std::string assigned_text(simdjson::dom::element object, std::string_view pointer) {
@@ -39,85 +23,64 @@ go_assignments::key_type assigned_stream(simdjson::dom::element object, std::str
           assigned_text(object, name_at)};
 }
 
+std::set<std::string> changed_go_fields(std::string_view one, std::string_view other) {
+  std::set<std::pair<std::string, std::string>> unpaired;
+  for (const std::string_view json : {one, other}) {
+    json_reader reader;
+    const auto document = reader.read(json);
+    simdjson::dom::object fields;
+    if (!document || document->get(fields) != simdjson::SUCCESS) return {};
+    for (const auto field : fields)
+      if (const auto [at, is_new] = unpaired.emplace(field.key, simdjson::minify(field.value));
+          !is_new)
+        unpaired.erase(at);
+  }
+  std::set<std::string> names;
+  for (const auto& field : unpaired)
+    names.insert(field.first);
+  return names;
+}
+
+void read_placement(simdjson::dom::element object, std::string_view config_key, go_placement& to) {
+  to.group = assigned_text(object, "/group/name");
+  to.peers.clear();
+  if (simdjson::dom::array peers; object.at_pointer("/group/peers").get(peers) == simdjson::SUCCESS)
+    for (const simdjson::dom::element peer : peers)
+      to.peers.insert(simdjson::minify(peer));
+  simdjson::dom::element config;
+  if (object[config_key].get(config) != simdjson::SUCCESS) return;
+  const std::string former = std::exchange(to.config, simdjson::minify(config));
+  if (!former.empty()) to.updated.merge(changed_go_fields(former, to.config));
+}
+
 go_assignment& assign_stream(simdjson::dom::element stream, go_assignments& to) {
   go_assignment& assigned = to[assigned_stream(stream, "/stream/name")];
+  read_placement(stream, "stream", assigned.stream);
   const bool is_in_memory = assigned_text(stream, "/stream/storage") == "memory";
-  assigned.storage = is_in_memory ? go_storage::memory : go_storage::file;
+  assigned.stream.storage = is_in_memory ? go_storage::memory : go_storage::file;
   const auto created = parse_api_time(assigned_text(stream, "/created"));
   assigned.created = created ? created->unix_ns() : 0;
   return assigned;
 }
 
 void assign_consumer(simdjson::dom::element consumer, go_assignment& to) {
-  if (assigned_text(consumer, "/consumer/durable_name").empty()) return;
+  go_placement& placed = to.consumers[assigned_text(consumer, "/name")];
+  read_placement(consumer, "consumer", placed);
+  placed.is_durable = !assigned_text(consumer, "/consumer/durable_name").empty();
   bool flag = false;
   const bool is_in_memory =
       consumer.at_pointer("/consumer/mem_storage").get(flag) == simdjson::SUCCESS && flag;
-  to.consumers[assigned_text(consumer, "/name")] =
-      is_in_memory ? go_storage::memory : go_storage::file;
+  placed.storage = is_in_memory ? go_storage::memory : go_storage::file;
 }
 
-/// The other operations, such as the update of a stream, change neither a name nor a storage.
-result<void> apply_meta_op(meta_op op, std::string_view data, go_assignments& to) {
-  if (op > meta_op::remove_consumer && op != meta_op::assign_compressed_consumer) return {};
-  const result<std::string> json = op == meta_op::assign_compressed_consumer
-                                       ? read_s2(data, max_assignment_bytes)
-                                       : result<std::string>{std::string{data}};
-  if (!json) return damaged_meta_group();
+bool apply_go_snapshot(std::string_view data, go_assignments& to) {
+  const auto json = expand_go_entry(data, max_assignments_bytes);
+  if (!json) return false;
   json_reader reader;
-  const auto object = reader.read(*json);
-  if (!object) return damaged_meta_group();
-  if (op == meta_op::assign_stream) {
-    assign_stream(*object, to);
-  } else if (op == meta_op::remove_stream) {
-    to.erase(assigned_stream(*object, "/stream/name"));
-  } else if (const auto stream = to.find(assigned_stream(*object, "/stream")); stream != to.end()) {
-    if (op != meta_op::remove_consumer) assign_consumer(*object, stream->second);
-    else stream->second.consumers.erase(assigned_text(*object, "/name"));
-  }
-  return {};
-}
-
-/// Returns the index of the last log record that the newest snapshot includes.
-result<uint64_t> apply_newest_snapshot(file_system& files, const std::string& folder,
-                                       go_assignments& to) {
-  const auto entries = files.list(folder);
-  if (!entries) return entries.error();
-  uint64_t newest = 0;
-  std::string data;
-  for (const directory_entry& entry : *entries) {
-    if (entry.name.ends_with(".tmp")) continue;
-    const auto bytes = read_file(files, folder + "/" + entry.name);
-    if (!bytes) return bytes.error();
-    format::byte_reader whole{*bytes};
-    format::byte_reader in{whole.bytes(bytes->size() - sizeof(uint64_t))};
-    if (highway_hash(highway_key_of(meta_group_name), in.rest()) != whole.fixed<uint64_t>())
-      return damaged_meta_group();
-    in.fixed<uint64_t>(); // the term
-    const auto index = in.fixed<uint64_t>();
-    in.bytes(in.fixed<uint32_t>()); // the peers
-    if (!in.ok()) return damaged_meta_group();
-    if (index <= newest) continue;
-    newest = index;
-    data = in.rest();
-  }
-  if (auto done = apply_go_snapshot(data, to); !done) return done.error();
-  return newest;
-}
-
-} // namespace
-
-result<void> apply_go_snapshot(std::string_view data, go_assignments& to) {
-  if (data.empty()) return {};
-  const auto size = format::take_number(data);
-  if (!size || *size > max_assignments_bytes) return damaged_meta_group();
-  std::string json(*size + s2_block_slack, '\0');
-  if (!decode_s2_block(data, json.data(), *size)) return damaged_meta_group();
-  json.resize(*size);
-  json_reader reader;
-  const auto document = reader.read(json);
+  const auto document = reader.read(*json);
   simdjson::dom::array streams;
-  if (!document || document->get(streams) != simdjson::SUCCESS) return damaged_meta_group();
+  if (!document || document->get(streams) != simdjson::SUCCESS) return false;
+  to.clear();
   for (const simdjson::dom::element stream : streams) {
     go_assignment& assigned = assign_stream(stream, to);
     simdjson::dom::array consumers;
@@ -125,41 +88,49 @@ result<void> apply_go_snapshot(std::string_view data, go_assignments& to) {
     for (const simdjson::dom::element consumer : consumers)
       assign_consumer(consumer, assigned);
   }
-  return {};
+  return true;
 }
 
-result<void> apply_go_log_record(std::string_view record, go_assignments& to) {
-  constexpr size_t head_bytes = 40; // the leader, terms and indexes
-  constexpr uint8_t normal_entry = 0;
-  format::byte_reader in{record};
-  in.bytes(head_bytes);
-  for (auto count = in.fixed<uint16_t>(); count > 0 && in.ok(); --count) {
-    format::byte_reader entry{in.bytes(in.fixed<uint32_t>())};
-    const auto type = entry.fixed<uint8_t>();
-    const auto op = static_cast<meta_op>(entry.fixed<uint8_t>());
-    if (!entry.ok() || type != normal_entry) continue;
-    if (auto done = apply_meta_op(op, entry.rest(), to); !done) return done;
+} // namespace
+
+bool lacks_update(const go_placement& placed, std::string_view json) {
+  // A server adds defaults, so the other fields may differ.
+  return std::ranges::any_of(changed_go_fields(placed.config, json), [&](const std::string& name) {
+    return placed.updated.contains(name);
+  });
+}
+
+bool apply_go_meta_entry(go_op op, std::string_view data, go_assignments& to) {
+  if (op == go_op::snapshot) return apply_go_snapshot(data, to);
+  const bool is_compressed = op == go_op::assign_compressed_consumer;
+  if (op > go_op::remove_consumer && op != go_op::update_stream && !is_compressed) return true;
+  const result<std::string> json =
+      is_compressed ? read_s2(data, max_assignment_bytes) : result<std::string>{std::string{data}};
+  if (!json) return false;
+  json_reader reader;
+  const auto object = reader.read(*json);
+  if (!object) return false;
+  if (op == go_op::assign_stream) {
+    assign_stream(*object, to);
+    return true;
   }
-  return in.ok() ? result<void>{} : damaged_meta_group();
+  const bool is_of_stream = op == go_op::remove_stream || op == go_op::update_stream;
+  const auto stream = to.find(assigned_stream(*object, is_of_stream ? "/stream/name" : "/stream"));
+  if (stream == to.end()) return true;
+  go_assignment& assigned = stream->second;
+  if (op == go_op::remove_stream) to.erase(stream);
+  else if (op == go_op::update_stream) read_placement(*object, "stream", assigned.stream);
+  else if (op == go_op::remove_consumer) assigned.consumers.erase(assigned_text(*object, "/name"));
+  else assign_consumer(*object, assigned);
+  return true;
 }
 
 result<go_assignments> read_go_assignments(file_system& files, const std::string& folder) {
   go_assignments found;
-  const auto included = apply_newest_snapshot(files, folder + "/snapshots", found);
-  if (!included) return included.error();
-  const auto blocks = list_go_blocks(files, folder + "/msgs");
-  if (!blocks) return blocks.error();
-  bool is_whole = true;
-  const auto apply = [&](const message_view& record, bool is_removed) {
-    if (is_removed || value(record.sequence) <= *included) return;
-    if (!apply_go_log_record(record.body, found)) is_whole = false;
-  };
-  for (const auto& [number, path] : *blocks) {
-    const auto bytes = read_file(files, path);
-    if (!bytes) return bytes.error();
-    if (!read_go_block(*bytes, meta_group_name, number, apply) || !is_whole)
-      return damaged_meta_group();
-  }
+  const auto done = read_go_group(files, folder, [&](go_op op, std::string_view data) {
+    return apply_go_meta_entry(op, data, found);
+  });
+  if (!done) return done.error();
   return found;
 }
 

@@ -182,6 +182,19 @@ result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
   return blocks;
 }
 
+bool has_stale_index(file_system& files, const std::string& folder) {
+  const auto blocks = list_go_blocks(files, folder + "/msgs");
+  if (!blocks || blocks->empty() || is_readable_file(files, folder + "/meta.key")) return false;
+  const uint64_t number = blocks->rbegin()->first;
+  const auto sum = last_record_sum(files, folder + "/msgs");
+  if (!sum || *sum == 0) return false;
+  std::string wanted;
+  format::put_fixed(wanted, *sum);
+  auto index = read_file(files, folder + "/msgs/index.db");
+  if (!index) index = read_file(files, folder + "/msgs/" + std::to_string(number) + ".idx");
+  return !index || index->find(wanted) == std::string::npos;
+}
+
 result<go_mark> read_go_mark(file_system& files, const go_folder& folder) {
   const auto meta = read_meta_inf(files, folder.path);
   if (!meta) return meta.error();

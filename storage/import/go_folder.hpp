@@ -36,6 +36,11 @@ std::string read_go_server_mark(file_system& files, const std::string& meta_grou
 result<std::map<uint64_t, std::string>> list_go_blocks(file_system& files,
                                                        const std::string& folder);
 
+/// Whether no index of this stream or Raft group has the checksum of its last record. nats-server
+/// writes the index when it stops, and seldom before. False if the files are encrypted or
+/// unreadable.
+bool has_stale_index(file_system& files, const std::string& folder);
+
 /// Tells the streams of one name apart, and the times of one stream.
 struct go_mark {
   int64_t created = 0;

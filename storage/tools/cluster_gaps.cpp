@@ -25,8 +25,8 @@ result<std::vector<std::string>> find_cluster_gaps(const go_assignments& cluster
   for (const auto& [key, assigned] : cluster) {
     const std::string label = key.first + " > " + key.second + ": ";
     const auto found = streams.find(key);
-    if (found == streams.end() || assigned.storage == go_storage::memory) {
-      gaps.push_back(label + "the stream" + gap_text(assigned.storage));
+    if (found == streams.end() || assigned.stream.storage == go_storage::memory) {
+      gaps.push_back(label + "the stream" + gap_text(assigned.stream.storage));
       continue;
     }
     const stream_meta& meta = found->second;
@@ -36,8 +36,9 @@ result<std::vector<std::string>> find_cluster_gaps(const go_assignments& cluster
     auto missing = assigned.consumers;
     for (const stored_consumer& consumer : (*log)->take_consumers())
       missing.erase(consumer.name);
-    for (const auto& [name, storage] : missing)
-      gaps.push_back(label + "consumer " + go_quote(name) + gap_text(storage));
+    for (const auto& [name, placed] : missing)
+      if (placed.is_durable)
+        gaps.push_back(label + "consumer " + go_quote(name) + gap_text(placed.storage));
   }
   return gaps;
 }

@@ -10,6 +10,7 @@
 #include "storage/import/copy_origin.hpp"
 #include "storage/import/go_assignments.hpp"
 #include "storage/import/go_folder.hpp"
+#include "storage/import/go_recovery.hpp"
 #include "storage/import/go_stream.hpp"
 #include "storage/source_checkpoint.hpp"
 #include "storage/store_directory.hpp"
@@ -26,12 +27,6 @@ constexpr std::string_view replace_advice =
 constexpr std::string_view cluster_advice =
     "; import all servers into an empty folder, first the one that is furthest ahead";
 
-/// The server of a cluster whose store is read.
-struct go_member {
-  std::string name; // not its own, which the store does not have
-  result<go_assignments> assigned;
-};
-
 struct import_context {
   const tool_context& tool;
   file_system& source;
@@ -39,7 +34,8 @@ struct import_context {
   import_record& record;
   on_difference policy;
   std::string_view advice; // for a difference
-  const go_member* member; // null: the server was in no cluster
+  const go_recovery& recovery;
+  std::string member; // stands for the server's name; empty: it was in no cluster
 };
 
 class stream_import {
@@ -59,7 +55,7 @@ public:
 
 private:
   result<void> import(const stream_meta* known) {
-    auto setup = read_go_setup(context_.source, folder_);
+    auto setup = context_.recovery.read_setup(folder_);
     if (!setup) return setup.error();
     theirs_ = std::move(*setup);
     if (known != nullptr) {
@@ -188,7 +184,7 @@ private:
   }
 
   int64_t assigned_at() const {
-    const result<go_assignments>& all = context_.member->assigned;
+    const result<go_assignments>& all = context_.recovery.assignments();
     if (!all) return 0;
     const auto found = all->find({folder_.account, folder_.name});
     return found == all->end() ? 0 : found->second.created;
@@ -220,7 +216,7 @@ private:
   }
 
   result<void> verify(const inspected_stream& ours) {
-    const auto again = read_go_setup(context_.source, folder_);
+    const auto again = context_.recovery.read_setup(folder_);
     if (!again) return again.error();
     if (setup_hash(*again) != setup_hash(theirs_))
       return error{errc::unavailable, "it has changed during the import: stop nats-server first"};
@@ -236,10 +232,10 @@ private:
 
   // Both.
 
-  bool is_one_of_several() const { return context_.member != nullptr && theirs_.replicas > 1; }
+  bool is_one_of_several() const { return !context_.member.empty() && theirs_.replicas > 1; }
 
   result<void> write_own_origin(const std::string& directory, copy_origin origin) const {
-    origin.add_server(context_.member->name);
+    origin.add_server(context_.member);
     for (const go_consumer& consumer : theirs_.consumers)
       if (consumer.replicas > 1) origin.consumer_replicas[consumer.name] = consumer.replicas;
     return write_origin(*tool_.files, directory, origin, tool_.keys);
@@ -311,17 +307,42 @@ result<go_store> find_go_store(file_system& source, const std::string& from) {
   return found;
 }
 
-std::unique_ptr<go_member> read_member(file_system& source, const std::string& meta_group) {
+std::string read_member(file_system& source, const std::string& meta_group) {
   const std::string mark = read_go_server_mark(source, meta_group);
-  return std::make_unique<go_member>(
-      go_member{content_hash{}.add(mark.empty() ? meta_group : mark).text(),
-                read_go_assignments(source, meta_group)});
+  return content_hash{}.add(mark.empty() ? meta_group : mark).text();
+}
+
+/// The log of a server that was stopped may end with changes that it has never confirmed.
+result<void> check_recovery(const tool_context& tool, const go_recovery& recovery,
+                            bool is_of_cluster, bool is_forced) {
+  const std::string remedy =
+      is_of_cluster ? "start all servers of nats-server's cluster without clients, wait until "
+                      "`nats stream report` shows all replicas as current, stop them with SIGTERM, "
+                      "and import each again into an empty folder"
+                    : "start nats-server, stop it with SIGTERM, and import again";
+  const std::vector<std::string> missing = recovery.find_missing();
+  const bool refuses = !missing.empty() && recovery.has_crashed() && !is_forced;
+  for (const std::string& line : missing)
+    (refuses ? tool.problem : tool.warn)(line);
+  if (refuses)
+    return error{errc::unavailable,
+                 "nothing was imported: nats-server has crashed or still runs, and may have "
+                 "confirmed these changes. To recover them, "
+                     + remedy + ". --force imports without them"};
+  if (!missing.empty())
+    tool.warn("this import lacks those changes. To recover any that were confirmed, " + remedy);
+  else if (recovery.has_crashed() && is_of_cluster)
+    tool.warn(
+        "nats-server has crashed. If the other servers went on without this one, it may bring "
+        "back messages or consumers that they have deleted. To rule that out, "
+        + remedy);
+  return {};
 }
 
 /// `streams`: all that the store has now.
 void warn_of_cluster(const import_context& context, const std::string& meta_group,
                      const streams_by_name& streams) {
-  const result<go_assignments>& cluster = context.member->assigned;
+  const result<go_assignments>& cluster = context.recovery.assignments();
   const auto gaps = cluster
                         ? find_cluster_gaps(*cluster, *context.tool.files, context.into, streams)
                         : cluster.error();
@@ -339,15 +360,17 @@ void warn_of_cluster(const import_context& context, const std::string& meta_grou
 } // namespace
 
 result<void> import_store(const tool_context& tool, file_system& source, const std::string& from,
-                          on_difference policy) {
+                          import_options options) {
   const auto theirs = find_go_store(source, from);
   if (!theirs) return theirs.error();
   const bool is_of_cluster = !theirs->meta_group.empty();
-  if (is_of_cluster && policy == on_difference::replace)
+  if (is_of_cluster && options.policy == on_difference::replace)
     return error{errc::malformed,
                  (from + " is the store of one server of a cluster, so --replace would drop the "
                   + "consumers of the others")
                      .append(cluster_advice)};
+  const go_recovery recovery{source, *theirs};
+  if (auto ok = check_recovery(tool, recovery, is_of_cluster, options.is_forced); !ok) return ok;
   const auto into = store_directory::open(*tool.files, tool.store_dir, tool.keys);
   if (!into) return into.error();
   for (const std::string& note : (*into)->notes())
@@ -359,8 +382,9 @@ result<void> import_store(const tool_context& tool, file_system& source, const s
     if (!meta.config.empty()) known[{meta.account, meta.name}] = meta;
     else if (auto done = (*into)->remove(meta.id); !done) return done;
   const std::string_view advice = is_of_cluster ? cluster_advice : replace_advice;
-  const auto member = is_of_cluster ? read_member(source, theirs->meta_group) : nullptr;
-  const import_context context{tool, source, **into, *record, policy, advice, member.get()};
+  const std::string member = is_of_cluster ? read_member(source, theirs->meta_group) : "";
+  const import_context context{tool,           source, **into,   *record,
+                               options.policy, advice, recovery, member};
   for (const go_folder& folder : theirs->streams) {
     const auto ours = known.find({folder.account, folder.name});
     const stream_meta* const meta = ours == known.end() ? nullptr : &ours->second;

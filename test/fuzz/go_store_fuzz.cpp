@@ -10,8 +10,10 @@
 #include "storage/files/memory_file_system.hpp"
 #include "storage/import/copy_origin.hpp"
 #include "storage/import/go_assignments.hpp"
+#include "storage/import/go_consumer_replay.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
+#include "storage/import/go_stream_log.hpp"
 #include "storage/import/highway_hash.hpp"
 
 namespace {
@@ -53,8 +55,7 @@ void check_copy(const std::string& name, const std::string& bytes) {
           && a.subjects == b.subjects);
 }
 
-void check_consumer(std::string_view bytes) {
-  const auto state = read_go_consumer_state(bytes);
+void check_consumer(const result<consumer_state>& state) {
   if (!state) return;
   stream_seq before{};
   for (const pending_message& message : state->pending) {
@@ -67,9 +68,26 @@ void check_consumer(std::string_view bytes) {
 /// A record that is applied again changes no stream's presence.
 void check_assignments(std::string_view bytes) {
   go_assignments all;
-  if (!apply_go_log_record(bytes, all)) return;
+  const auto apply = [&](go_op op, std::string_view data) {
+    return op == go_op::snapshot || apply_go_meta_entry(op, data, all); // that may take 1 GiB
+  };
+  if (!read_go_log_record(bytes, apply)) return;
   const size_t streams = all.size();
-  require(apply_go_log_record(bytes, all) && all.size() == streams);
+  require(read_go_log_record(bytes, apply) && all.size() == streams);
+}
+
+/// A stream that is empty and has used up all sequences lacks no message of its log.
+void check_logs(std::string_view bytes) {
+  consumer_config config;
+  config.ack = bytes.size() % 2 == 0 ? ack_policy::explicit_acks : ack_policy::all;
+  go_consumer_replay consumer{config, {}};
+  go_stream_log stream;
+  read_go_log_record(bytes, [&](go_op op, std::string_view data) {
+    stream.add_entry(op, data);
+    return consumer.apply(op, data);
+  });
+  check_consumer(consumer.state());
+  require(!stream.missing(stream_seq{UINT64_MAX}, 0).starts_with("the "));
 }
 
 } // namespace
@@ -83,12 +101,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       require(at.sequence <= INT64_MAX / 2
               && at.identity.find_first_of(" \n") == std::string::npos);
   check_assignments(bytes);
+  check_logs(bytes);
   if (const auto origin = decode_origin(bytes))
     require(decode_origin(encode_origin(*origin)) == origin);
   if (kind == 3) format::put_fixed(bytes, highway_hash(highway_key_of("S"), bytes));
   if (kind < 2) check_copy("1.blk", kind == 0 ? bytes : block_of(bytes));
   else if (kind < 4) check_copy(kind == 2 ? "1.idx" : "index.db", bytes);
-  else if (kind == 4) check_consumer(bytes);
+  else if (kind == 4) check_consumer(read_go_consumer_state(bytes));
   else if (const auto meta = read_go_meta(bytes)) require(!read_go_meta(meta->config));
   return 0;
 }
