@@ -107,7 +107,7 @@ endfunction()
 # which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
 function(troupe_sanitized_wire_tests)
   file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_*.py)
-  list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd)\\.py$")
+  list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd|migrate_kills)\\.py$")
   if(TROUPE_SANITIZE MATCHES "thread")
     # Many inputs to code that one thread runs; other modules have the threads around it.
     list(FILTER modules EXCLUDE REGEX "/test_(parser|config_files|config_parts|tls_config|tls_map|differential)\\.py$")

@@ -34,6 +34,14 @@ add_test(NAME wire.migrate_once
 set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
 troupe_after_go_server(wire.migrate_once ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate.py)
 
+# Crashes on both ways from nats-server, for the modes without wire.migrate_kills and wire.import_crash.
+add_test(NAME wire.move_crashes
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate_kills -m test_import_crash
+          -k copier_dies_at_subjects -k RecentCluster)
+set_tests_properties(wire.move_crashes PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+troupe_after_go_server(wire.move_crashes ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate_kills.py)
+set_tests_properties(wire.migrate_kills PROPERTIES TIMEOUT 1800) # most cases wait for a lease
+
 # Longer than any problem waits before it shows.
 add_test(NAME wire.healthy_long
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_healthy)

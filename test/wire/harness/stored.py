@@ -51,7 +51,7 @@ def streams_of(a: Asker) -> dict[str, Any]:
 
 def fetch_one(a: Asker, stream: str, consumer: str) -> str:
     """The ack subject of the next message."""
-    a.c.send(f"PUB $JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer} _INBOX.a.next 1\r\n1\r\n")
+    a.c.send(f"PUB $JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer} {a.inbox}.next 1\r\n1\r\n")
     return a.c.read_op().split()[3].decode()
 
 

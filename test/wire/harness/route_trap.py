@@ -1,0 +1,70 @@
+"""Relays the routes of a cluster, and holds them all while a test acts on a chosen message."""
+
+import contextlib
+import re
+import socket
+import threading
+from collections.abc import Callable, Iterable
+
+from .balancer import Balancer
+from .jetstream_cluster import Node
+
+
+class RouteTrap(contextlib.ExitStack):
+    def __init__(self) -> None:
+        super().__init__()
+        self._lock = threading.Lock()
+        self._relays: dict[Node, Node] = {}
+        self._awaited: list[bytes] = []
+        self._action: Callable[[], None] = lambda: None
+        self._drops = False
+
+    def insert(self, nodes: list[Node]) -> None:
+        """Before they start. All routes to them then pass the trap."""
+        for node in nodes:
+            port = self.enter_context(_Relay(self)).serve(int(node.url.rsplit(":", 1)[1])).port
+            node.cluster_options += f'advertise: "127.0.0.1:{port}"\n'
+            self._relays[node] = Node(node.name, "", "")
+            self._relays[node].url = f"nats://127.0.0.1:{port}"
+        for node in nodes:
+            node.routes = [self._relays[other] for other in node.routes if other is not node]
+
+    def arm(self, patterns: Iterable[bytes], action: Callable[[], None], drops: bool = False) -> None:
+        """Messages have to match in this order, from their subjects on. The last one arrives after the action;
+        with `drops`, none of its kind does until `disarm`."""
+        with self._lock:
+            self._awaited, self._action, self._drops = list(patterns), action, drops
+
+    def disarm(self) -> None:
+        self.arm([], lambda: None)
+
+    def passes(self, message: bytes) -> bool:
+        with self._lock:
+            if not self._awaited or not re.match(rb"[RH]MSG (\S+ )?" + self._awaited[0], message, re.DOTALL):
+                return True
+            if len(self._awaited) > 1:
+                del self._awaited[0]
+                return True
+            action, self._action = self._action, lambda: None
+            action()
+            return not self._drops
+
+
+class _Relay(Balancer):
+    request_queue_size = 64
+
+    def __init__(self, trap: RouteTrap) -> None:
+        super().__init__()
+        self.trap = trap
+
+    def _carry(self, source: socket.socket, sink: socket.socket) -> None:
+        with contextlib.suppress(OSError), source.makefile("rb") as reader:
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while (op := reader.readline()).endswith(b"\n"):
+                if op[1:5] == b"MSG ":
+                    op += reader.read(int(op.split()[-1]) + 2)
+                    if not self.trap.passes(op):
+                        continue
+                sink.sendall(op)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
