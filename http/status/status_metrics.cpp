@@ -63,8 +63,8 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
 }
 
 void write_backup_metrics(metrics_writer& w, const survey& of) {
-  if (!of.jetstream) return;
   const std::optional<uint64_t>& began = of.process.last_backup;
+  if (!began && of.process.disk_bytes == 0) return;
   w.family("troupe_jetstream_backup_time_seconds", metric_type::gauge,
            "Start of the last good backup through this server, Unix time; 0: all have failed.",
            "seconds");
